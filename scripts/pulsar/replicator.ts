@@ -108,9 +108,11 @@ export class ReplicatorProcess {
   /** Runs an `isthmus` subcommand with the configuration file of this replicator process. Returns its exit code and output. */
   async call(...args: readonly string[]): Promise<{ readonly code: number; readonly output: string }> {
     const program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js');
-    return new Promise((resolve) => {
-      execFile(process.execPath, [program, ...args, '--config', this.file], (error, stdout, stderr) => {
-        resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr });
+    const limit = { timeout: 150_000, killSignal: 'SIGKILL' } as const;
+    return new Promise((resolve, reject) => {
+      execFile(process.execPath, [program, ...args, '--config', this.file], limit, (error, stdout, stderr) => {
+        if (error?.killed) reject(new Error(`isthmus ${args.join(' ')} did not end:\n${stdout}${stderr}`));
+        else resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr });
       });
     });
   }
@@ -141,11 +143,15 @@ export class ReplicatorProcess {
   }
 
   /** Waits until the status of the isthmus process fulfils a condition. */
-  async until(what: string, isSo: (status: StatusDocument) => boolean, limitMs = 60_000): Promise<StatusDocument> {
+  async until(
+    what: string,
+    isSo: (status: StatusDocument) => boolean | Promise<boolean>,
+    limitMs = 60_000,
+  ): Promise<StatusDocument> {
     const endMs = Date.now() + limitMs;
     for (;;) {
       const status = await this.status().catch(() => undefined);
-      if (status !== undefined && isSo(status)) return status;
+      if (status !== undefined && (await isSo(status))) return status;
       if (Date.now() > endMs) {
         throw new Error(`not within ${limitMs} ms: ${what}\n${JSON.stringify(status)}\n${this.output.slice(-4_000)}`);
       }

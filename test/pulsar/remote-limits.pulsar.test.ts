@@ -91,7 +91,8 @@ describe('pulsarRemote with limits', () => {
     const lane = await openLane(remote, 0);
     for (const [position] of chain(1, 100)) lane.producer.send(sendOf(position, { size: 1_000 }));
     await until(() => lane.results.length === 100);
-    const last = lane.results.at(-1) as { at: SourcePosition };
+    // The broker checks the quota periodically, so it may already have refused the last sends.
+    const last = lane.results.findLast(({ type }) => type === 'stored') as { at: SourcePosition };
     let answer = 'opened';
     for (let tries = 0; answer !== 'throttled'; tries++) {
       expect(tries).toBeLessThan(60);

@@ -1,5 +1,5 @@
 /** Tests `isthmus switch` with Pulsar's own consumers, while both clusters are written to and change their segments. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
 import type { JavaConsumer, ReadSettings } from '../../scripts/pulsar/java-client.js';
 import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
@@ -11,6 +11,7 @@ let stage: Stage;
 beforeAll(async () => {
   stage = await Stage.open();
 });
+afterEach(() => stage.clear());
 afterAll(() => stage?.close());
 
 /** How many times the test moves the consumers to the other cluster. Override it with the variable `ISTHMUS_SWITCHES`. */
@@ -114,9 +115,11 @@ it('if a cluster is killed under load, its consumers fail over without loss, and
         ? new Map(known.map((line) => [line.subscription, line]))
         : undefined;
     };
-    do await consume(50);
-    while (announced(await replicator.status(), 0) === undefined);
-    await consume(50);
+    const isAnnounced = async (one: StatusDocument) => {
+      await consume(50);
+      return announced(one, 0) !== undefined;
+    };
+    await replicator.until('the status predicts the redeliveries', isAnnounced, 120_000);
     const consumedMs = Date.now() + 1_000;
     const status = await replicator.until('the numbers are new', (one) => announced(one, consumedMs) !== undefined);
     const LATER = 100;
@@ -147,4 +150,4 @@ it('if a cluster is killed under load, its consumers fail over without loss, and
   } finally {
     await doomed.close();
   }
-}, 900_000);
+}, 300_000);
