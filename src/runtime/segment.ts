@@ -61,7 +61,10 @@ export interface SegmentContext {
 }
 
 export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'> {
-  /** Age of the oldest entry that is not on the remote, in milliseconds; 0 if all entries are. Absent if unknown. */
+  /**
+   * Age of the oldest entry that is not on the remote, in milliseconds; 0 if all entries are. Absent if unknown. If the source
+   * does not deliver that entry, this is the time since the entry appeared in the backlog.
+   */
   readonly lagMs?: number;
   /** Read-back progress: the remote segment being scanned for existing copies, and the number of entries scanned so far. */
   readonly readingBack?: { readonly segmentId: number; readonly entries: number };
@@ -117,6 +120,8 @@ export class SegmentDriver {
   private unacknowledged: SourcePosition | undefined;
   /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
   private settledBefore: SourcePosition | undefined;
+  /** Since when the source has reported a backlog without delivering any of it. */
+  private undeliveredSinceMs: number | undefined;
   private readonly end = deferred<SegmentEnd>();
   /** Resolves when replication of the segment has ended and all its producers are closed. */
   readonly ended = this.end.promise;
@@ -171,7 +176,8 @@ export class SegmentDriver {
     const limited = report.waitingFor.for === 'entries' ? this.rateLimited : undefined;
     const isAtEnd = limited === undefined && report.unsettledEntries === 0 && report.waitingFor.for === 'entries';
     const nowMs = clock.timeOfDay?.() ?? clock.now();
-    const sinceMs = unsettledSinceMs ?? (isAtEnd ? nowMs : limited && publishedAtMs(limited));
+    const undeliveredMs = this.undeliveredSinceMs === undefined ? 0 : clock.now() - this.undeliveredSinceMs;
+    const sinceMs = unsettledSinceMs ?? (isAtEnd ? nowMs - undeliveredMs : limited && publishedAtMs(limited));
     const lagMs = sinceMs === undefined ? undefined : Math.max(0, nowMs - sinceMs);
     return {
       ...report,
@@ -247,6 +253,7 @@ export class SegmentDriver {
     const question = ++this.backlogQuestion;
     const backlog = await orUndefined(() => this.context.source.backlog(this.segment.segmentId));
     if (question === this.backlogQuestion) this.backlog = backlog;
+    if (this.backlog === 0) this.undeliveredSinceMs = undefined;
   }
 
   /** Asks the source for the backlog. If that fails, the backlog is unknown. */
@@ -268,13 +275,19 @@ export class SegmentDriver {
    */
   private async followSubscription(): Promise<void> {
     const { settled, unsettledEntries } = this.machine.report();
-    const isBlocked = unsettledEntries > 0 && settled === this.settledBefore;
+    const isUnmoved = settled === this.settledBefore;
+    const isBlocked = unsettledEntries > 0 && isUnmoved;
     this.settledBefore = settled;
     if (!(isBlocked || this.isIdle) || this.ending.signal.aborted) return;
     const position = await orUndefined(() => this.context.source.acknowledged(this.segment.segmentId));
     const isNew = position !== undefined && (settled === undefined || comparePositions(position, settled) > 0);
     const isStill = isBlocked ? this.machine.report().unsettledEntries > 0 : this.isIdle;
     if (isNew && isStill) this.dispatch({ type: 'acknowledged', position });
+    // If all entries that were read are acknowledged, a backlog consists of entries that the source has not delivered.
+    const isAcknowledged =
+      settled === undefined || (position !== undefined && comparePositions(position, settled) === 0);
+    if (isUnmoved && isAcknowledged && this.isIdle && this.backlog)
+      this.undeliveredSinceMs ??= this.context.clock.now();
   }
 
   dispatch(event: SegmentEvent): void {
@@ -424,6 +437,7 @@ export class SegmentDriver {
       const { entries, ended } = await source.read(this.segment.segmentId, after, limits);
       if (signal.aborted) return;
       this.failing.delete('read');
+      if (entries.length > 0) this.undeliveredSinceMs = undefined;
       const arrived = () => {
         this.rateLimited = undefined;
         this.readAbort = undefined;

@@ -5,6 +5,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, equalShapes, equalWidthSplits, rebucketSegment, shapeOf, splitSegment } from 'isthmus/core';
 import { arbLayout } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import { lagOf } from '../../src/cli/status/document.js';
 import { compareLayouts, statusDocument } from '../../src/cli/status/index.js';
 import { until } from '../support/until.js';
 import { divergedTopic, nowMs, splitLayout, statusView } from './status-view.js';
@@ -145,4 +146,14 @@ describe('statusDocument', () => {
       [2, 'running', 'isthmus-1'],
     ]);
   });
+});
+
+it.each([
+  ['has a backlog of unknown age', { state: 'waiting', backlog: 5 }, undefined],
+  ['knows neither its backlog nor its lag', { state: 'running' }, undefined],
+  ['has no backlog', { state: 'waiting', backlog: 0 }, 0],
+  ['is drained', { state: 'drained' }, 0],
+  ['lags', { state: 'running', lagMs: 7 }, 7],
+] as const)('if one segment is up to date and another %s (%j), the lag of the direction is %s', (_, other, lagMs) => {
+  expect(lagOf([{ state: 'running', backlog: 0, lagMs: 0 }, other]).lagMs).toBe(lagMs);
 });

@@ -11,6 +11,7 @@ import {
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
 import { afterEach, expect, it } from 'vitest';
+import { deferred } from '../../src/platform/index.js';
 import type { RemoteTopic } from '../../src/ports/index.js';
 import { HandClock } from '../support/hand-clock.js';
 import { intercepted } from '../support/remotes.js';
@@ -115,6 +116,38 @@ it('while a rate limit delays replication, the status reports the age of the old
   await until(() => status()?.waitingFor.for === 'rateLimit');
   clock.advance(400);
   expect(status()?.lagMs).toBe(400);
+});
+
+/** Lets the replicator ask the source for its backlog twelve times. */
+async function passMinute(): Promise<void> {
+  for (let i = 0; i < 12; i++) {
+    await new Promise(setImmediate);
+    clock.advance(5_000);
+  }
+}
+
+it('the lag grows while the source has new entries but does not deliver them', async () => {
+  const [a, b] = pair();
+  const source = a.source('b');
+  const delivering = deferred<void>();
+  const read: typeof source.read = (...args) => delivering.promise.then(() => source.read(...args));
+  produce(a, 3);
+  const replicator = replicate(a, b.remote('a'), { source: { ...source, read } });
+  const lag = () => replicator.status().segments[0]?.lagMs;
+  await passMinute();
+  expect(lag()).toBeGreaterThanOrEqual(50_000);
+  expect(lag()).toBeLessThanOrEqual(60_000);
+  delivering.resolve();
+  await until(() => lag() === 0);
+});
+
+it('the lag is 0 if all entries are on the remote, even while the source refuses their acknowledgement', async () => {
+  const [a, b] = pair();
+  produce(a, 3);
+  const source = { ...a.source('b'), acknowledge: () => Promise.reject(new Error('refused')) };
+  const replicator = replicate(a, b.remote('a'), { source });
+  await passMinute();
+  expect(replicator.status().segments[0]).toMatchObject({ backlog: 3, lagMs: 0 });
 });
 
 it('the status field pinnedSegments, which lists undrained sealed segments, omits segments that the process has not claimed', async () => {

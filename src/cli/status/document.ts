@@ -238,13 +238,18 @@ function directionLine(topic: string, { from, status }: DirectionView, process: 
 }
 
 export function lagOf(
-  segments: readonly Pick<DirectionSegment, 'backlog' | 'lagMs'>[],
+  segments: readonly Pick<DirectionSegment, 'state' | 'backlog' | 'lagMs'>[],
 ): Pick<DirectionLine, 'backlog' | 'lagMs'> {
   const backlogs = segments.flatMap(({ backlog }) => backlog ?? []);
   const lags = segments.flatMap(({ lagMs }) => lagMs ?? []);
+  // A direction is up to date only if all its segments are. One that cannot read its entries does not know their age.
+  const mayLag = segments.some(
+    ({ state, backlog, lagMs }) => state !== 'drained' && backlog !== 0 && lagMs === undefined,
+  );
+  const isKnown = lags.some((lagMs) => lagMs > 0 || !mayLag);
   return {
     ...(backlogs.length === 0 ? {} : { backlog: backlogs.reduce((sum, backlog) => sum + backlog, 0) }),
-    ...(lags.length === 0 ? {} : { lagMs: Math.max(...lags) }),
+    ...(isKnown ? { lagMs: Math.max(...lags) } : {}),
   };
 }
 
