@@ -24,8 +24,8 @@ export default defineConfig({
     hookTimeout: 30_000,
     // No test changes a module, so they need not be loaded again for each file.
     isolate: false,
-    // Some files mostly wait for timers or disks, so that three at a time keep two cores busy.
-    maxWorkers: 3,
+    // Some files mostly wait for timers or disks, so it takes four at a time to keep two cores busy.
+    maxWorkers: 4,
     sequence: { sequencer: longFirst(['simulation', 'mutants', 'claims']) },
     // Both cores are busy, so rare garbage collections without helper threads are the cheapest.
     execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'],
