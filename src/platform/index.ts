@@ -4,6 +4,7 @@ export * from './codecs.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';
+export * from './is-url.js';
 export * from './meter.js';
 export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';

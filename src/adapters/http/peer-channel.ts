@@ -2,6 +2,7 @@
  * The HTTP client through which a controller exchanges layouts with peer clusters. Failures are returned as values; a request
  * rejects only when aborted. Each peer's bearer token is sent only to that peer, and only in the Authorization header.
  */
+
 import {
   type ExchangeRequest,
   type ExchangeResult,
@@ -10,7 +11,7 @@ import {
   readExchangeResults,
 } from '../../core/convergence/index.js';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
-import { withSignals } from '../../platform/index.js';
+import { isUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
@@ -209,7 +210,7 @@ export function checkedPeer(name: string, { url: address, token, allowedHosts = 
     throw new IsthmusError('invalidArgument', `peers.${name}.${rule}`);
   };
   // The error does not quote the URL, because a URL may contain a credential.
-  if (!URL.canParse(address)) return refuse('url is not an absolute URL');
+  if (!isUrl(address)) return refuse('url is not an absolute URL');
   const url = new URL(address);
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     refuse(`url is of scheme ${url.protocol}, not http: or https:`);

@@ -2,6 +2,7 @@
  * Decides which HTTP redirects from a peer cluster are followed: only status 307 and 308, only to hosts configured for that peer,
  * and never from https to http. The rules are strict because following a redirect resends the bearer token.
  */
+import { isUrl } from '../../platform/index.js';
 
 export interface PeerAddress {
   readonly url: URL;
@@ -17,7 +18,7 @@ export function redirectTarget(
 ): URL | string {
   if (status !== 307 && status !== 308) return `redirect ${status} is not followed: only 307 and 308 keep the method`;
   if (location === null) return `redirect ${status} without a location`;
-  if (!URL.canParse(location, from.href)) return `redirect ${status} has an invalid location`;
+  if (!isUrl(location, from.href)) return `redirect ${status} has an invalid location`;
   const target = new URL(location, from);
   if (target.protocol !== 'https:' && target.protocol !== from.protocol) {
     return `redirect ${status} from ${from.protocol} to ${target.protocol} is not followed`;
@@ -34,6 +35,6 @@ function hostOf(host: string, { protocol }: URL): string {
 
 /** True if the text has the form `name` or `name:port`. */
 export function isHost(text: string): boolean {
-  if (/[/?#@\\]/.test(text) || !URL.canParse(`http://${text}`)) return false;
+  if (/[/?#@\\]/.test(text) || !isUrl(`http://${text}`)) return false;
   return new URL(`http://${text}`).host !== '';
 }

@@ -95,6 +95,11 @@ describe('the canonical URL of a remote', () => {
     );
   });
 
+  it('a host name with a Latin-1 letter is still accepted after Node has optimised the code', () => {
+    const results = Array.from({ length: 50_000 }, () => canonicalHost('ß.'));
+    expect(new Set(results)).toEqual(new Set(['xn--zca']));
+  });
+
   it('B79 (wrong receiver): the error about a refused URL does not show the URL, because it may contain a secret', () => {
     const secret = 'hunter2hunter2';
     const urls = [`https://a:${secret}@b`, `https://b/?k=${secret}`, `${secret}://b`, `https://b:${secret}`];

@@ -2,9 +2,11 @@
  * Sends requests to the admin REST, and returns failures instead of throwing them. It follows redirects itself, because HTTP
  * clients drop the token on a redirect, or send it to a host that is not configured.
  */
+
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
+import { isUrl } from '../../../platform/index.js';
 
 export interface AdminOptions {
   /**
@@ -258,7 +260,7 @@ export function saidIn(text: string): string {
 
 function originOf(text: string): URL {
   const isForm = /^https?:\/\/[^/?#@\s]+\/?$/.test(text);
-  if (isForm && URL.canParse(text)) return new URL(text);
+  if (isForm && isUrl(text)) return new URL(text);
   throw new IsthmusError(
     'invalidArgument',
     `admin URL ${show(text.replace(/\/\/[^/@]*@/, '//...@'))}: http(s)://host[:port] without a path or credentials is needed`,

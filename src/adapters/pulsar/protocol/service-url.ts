@@ -1,5 +1,7 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
+
 import { IsthmusError, show } from '../../../core/errors.js';
+import { isUrl } from '../../../platform/index.js';
 
 export interface ServiceUrl {
   readonly tls: boolean;
@@ -26,7 +28,7 @@ const SCHEMES = new Map([
 
 /** Parses the URL of a broker. Returns undefined for any other text. */
 export function parseServiceUrl(text: string): ServiceUrl | undefined {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const url = isUrl(text) ? new URL(text) : undefined;
   const scheme = url && SCHEMES.get(url.protocol);
   if (url === undefined || scheme === undefined || url.hostname === '' || !isBare(url)) return undefined;
   const port = url.port === '' ? scheme.port : Number(url.port);
