@@ -15,14 +15,19 @@ export interface Load {
   readonly seed: number;
   readonly ratePerSecond?: number;
   readonly keys?: number;
+  readonly batchDelayMs?: number;
   /** The name under which the Java test client records the sent messages; default `written-<topic>-<cluster>`. */
   readonly tally?: string;
 }
 
 /** Writes messages with the Java client. Returns the name under which the client records them for later comparison. */
 export async function write(side: Side, topic: string, load: Load): Promise<string> {
-  const { tally = `written-${topic}-${side.broker.name}` } = load;
-  const producer = await side.java.producer(`topic://${topic}`, { compression: load.seed % 2 === 0 ? 'zstd' : 'lz4' });
+  const { tally = `written-${topic}-${side.broker.name}`, batchDelayMs } = load;
+  const batching = batchDelayMs === undefined ? {} : { batchDelayMs };
+  const producer = await side.java.producer(`topic://${topic}`, {
+    ...batching,
+    compression: load.seed % 2 === 0 ? 'zstd' : 'lz4',
+  });
   const name = `${side.broker.name}-${load.seed}`;
   const { stored, failed, error } = await producer.generate({ ...load, name, keyPrefix: side.broker.name, tally });
   expect({ stored, failed, error }).toEqual({ stored: load.count, failed: 0, error: '' });

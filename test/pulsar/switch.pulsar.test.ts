@@ -42,6 +42,19 @@ async function readAll(consumers: readonly JavaConsumer[], tally: string, settin
   await Promise.all(reads);
 }
 
+/**
+ * Returns the hashes of the messages that a cluster's own producers have stored, without replicated copies. There can be more
+ * than `count`, because Pulsar's producer sometimes stores a message twice during a layout change.
+ */
+async function originalsOn({ java }: Side, topic: string, count: number): Promise<readonly (string | undefined)[]> {
+  const consumer = await java.streamConsumer(`topic://${topic}`, CHECK);
+  const reads = [await consumer.read({ count: 2 * count }), await consumer.read()];
+  const originals = reads.flatMap(({ messages }) => messages).filter((one) => one.replicatedFrom === undefined);
+  const hashes = originals.map(({ hash }) => hash);
+  expect(new Set(hashes).size).toBe(count);
+  return hashes;
+}
+
 it(
   `consumers that move between clusters ${SWITCHES} times get every message once`,
   async () => {
@@ -58,14 +71,19 @@ it(
     }
     const activeSegment = async ({ admin }: Side) =>
       expectOk(await admin.scalableLayout(topic)).active[0]?.segmentId ?? -1;
-    const load = { count: 330 * SWITCHES, ratePerSecond: 100, tally: 'written' };
+    const load = { count: 330 * SWITCHES, ratePerSecond: 100, batchDelayMs: 100 };
     const writing = Promise.all([write(a, topic, { ...load, seed: 1 }), write(b, topic, { ...load, seed: 2 })]);
 
+    const received = SUBSCRIPTIONS.map(() => [] as (string | undefined)[]);
+    const receive = async (consumers: readonly JavaConsumer[], settings: ReadSettings) => {
+      const reads = await Promise.all(consumers.map((consumer) => consumer.read(settings)));
+      for (const [i, { messages }] of reads.entries()) received[i]?.push(...messages.map(({ hash }) => hash));
+    };
     let [from, to] = [a, b];
     for (let i = 0; i < SWITCHES; i++) {
       const consumers = await consumersOn(from, topic);
       // Stop in the middle of a batch, so that it is acknowledged only partly.
-      await readAll(consumers, 'read', { count: READ });
+      await receive(consumers, { count: READ });
       await Promise.all(consumers.map((consumer) => consumer.close()));
       const [one, other] = i % 8 === 3 || i % 8 === 4 ? [a, b] : [b, a];
       if (i % 4 === 3) expectOk(await one.admin.split(topic, await activeSegment(one)));
@@ -82,12 +100,10 @@ it(
     }
     await writing;
     const consumers = await consumersOn(from, topic);
-    await readAll(consumers, 'read', { count: 2 * load.count - READ * SWITCHES });
-    await readAll(consumers, 'read', { quietMs: 5_000 });
-    for (const name of SUBSCRIPTIONS) {
-      const compared = await stage.java.compare(load.tally, `read-${name}`);
-      expect(compared).toMatchObject({ missing: 0, extra: 0, duplicatesRight: 0 });
-    }
+    const originals = (await Promise.all([a, b].map((side) => originalsOn(side, topic, load.count)))).flat();
+    await receive(consumers, { count: originals.length - READ * SWITCHES });
+    await receive(consumers, { quietMs: 5_000 });
+    for (const hashes of received) expect(hashes.toSorted()).toEqual(originals.toSorted());
   },
   60_000 + SWITCHES * 30_000,
 );
