@@ -18,8 +18,8 @@ const NAMESPACE = 'public/idle';
 /** Number of topics that are created at the same time. */
 const CREATORS = 8;
 const START_LIMIT_MS = 300_000;
-/** The warm-up time and the measurement time. The measurement spans the longest polling interval of an idle topic. */
-const SETTLE_MS = 60_000;
+/** The warm-up time and the measurement time. Each spans the longest polling interval of an idle topic. */
+const SETTLE_MS = 330_000;
 const MEASURED_MS = 300_000;
 const LATENCY_MESSAGES = 1_000;
 

@@ -65,6 +65,11 @@ export interface EntrySource {
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */
   backlog(segmentId: number): Promise<number>;
   /**
+   * Waits while the subscription is known to have no backlog, and nothing is written to the topic. May resolve early, and rejects
+   * when the signal aborts. Meanwhile, the replicator does not poll `backlog`. So a host can watch all its idle topics together.
+   */
+  whileIdle?(signal: AbortSignal): Promise<void>;
+  /**
    * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the segment
    * is sealed and has no more. Rejects when the signal aborts. Also rejects if the segment does not exist, or the topic was
    * recreated after `layouts` last yielded.

@@ -61,6 +61,8 @@ export interface RemotePin {
   position(segmentId: number): Promise<SourcePosition | undefined>;
   /** The position of a segment's last entry, whichever producer wrote it; undefined if the segment is empty. */
   end(segmentId: number): Promise<SourcePosition | undefined>;
+  /** Like `EntrySource.whileIdle`, for the pin. Meanwhile, the replicator does not poll `end`. */
+  whileIdle?(signal: AbortSignal): Promise<void>;
   /**
    * Advances the pin by acknowledging a segment's entries up to `position`. Rejects if the topic was recreated since `layouts()`
    * last yielded a layout, because a stale position could acknowledge entries of the new topic.

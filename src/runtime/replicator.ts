@@ -15,7 +15,7 @@ import {
   type SegmentNotice,
   type SegmentOptions,
 } from '../core/replication/index.js';
-import { EventStream, getOrCreate, Notifier, orUndefined, systemClock, Tasks } from '../platform/index.js';
+import { EventStream, getOrCreate, Notifier, orUndefined, systemClock, Tasks, withSignals } from '../platform/index.js';
 import type {
   Clock,
   CursorRecord,
@@ -328,6 +328,7 @@ class TopicReplicator implements Replicator {
         if (this.stopsFor(this.ports.remote.cluster, this.remoteLayout, layout)) return;
         this.failures.delete('the remote layout');
         this.remoteLayout = layout;
+        this.happened.wake();
         for (const driver of this.segments.values()) driver.dispatch({ type: 'layout', layout });
       }
     });
@@ -552,7 +553,7 @@ class TopicReplicator implements Replicator {
   private async askBacklogs(signal: AbortSignal): Promise<void> {
     for (;;) {
       await Promise.all(Array.from(this.segments.values(), (driver) => driver.refreshBacklog()));
-      await this.interval(this.options.backlogDelayMs ?? 5_000, signal);
+      await this.interval(this.options.backlogDelayMs ?? 5_000, signal, this.ports.source);
     }
   }
 
@@ -560,7 +561,7 @@ class TopicReplicator implements Replicator {
   private async keepPins(pins: PinKeeper, signal: AbortSignal): Promise<void> {
     const { pinDelayMs = 5_000 } = this.options;
     for (let endsAtMs = 0; ; ) {
-      await this.interval(pinDelayMs, signal, REST_INTERVALS.pin);
+      await this.interval(pinDelayMs, signal, this.ports.remote.pin, REST_INTERVALS.pin);
       if (this.clock.now() >= endsAtMs) {
         const ends = new Map<number, Promise<SourcePosition | undefined>>();
         const endOf = (id: number) => getOrCreate(ends, id, async () => this.ports.remote.pin?.end(id));
@@ -572,11 +573,21 @@ class TopicReplicator implements Replicator {
     }
   }
 
-  /** Waits for one polling interval. Idle topics wait longer, so that thousands of them cause little load. */
-  private async interval(ms: number, signal: AbortSignal, factor = REST_INTERVALS.source): Promise<void> {
+  /** Waits for one polling interval. An idle topic waits longer, and then for as long as the port says that it is idle. */
+  private async interval(
+    ms: number,
+    signal: AbortSignal,
+    port?: Pick<EntrySource, 'whileIdle'>,
+    factor = REST_INTERVALS.source,
+  ): Promise<void> {
     // Round the time to a multiple of the interval, so that many idle topics wake together and can share one request.
     const restMs = (factor - 1) * ms - (this.clock.now() % Math.max(1, ms));
     if (this.isAtRest) await this.happened.changedWithin(this.clock, restMs, signal);
+    if (port?.whileIdle !== undefined && this.isAtRest) {
+      const wait = (idle: AbortSignal) =>
+        Promise.race([this.happened.changed(idle), orUndefined(async () => port.whileIdle?.(idle))]);
+      await withSignals([signal], wait);
+    }
     await this.clock.sleep(ms, signal);
   }
 

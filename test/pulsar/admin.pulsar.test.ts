@@ -12,7 +12,10 @@ let broker: Broker;
 let secure: SecureAccess;
 
 beforeAll(async () => {
-  brokers = await startBrokers(1, { secure: true });
+  brokers = await startBrokers(1, {
+    secure: true,
+    settings: { statsUpdateInitialDelayInSecs: 1, statsUpdateFrequencyInSecs: 1 },
+  });
   broker = brokers.all[0] as Broker;
   secure = broker.secure as SecureAccess;
   await asOperator('PUT', 'tenants/team', { adminRoles: ['layout'], allowedClusters: [broker.name] });
@@ -152,4 +155,21 @@ it("Pulsar's own clients can connect with the tokens that isthmus uses", async (
   } finally {
     await java.stop();
   }
+});
+
+it('the report on all topics shows new messages and backlogs, and only a super-user gets it', async () => {
+  const [admin, topic] = [asRoles('data', 'admin'), 'topic://team/data/reported'];
+  expectOk(await admin.createScalable(topic, 1));
+  expectOk(await admin.putSubscription(topic, 'data-idle'));
+  const activity = async () => (await admin.topicActivity()).get('segment://team/data/reported/0000-ffff-0');
+  await expect.poll(activity, { timeout: 60_000 }).toEqual({ messages: 0, caughtUp: ['data-idle'] });
+  const java = await JavaClients.start();
+  try {
+    const producer = await (await java.open(broker, { role: 'data' })).producer(topic);
+    await producer.send([{ text: 'one' }]);
+  } finally {
+    await java.stop();
+  }
+  await expect.poll(activity, { timeout: 60_000 }).toEqual({ messages: 1, caughtUp: [] });
+  expect(await asRoles('data', 'layout').topicActivity()).toEqual(new Map());
 });

@@ -28,6 +28,8 @@ export interface TopicRequests {
   deleteSubscription(name: string, legacyTopics: readonly string[]): Promise<void>;
   /** Returns the number of unacknowledged entries in a segment. */
   backlog(name: string, segmentId: number): Promise<number>;
+  /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
+  whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
 
 export class RequestError extends Error {
@@ -52,7 +54,11 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       });
     return asking;
   };
+  const messageCounts = new Map<string, string>();
   return {
+    async whileIdle(name, segmentTopics, signal) {
+      messageCounts.set(name, await admin.idle.whileIdle(segmentTopics, name, messageCounts.get(name) ?? '', signal));
+    },
     async identity() {
       const result = await admin.identity(topic);
       return result.type === 'notFound' ? undefined : required(result, `the identity of ${topic}`);

@@ -6,6 +6,7 @@ import { checkInteger, messageOf, show } from '../../../core/errors.js';
 import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { AdminHttp, type AdminOptions, type AdminResult } from './http.js';
+import { IdleWatch, type TopicActivity } from './idle-watch.js';
 import { namespacePath, segmentSuffix, topicPath } from './paths.js';
 
 /** The settings by which the cluster itself splits and merges segments; see `autoScalePolicy`. */
@@ -30,9 +31,11 @@ export type AdminReply<T> = Promise<AdminResult<T>>;
 
 export class PulsarAdmin {
   private readonly http: AdminHttp;
+  /** @internal */
+  readonly idle = new IdleWatch(() => this.topicActivity());
 
   /** Throws `invalidArgument` for invalid options. */
-  constructor(options: AdminOptions) {
+  constructor(private readonly options: AdminOptions) {
     this.http = new AdminHttp(options);
   }
 
@@ -181,6 +184,15 @@ export class PulsarAdmin {
     return this.read('brokers/configuration/runtime', objectOf, undefined, 'layout');
   }
 
+  /** @internal Asks each broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */
+  async topicActivity(): Promise<ReadonlyMap<string, TopicActivity>> {
+    const brokers = this.options.urls.map((url) => new PulsarAdmin({ ...this.options, urls: [url] }));
+    const reports = await Promise.all(
+      brokers.map((one) => one.read('broker-stats/topics', activityOf, undefined, 'layout')),
+    );
+    return new Map(reports.flatMap((report) => (report.type === 'ok' ? report.value : [])));
+  }
+
   private async done(
     method: 'PUT' | 'POST' | 'DELETE',
     path: string,
@@ -253,6 +265,17 @@ export function subscriptionsOf(value: unknown): ReadonlyMap<string, TopicSubscr
       return [name, { type: String(type), ...counts, uncovered, unavailable }];
     }),
   );
+}
+
+/** Parses a broker's report, which groups the topics by namespace and bundle. */
+function activityOf(value: unknown): [string, TopicActivity][] {
+  const bundles = Object.values(objectOf(value)).flatMap((namespace) => Object.values(objectOf(namespace)));
+  const topics = bundles.flatMap((bundle) => Object.entries(objectOf(objectOf(bundle).persistent ?? {})));
+  return topics.map(([topic, statistics]) => {
+    const { msgInCount, subscriptions } = objectOf(statistics);
+    const caughtUp = Object.entries(objectOf(subscriptions)).filter(([, one]) => objectOf(one).msgBacklog === 0);
+    return [topic, { messages: checkInteger('msgInCount', msgInCount), caughtUp: caughtUp.map(([name]) => name) }];
+  });
 }
 
 function identityOf(value: unknown): string {

@@ -61,9 +61,11 @@ export class TopicPin implements RemotePin {
   /** Adds the pin to segments sealed before the pin was created. Otherwise, the broker would never prune those segments. */
   private async reachSealed(): Promise<void> {
     if (this.hasReachedSealed) return;
-    const sealed = await this.place.topics.sealed();
+    const sealed = await this.place.topics.all('sealed');
     this.hasReachedSealed = true;
-    void Promise.all(sealed.map(([segmentId, topic]) => this.open(segmentId, topic))).then(() => this.release());
+    void Promise.all(Array.from(sealed, ([segmentId, topic]) => this.open(segmentId, topic))).then(() =>
+      this.release(),
+    );
   }
 
   /**
@@ -72,7 +74,7 @@ export class TopicPin implements RemotePin {
    */
   async release(): Promise<void> {
     if (this.consumers.size === 0) return;
-    for (const [segmentId] of await this.place.topics.sealed().catch(() => [])) {
+    for (const [segmentId] of await this.place.topics.all('sealed').catch(() => [])) {
       const subscribing = this.consumers.get(segmentId);
       const opened = await subscribing;
       if (opened?.type !== 'subscribed') continue;
@@ -108,6 +110,11 @@ export class TopicPin implements RemotePin {
     const topic = await topics.of(segmentId);
     if (topic === undefined) return undefined;
     return entryAt(await lastPositionOf(client, topic, `${subscription}.${randomUUID()}`));
+  }
+
+  async whileIdle(signal: AbortSignal): Promise<void> {
+    const { requests, subscription, topics } = this.place;
+    await requests.whileIdle?.(subscription, [...(await topics.all()).values()], signal);
   }
 
   async move(segmentId: number, position: SourcePosition): Promise<void> {

@@ -29,23 +29,15 @@ export class SegmentTopics {
 
   /** The Pulsar topic that stores a segment; undefined if the layout lacks it. Rejects if the layout cannot be read. */
   async of(segmentId: number): Promise<string | undefined> {
-    return this.known.get(segmentId) ?? this.nameOf((await this.load()).segments.get(segmentId));
+    return this.known.get(segmentId) ?? (await this.all()).get(segmentId);
   }
 
-  /** The id of each sealed segment, with the Pulsar topic that stores it. Rejects if the layout cannot be read. */
-  async sealed(): Promise<readonly (readonly [segmentId: number, topic: string])[]> {
-    const { segments } = await this.load();
-    const all = await this.all();
-    return all.filter(([segmentId]) => segments.get(segmentId)?.state === 'sealed');
-  }
-
-  /** Returns the id of each segment, with the name of the Pulsar topic that stores it. Rejects if the layout cannot be read. */
-  async all(): Promise<readonly (readonly [segmentId: number, topic: string])[]> {
-    const { segments } = await this.load();
-    return [...segments.values()].flatMap((segment) => {
-      const topic = this.nameOf(segment);
-      return topic === undefined ? [] : [[segment.segmentId, topic] as const];
-    });
+  /** Maps the id of each segment, or of each sealed one, to its Pulsar topic. Rejects if the layout cannot be read. */
+  async all(state?: 'sealed'): Promise<ReadonlyMap<number, string>> {
+    const segments = [...(await this.load()).segments.values()].filter(
+      (one) => state === undefined || one.state === state,
+    );
+    return new Map(segments.map((segment) => [segment.segmentId, this.nameOf(segment)]));
   }
 
   /**
@@ -75,8 +67,7 @@ export class SegmentTopics {
     }
   }
 
-  private nameOf(segment: Segment | undefined): string | undefined {
-    if (segment === undefined) return undefined;
+  private nameOf(segment: Segment): string {
     const name = segmentTopic(this.path, segment);
     this.known.set(segment.segmentId, name);
     return name;

@@ -129,6 +129,11 @@ class TopicSource implements PulsarSource {
     return this.options.requests.backlog(this.options.subscription, segmentId);
   }
 
+  async whileIdle(signal: AbortSignal): Promise<void> {
+    const { requests, subscription } = this.options;
+    await requests.whileIdle?.(subscription, [...(await this.topics.all()).values()], signal);
+  }
+
   async read(...[segmentId, after, options]: Parameters<EntrySource['read']>): ReturnType<EntrySource['read']> {
     options.signal.throwIfAborted();
     const lock = await this.lock(segmentId);

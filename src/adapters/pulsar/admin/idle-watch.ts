@@ -1,0 +1,54 @@
+/**
+ * Watches all idle subscriptions of a cluster with one timer, and with one request per broker and minute. A consumer cannot do
+ * this job, because brokers never deliver markers and aborted transactions, although these count as backlog.
+ */
+import { Notifier, systemClock } from '../../../platform/index.js';
+
+/** What a broker reports about the Pulsar topic that stores a segment. */
+export interface TopicActivity {
+  /** The number of messages that were written since the broker loaded the topic. */
+  readonly messages: number;
+  /** The names of the subscriptions without a backlog. */
+  readonly caughtUp: readonly string[];
+}
+
+/** By default, brokers update their report at this interval. */
+const INTERVAL_MS = 60_000;
+/** A report lists all topics of a broker. It is worth its size if at least this number and this share of them are watched. */
+const MIN_TOPICS = 20;
+const MIN_SHARE = 0.05;
+/** How long no reports are requested after they were refused or were not worth their size. */
+const PAUSE_MS = 15 * 60_000;
+
+export class IdleWatch {
+  private report: ReadonlyMap<string, TopicActivity> = new Map();
+  private readonly watched = new Set<string>();
+  private readonly updated = new Notifier();
+  private pausedUntilMs = 0;
+
+  /** `read` returns the reports of all brokers that answer, by topic name. It must not reject. */
+  constructor(private readonly read: () => Promise<ReadonlyMap<string, TopicActivity>>) {}
+
+  /**
+   * Waits while the subscription has no backlog on the topics, and nothing was written to them. Does not wait if that is unknown.
+   * Returns the message counts of the topics, which the next call must pass as `before`.
+   */
+  async whileIdle(topics: readonly string[], subscription: string, before: string, signal: AbortSignal) {
+    for (; ; await this.updated.changed(signal)) {
+      if (this.watched.size === 0) setTimeout(() => void this.update(), INTERVAL_MS).unref();
+      for (const topic of topics) this.watched.add(topic);
+      const found = topics.map((topic) => this.report.get(topic));
+      const counts = found.map((one) => one?.messages).join();
+      if (counts !== before || !found.every((one) => one?.caughtUp.includes(subscription))) return counts;
+    }
+  }
+
+  private async update(): Promise<void> {
+    const isWanted = this.watched.size >= MIN_TOPICS && systemClock.now() >= this.pausedUntilMs;
+    this.report = isWanted ? await this.read() : new Map();
+    const used = [...this.watched].filter((topic) => this.report.has(topic)).length;
+    if (isWanted && used <= this.report.size * MIN_SHARE) this.pausedUntilMs = systemClock.now() + PAUSE_MS;
+    this.watched.clear();
+    this.updated.wake();
+  }
+}

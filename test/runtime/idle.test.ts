@@ -1,0 +1,70 @@
+/** What a replicator asks its clusters while no entries arrive. */
+import { createLayout, createReplicator, defaultCodecs, writeEntry } from 'isthmus';
+import { MemoryTopic } from 'isthmus/adapters/memory';
+import { expect, it, onTestFinished } from 'vitest';
+import { Notifier } from '../../src/platform/index.js';
+import type { EntrySource, RemotePin } from '../../src/ports/index.js';
+import { HandClock } from '../support/hand-clock.js';
+
+const codecs = await defaultCodecs();
+const entry = writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'p', publishTimeMs: 1 });
+
+/** Starts a replicator, and lets it copy one entry and become idle. */
+async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
+  const layout = createLayout({ segments: 1, buckets: 1, nowMs: 0 });
+  const [a, b] = [new MemoryTopic({ cluster: 'a', layout }), new MemoryTopic({ cluster: 'b', layout })];
+  const [source, remote] = [a.source('b'), b.remote('a', { dedup: 'readBack' })];
+  const pin = remote.pin as RemotePin;
+  const clock = new HandClock();
+  let asked = { backlog: 0, end: 0 };
+  const replicator = createReplicator(
+    {
+      source: { ...source, ...watch, backlog: (id) => source.backlog(id).finally(() => asked.backlog++) },
+      remote: { ...remote, pin: { ...pin, ...watch, end: (id) => pin.end(id).finally(() => asked.end++) } },
+      cursors: a.cursors('b'),
+      clock,
+    },
+    { codecs },
+  );
+  onTestFinished(() => replicator.stop());
+  /** Lets time pass, and returns the requests of that time. */
+  const pass = async (seconds: number) => {
+    asked = { backlog: 0, end: 0 };
+    for (let i = 0; i < seconds; i++) {
+      clock.advance(1_000);
+      for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+    }
+    return asked;
+  };
+  replicator.start();
+  a.append(0, entry);
+  await pass(400);
+  return { a, b, pin, clock, pass };
+}
+
+it('while its host watches an idle topic, a replicator sends no requests and sets no timers', async () => {
+  const { clock, pass } = await idleReplicator({ whileIdle: (signal) => new Notifier().changed(signal) });
+  expect(await pass(600)).toEqual({ backlog: 0, end: 0 });
+  expect(clock.awaited).toEqual([]);
+});
+
+it("when the host reports activity, the pin moves past the messages of the remote's own producers", async () => {
+  const activity = new Notifier();
+  const { b, pin, pass } = await idleReplicator({ whileIdle: (signal) => activity.changed(signal) });
+  b.append(0, entry);
+  activity.wake();
+  expect(await pass(60)).toMatchObject({ backlog: 1 });
+  expect(await pin.position(0)).toEqual(await pin.end(0));
+});
+
+it('a new entry on the source ends the wait, even if the host has not reported it yet', async () => {
+  const { a, pin, pass } = await idleReplicator({ whileIdle: (signal) => new Notifier().changed(signal) });
+  a.append(0, entry);
+  expect((await pass(20)).backlog).toBeGreaterThan(0);
+  expect(await pin.position(0)).toEqual(await pin.end(0));
+});
+
+it('if the watch of the host fails, an idle replicator polls slowly', async () => {
+  const { pass } = await idleReplicator({ whileIdle: () => Promise.reject(new Error('no watch')) });
+  expect(await pass(600)).toEqual({ backlog: 2, end: 10 });
+});
