@@ -3,7 +3,7 @@
  * remedy. While the program replicates, it repeats the checks of clusters and topics that it cannot use yet.
  */
 
-import { type NamespaceLimits, namespaceLimits, prepareState } from '../adapters/pulsar/index.js';
+import { type NamespaceLimits, namespaceLimits, prepareState, SERVER_ERROR } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
 import type { Cluster } from './cluster.js';
 import {
@@ -110,10 +110,11 @@ export async function checkCluster(cluster: Cluster, config: Config): Promise<re
     );
   }
   if (session.type === 'unsupported') return fault(session.reason, 'scalable topics need Pulsar 5.0.1 or newer');
-  if (session.type === 'refused' && ![TOPIC_NOT_FOUND, METADATA_ERROR, NOT_ALLOWED].includes(session.code)) {
+  const expected: readonly number[] = [SERVER_ERROR.topicNotFound, SERVER_ERROR.metadata, SERVER_ERROR.authorization];
+  if (session.type === 'refused' && !expected.includes(session.code)) {
     return fault(
       session.message,
-      session.code === NOT_AUTHENTICATED ? VALID_TOKEN : 'look into the logs of the brokers',
+      session.code === SERVER_ERROR.authentication ? VALID_TOKEN : 'look into the logs of the brokers',
     );
   }
   const listed = await admin.persistentTopics(config.stateNamespace);
@@ -137,11 +138,6 @@ function missingNamespace(namespace: string, cluster: string): Finding {
   const what = `namespace ${namespace} does not exist`;
   return { severity: 'fault', where: `cluster ${cluster}`, what, remedy: 'create it, or correct its name' };
 }
-
-const METADATA_ERROR = 1;
-const NOT_AUTHENTICATED = 3;
-const NOT_ALLOWED = 4;
-const TOPIC_NOT_FOUND = 11;
 
 const VALID_TOKEN = 'name a valid token in the configuration';
 const RIGHTS = 'configure a token of a role that has the rights produce and consume on the namespace';

@@ -12,7 +12,7 @@ import {
   type TopicsUpdate,
 } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
-import { defaultCodecs, systemClock } from '../platform/index.js';
+import { defaultCodecs, deferred, orAborted, systemClock } from '../platform/index.js';
 import { batchExchanges, createExchangeHandler, SharedLimit } from '../runtime/index.js';
 import { checkAccess, checkCluster, checkTopicOn, missingTopic } from './check.js';
 import type { Cluster } from './cluster.js';
@@ -289,10 +289,7 @@ export class Program {
     };
     await this.untilFaultless(() => checkAccess(namespace, cluster), signal);
     while (!signal.aborted) {
-      let end: () => void = () => undefined;
-      const ended = new Promise<void>((resolve) => {
-        end = resolve;
-      });
+      const { promise: ended, resolve: end } = deferred<void>();
       const watch = await client.watchTopics(namespace, {
         onUpdate: (update) => take(namesIn(update)),
         onClosed: () => end(),
@@ -300,7 +297,7 @@ export class Program {
       if (watch.type === 'opened') {
         this.obstacles.delete(take);
         take(namesIn(watch.first));
-        await Promise.race([ended, aborted(signal)]);
+        await orAborted(ended, signal).catch(() => undefined);
         watch.session.close();
       } else {
         const where = `namespace ${namespace} on cluster ${name}`;
@@ -317,8 +314,15 @@ export class Program {
     const states = new Map(Array.from(this.clusters, ([peer, cluster]) => [peer, cluster.state]));
     const channel = batchExchanges(statePeerChannel(name, states), { maxTopics: MAX_LAYOUTS_PER_CALL, lingerMs: 100 });
     const handler = createExchangeHandler((topic) => this.topics.get(topic)?.controller(name));
-    const lock = { client, topic: lockTopic, name: this.config.name };
+    let failure: string | undefined;
+    const onFailure = (reason: string) => {
+      if (reason !== failure && !this.stopping.signal.aborted)
+        this.say(`this process cannot lead cluster ${name} yet: ${reason}`);
+      failure = reason;
+    };
+    const lock = { client, topic: lockTopic, name: this.config.name, onFailure };
     for await (const leadership of leaderships(lock, this.stopping.signal)) {
+      failure = undefined;
       // Add 1, because the leader election numbers its terms from 0, but layout controllers expect terms from 1.
       const term = leadership.term + 1;
       this.say(`this process leads cluster ${name} (term ${term})`);
@@ -413,11 +417,4 @@ function isFault({ severity }: Finding): boolean {
 
 function namesIn(update: TopicsUpdate): readonly string[] {
   return update.type === 'snapshot' ? update.topics : update.added;
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

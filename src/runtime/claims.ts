@@ -4,7 +4,7 @@
  */
 import type { Segment } from '../core/layout/index.js';
 import { newRecord, recordOf } from '../core/replication/index.js';
-import { withSignals } from '../platform/index.js';
+import { orAborted, withSignals } from '../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../ports/index.js';
 import type { SegmentDriver } from './segment.js';
 import { storeClaim } from './session.js';
@@ -74,7 +74,7 @@ async function replicateClaimed(
   // process that was fenced releases the claim.
   const { waitingFor } = driver.status();
   const needsOperator = waitingFor.for === 'operator' && waitingFor.reason !== 'fenced';
-  if (needsOperator && how !== 'lost') await Promise.race([claim.ending, whenAborted(signal)]);
+  if (needsOperator && how !== 'lost') await orAborted(claim.ending, signal).catch(() => undefined);
   return false;
 }
 
@@ -88,13 +88,6 @@ async function untilAcknowledged(driver: SegmentDriver, clock: Clock, signal: Ab
     if (driver.isAcknowledged) return;
     await clock.sleep(waitMs, signal).catch(() => undefined);
   }
-}
-
-function whenAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }
 
 /** Reads the stored cursor of a segment, and gives it a new session number, which is higher than all stored ones. */

@@ -34,7 +34,7 @@ import type {
   SendResult,
   StoredEntry,
 } from '../ports/index.js';
-import { type ReadBackPorts, readBackSegment } from './read-back.js';
+import { readBackSegment } from './read-back.js';
 import { isRebuilt } from './rebuilt-source.js';
 import type { SharedLimit } from './shared-limit.js';
 
@@ -492,24 +492,16 @@ export class SegmentDriver {
   }
 
   private readBack(segmentId: number, checkpoint: SourcePosition | undefined, producer: RemoteProducer | undefined) {
-    return readBackSegment(
-      this.readBackPorts,
-      { segmentId, checkpoint, producer, layout: this.context.remoteLayout() },
-      this.ending.signal,
-      (entries) => this.progress(segmentId, entries),
-    ).finally(() => {
+    const { remote, cursors, source } = this.context;
+    const { session } = this.record;
+    const ports = { remote, cursors, sourceCluster: source.cluster, sourceSegmentId: this.segment.segmentId, session };
+    const range = { segmentId, checkpoint, producer, layout: this.context.remoteLayout() };
+    const onProgress = (entries: number) => {
+      this.readingBack = { segmentId, entries };
+    };
+    return readBackSegment(ports, range, this.ending.signal, onProgress).finally(() => {
       this.readingBack = undefined;
     });
-  }
-
-  private get readBackPorts(): ReadBackPorts {
-    const { remote, cursors, source } = this.context;
-    const { segmentId } = this.segment;
-    return { remote, cursors, sourceCluster: source.cluster, sourceSegmentId: segmentId, session: this.record.session };
-  }
-
-  private progress(segmentId: number, entries: number): void {
-    this.readingBack = { segmentId, entries };
   }
 
   private async recover({ segmentId, checkpoint }: Extract<SegmentEffect, { type: 'recover' }>): Promise<Recovery> {

@@ -158,3 +158,20 @@ it('the program stops although a cluster does not answer any more', async () => 
   await until(() => program.isReady);
   await program.stop();
 });
+
+it('the program logs once why it cannot get the leader lock of a cluster', async () => {
+  let refusals = 0;
+  const openProducer: Cluster['client']['openProducer'] = async ({ topic }) => {
+    if (topic === LOCK) refusals++;
+    return { type: 'refused', code: 4, message: 'no right to produce' };
+  };
+  const clusters = new Map([['east', await clusterOf('east', {}, { openProducer })]]);
+  const said: string[] = [];
+  const program = new Program(configOf('{ shop/orders/*: {} }'), clusters, (text) => said.push(text));
+  onTestFinished(() => program.stop());
+  await program.start();
+  await until(() => refusals === 2);
+  expect(said.filter((text) => text.includes('cannot lead cluster east'))).toEqual([
+    expect.stringContaining('no right to produce'),
+  ]);
+});

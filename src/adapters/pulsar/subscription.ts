@@ -2,7 +2,6 @@
  * Takes over an application's subscription, to read its backlog and acknowledge selected entries. An exclusive consumer on each
  * segment locks out the application's own consumers.
  */
-import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countMessages, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
@@ -36,7 +35,7 @@ const LOOK_MS = 200;
 export async function endsOf(options: PulsarTopicOptions, name: string): Promise<ReadonlyMap<number, SourcePosition>> {
   const ends = new Map<number, SourcePosition>();
   for (const [segmentId, topic] of await segmentTopicsOf(options)) {
-    const end = entryAt(await lastPositionOf(options.client, topic, `${name}.${randomUUID()}`));
+    const end = entryAt(await lastPositionOf(options.client, topic, name));
     if (end !== undefined) ends.set(segmentId, end);
   }
   return ends;

@@ -79,7 +79,7 @@ export class TopicCounter {
     for (const [segmentId, segment] of this.segments) {
       const topic = topics.get(segmentId);
       if (topic === undefined) continue;
-      const end = await lastPositionOf(this.options.client, topic, `${this.name}.${randomUUID()}`);
+      const end = await lastPositionOf(this.options.client, topic, this.name);
       for (let waitedMs = 0; !(await segment.hasReceived(end)); waitedMs += LOOK_MS) {
         if (waitedMs > WAIT_MS) throw new Error(`segment ${segmentId} delivers no more entries`);
         await sleep(LOOK_MS, undefined, { signal });

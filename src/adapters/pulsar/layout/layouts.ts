@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
-import { callHost, deferred, Notifier, systemClock } from '../../../platform/index.js';
+import { callHost, deferred, Notifier, orAborted, systemClock } from '../../../platform/index.js';
 import type { Clock, LayoutReader } from '../../../ports/index.js';
 import {
   type Closed,
@@ -35,7 +35,6 @@ export class PulsarLayouts implements LayoutReader {
   private readonly clock: Clock;
   private readonly changes = new Notifier();
   private readonly closing = new AbortController();
-  private readonly closed: Promise<undefined>;
   private following: Promise<void> | undefined;
   private current: Layout | undefined;
   /** The last known layout. It is kept when the topic is deleted, to recognise a new topic with the same name. */
@@ -50,9 +49,6 @@ export class PulsarLayouts implements LayoutReader {
 
   constructor(private readonly options: PulsarLayoutsOptions) {
     this.clock = options.clock ?? systemClock;
-    this.closed = new Promise((resolve) => {
-      this.closing.signal.addEventListener('abort', () => resolve(undefined), { once: true });
-    });
   }
 
   /** The last known layout, even if no broker is connected now. */
@@ -138,9 +134,7 @@ export class PulsarLayouts implements LayoutReader {
       else {
         retryMs = RETRY_INITIAL_MS;
         // Wait until the layout watch ends or `close` is called. A watch that we close ourselves emits no end event.
-        const closed = await Promise.race([ended.closed, this.closed]);
-        if (closed === undefined) return;
-        this.failure = reasonOf(closed);
+        this.failure = reasonOf(await orAborted(ended.closed, signal));
         this.session = undefined;
       }
       this.changes.wake();

@@ -10,6 +10,7 @@ import type { Clock } from '../../../ports/index.js';
 
 /** Error codes of the broker that callers may need to distinguish. */
 export const SERVER_ERROR = {
+  metadata: 1,
   authentication: 3,
   authorization: 4,
   /** Another consumer has the exclusive subscription, or the topic has its maximum of consumers. The message says which. */

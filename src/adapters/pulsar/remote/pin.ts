@@ -3,7 +3,6 @@
  * exclusive consumer advances the pin. This consumer receives no entries, but stays connected so that the subscription does not
  * expire. The consumer is closed once its segment is sealed and fully acknowledged.
  */
-import { randomUUID } from 'node:crypto';
 import { comparePositions } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
@@ -109,7 +108,7 @@ export class TopicPin implements RemotePin {
     const { client, subscription, topics } = this.place;
     const topic = await topics.of(segmentId);
     if (topic === undefined) return undefined;
-    return entryAt(await lastPositionOf(client, topic, `${subscription}.${randomUUID()}`));
+    return entryAt(await lastPositionOf(client, topic, subscription));
   }
 
   async whileIdle(signal: AbortSignal): Promise<void> {

@@ -223,7 +223,7 @@ export class Feed {
    */
   private async hasEnded(): Promise<boolean> {
     const { client, clock, topic, readerName } = this.options;
-    this.end ??= await lastPositionOf(client, topic, `${readerName}.${randomUUID()}`);
+    this.end ??= await lastPositionOf(client, topic, readerName);
     this.acknowledge();
     const told = await this.reader?.lastMessageId();
     if (told?.type === 'answered') {
@@ -322,13 +322,9 @@ export class Feed {
  * opens a reader at the end of the topic, and returns the higher of both positions. An entry id of -1 is before the first entry
  * of a ledger.
  */
-export async function lastPositionOf(
-  client: PulsarClient,
-  topic: string,
-  subscription: string,
-): Promise<EntryPosition> {
+export async function lastPositionOf(client: PulsarClient, topic: string, readerName: string): Promise<EntryPosition> {
   const result = await client.subscribe(
-    { topic, subscription, durable: false, from: LATEST },
+    { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from: LATEST },
     { onEntry: () => undefined, onClosed: () => undefined },
   );
   if (result.type !== 'subscribed') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(result)}`);

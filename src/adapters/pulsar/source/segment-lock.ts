@@ -2,7 +2,6 @@
  * Ownership of one source segment. An exclusive consumer locks out other processes and acknowledges entries. The entries
  * themselves are fetched by a separate reader.
  */
-import { randomUUID } from 'node:crypto';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { deferred } from '../../../platform/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
@@ -51,7 +50,7 @@ export class SegmentLock {
   async lastPosition(): Promise<EntryPosition | undefined> {
     const { client, topic, readerName } = this.options;
     const known = later(this.feed.newest, await this.markDelete());
-    return later(known, await lastPositionOf(client, topic, `${readerName}.${randomUUID()}`));
+    return later(known, await lastPositionOf(client, topic, readerName));
   }
 
   handedOut(position: SourcePosition): void {
