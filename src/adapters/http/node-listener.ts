@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isUrl } from '../../platform/index.js';
+import { parseUrl } from '../../platform/index.js';
 
 /**
  * How long the server keeps reading and discarding a request body after an early response, in milliseconds. Then it closes the
@@ -55,7 +55,7 @@ function requestOf(req: IncomingMessage, res: ServerResponse, signal: AbortSigna
   const headers = new Headers();
   for (let i = 0; i + 1 < rawHeaders.length; i += 2) headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
   const origin = `http://${req.headers.host ?? 'localhost'}`;
-  const address = isUrl(url, origin) ? new URL(url, origin) : new URL('http://localhost/');
+  const address = parseUrl(url, origin) ?? new URL('http://localhost/');
   const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(req, res);
   return new Request(address, { method, headers, body, signal, duplex: 'half' });
 }

@@ -11,7 +11,7 @@ import {
   readExchangeResults,
 } from '../../core/convergence/index.js';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
-import { isUrl, withSignals } from '../../platform/index.js';
+import { parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
@@ -210,8 +210,7 @@ export function checkedPeer(name: string, { url: address, token, allowedHosts = 
     throw new IsthmusError('invalidArgument', `peers.${name}.${rule}`);
   };
   // The error does not quote the URL, because a URL may contain a credential.
-  if (!isUrl(address)) return refuse('url is not an absolute URL');
-  const url = new URL(address);
+  const url = parseUrl(address) ?? refuse('url is not an absolute URL');
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     refuse(`url is of scheme ${url.protocol}, not http: or https:`);
   if (url.username !== '' || url.password !== '') refuse('url contains a credential; set `token` instead');

@@ -1,7 +1,7 @@
 /** Gets tokens from an OAuth2 server with the client credentials grant, as Pulsar's own clients do. */
 
 import { messageOf } from '../../core/errors.js';
-import { isUrl, systemClock } from '../../platform/index.js';
+import { parseUrl, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 
 export interface OAuth2Options {
@@ -59,7 +59,7 @@ export function oauth2Token(options: OAuth2Options): () => Promise<string> {
 async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2Options) {
   const description = await ask(`${issuerUrl.replace(/\/+$/, '')}/.well-known/openid-configuration`, {});
   const endpoint = String(description.token_endpoint);
-  if (!isUrl(endpoint) || new URL(endpoint).protocol !== new URL(issuerUrl).protocol) {
+  if (parseUrl(endpoint)?.protocol !== new URL(issuerUrl).protocol) {
     throw new Error(`its token_endpoint is ${endpoint}: a URL with the protocol of the issuer is needed`);
   }
   const { clientId, clientSecret } = await credentials();

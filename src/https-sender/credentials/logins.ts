@@ -31,8 +31,14 @@ export class RemoteLogin {
 }
 
 function isBelow(base: string, requestUrl: string): boolean {
-  if (!URL.canParse(requestUrl)) return false;
-  const [own, asked] = [new URL(base), new URL(requestUrl)];
+  let asked: URL;
+  // Avoid `URL.canParse`: after some thousand calls, Node 20 refuses valid URLs with letters such as `ß`.
+  try {
+    asked = new URL(requestUrl);
+  } catch {
+    return false;
+  }
+  const own = new URL(base);
   const isWithin = asked.pathname.startsWith(own.pathname.endsWith('/') ? own.pathname : `${own.pathname}/`);
   return asked.origin === own.origin && asked.username === '' && asked.password === '' && isWithin;
 }

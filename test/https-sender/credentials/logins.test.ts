@@ -80,4 +80,10 @@ describe('B75 (redirect): the URLs that get a login', () => {
   ])('the login is sent to "%s" only if this is a URL of the remote', (url, goes) => {
     expect(refusal(() => login.authorizationFor(url))).toBe(goes ? undefined : 'invalidArgument');
   });
+
+  it('a URL with a Latin-1 letter still gets the login after Node has optimised the check', () => {
+    const own = new RemoteLogin({ ...BINDING, url: 'https://xn--strae-oqa.example' }, 'a password', '');
+    const headers = Array.from({ length: 50_000 }, () => own.authorizationFor('https://straße.example/v1/users'));
+    expect(new Set(headers).size).toBe(1);
+  });
 });

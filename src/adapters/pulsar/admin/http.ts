@@ -6,7 +6,7 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
-import { isUrl } from '../../../platform/index.js';
+import { parseUrl } from '../../../platform/index.js';
 
 export interface AdminOptions {
   /**
@@ -260,7 +260,8 @@ export function saidIn(text: string): string {
 
 function originOf(text: string): URL {
   const isForm = /^https?:\/\/[^/?#@\s]+\/?$/.test(text);
-  if (isForm && isUrl(text)) return new URL(text);
+  const url = parseUrl(text);
+  if (isForm && url !== undefined) return url;
   throw new IsthmusError(
     'invalidArgument',
     `admin URL ${show(text.replace(/\/\/[^/@]*@/, '//...@'))}: http(s)://host[:port] without a path or credentials is needed`,

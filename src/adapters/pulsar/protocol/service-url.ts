@@ -1,7 +1,7 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
 
 import { IsthmusError, show } from '../../../core/errors.js';
-import { isUrl } from '../../../platform/index.js';
+import { parseUrl } from '../../../platform/index.js';
 
 export interface ServiceUrl {
   readonly tls: boolean;
@@ -28,7 +28,7 @@ const SCHEMES = new Map([
 
 /** Parses the URL of a broker. Returns undefined for any other text. */
 export function parseServiceUrl(text: string): ServiceUrl | undefined {
-  const url = isUrl(text) ? new URL(text) : undefined;
+  const url = parseUrl(text);
   const scheme = url && SCHEMES.get(url.protocol);
   if (url === undefined || scheme === undefined || url.hostname === '' || !isBare(url)) return undefined;
   const port = url.port === '' ? scheme.port : Number(url.port);
