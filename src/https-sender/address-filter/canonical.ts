@@ -4,7 +4,7 @@
  */
 import { posix } from 'node:path';
 import { IsthmusError } from '../../core/errors.js';
-import { type AddressBytes, formatAddress, parseAddress } from './address.js';
+import { formatAddress, parseAddress } from './address.js';
 import { formsOf } from './forms.js';
 
 const MAX_URL_BYTES = 2048;
@@ -76,7 +76,7 @@ export function canonicalHost(text: string): string | undefined {
 }
 
 function canonicalIPv6Host(text: string): string | undefined {
-  const bytes: AddressBytes | undefined = text.includes(':') ? parseAddress(text) : undefined;
+  const bytes = text.includes(':') ? parseAddress(text) : undefined;
   const [outermost] = bytes === undefined ? [] : formsOf(bytes);
   return outermost && formatAddress(outermost);
 }

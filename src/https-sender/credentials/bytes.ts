@@ -1,6 +1,6 @@
 /** Encodings for encrypted credentials. Each value has exactly one encoded form. */
 
-/** Concatenates strings as UTF-8, each prefixed with its byte length (32 bits, big-endian), so that `ab|c` and `a|bc` differ. */
+/** Decodes padded standard base64. Returns undefined for any other value. */
 export function fromBase64(text: unknown): Buffer | undefined {
   if (typeof text !== 'string') return undefined;
   const bytes = Buffer.from(text, 'base64');

@@ -50,14 +50,10 @@ export class RemoteLogins {
   readonly #keys: CredentialKeys;
   /** Caches decrypted logins, keyed by the encrypted password together with the remote's properties. */
   #known = new Map<string, Login>();
-  #decrypts = 0;
+  decrypts = 0;
 
   constructor(keys: CredentialKeys) {
     this.#keys = keys;
-  }
-
-  get decrypts(): number {
-    return this.#decrypts;
   }
 
   /** Returns each remote's login, or why it cannot be decrypted, by remote name. Evicts all other logins from the cache. */
@@ -76,7 +72,7 @@ export class RemoteLogins {
   }
 
   #login({ binding, envelope }: SealedRemote): Login {
-    this.#decrypts++;
+    this.decrypts++;
     const opened = this.#keys.open(binding, envelope);
     return opened.type === 'failed' ? opened.reason : new RemoteLogin(binding, opened.password, opened.fingerprint);
   }

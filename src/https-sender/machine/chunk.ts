@@ -9,7 +9,7 @@ const CLOSING = ']}';
 const ITEM_BYTES = 24;
 
 /** A request body with records. Each body has its own buffer, because it may still be in flight when the next one is built. */
-export interface Chunk {
+interface Chunk {
   readonly body: Uint8Array;
   readonly count: number;
 }
@@ -58,10 +58,6 @@ export class ByteCap {
   }
 
   accepted(): void {
-    if (this.bytes >= MAX_CHUNK_BYTES) {
-      this.streak = 0;
-      return;
-    }
     if (++this.streak < STREAK) return;
     this.streak = 0;
     this.bytes = Math.min(MAX_CHUNK_BYTES, this.bytes * 2);

@@ -10,6 +10,6 @@ export * from './member-check.js';
 export * from './node-sender.js';
 export * from './partition-report.js';
 export * from './ports.js';
-export { MAX_QUEUES, type SourceRecord } from './record.js';
+export { MAX_QUEUES, recordBytes, type SourceRecord } from './record.js';
 export { type LookupState, SENDER_STATES, type SenderState, type StalledState } from './states.js';
 export * from './unshipped.js';

@@ -5,7 +5,7 @@
  */
 import { produceRequest } from './answers.js';
 import type { Capabilities } from './capabilities.js';
-import { ByteCap, type Chunk, compressIfWorthwhile, cutChunk } from './chunk.js';
+import { ByteCap, compressIfWorthwhile, cutChunk } from './chunk.js';
 import { type SendItem, sendItem } from './encode.js';
 import { type Plan, without } from './plan.js';
 import type { HttpOutcome } from './ports.js';
@@ -99,7 +99,7 @@ export class KeyQueue implements CheckAsker {
     this.sender.hub.run(this);
   }
 
-  advance(count: number): void {
+  private advance(count: number): void {
     this.mark = this.items[this.head + count - 1]?.record.offset;
     this.head += count;
     this.plan = without(this.plan, count);
@@ -119,12 +119,15 @@ export class KeyQueue implements CheckAsker {
     this.notBeforeMs = hub.nowMs + this.backoffMs * (1 - hub.random.next());
   }
 
-  resetBackoff(): void {
+  accepted(count: number): void {
+    this.cap.accepted();
     this.backoffMs = 0;
     this.notBeforeMs = 0;
+    this.advance(count);
+    this.sender.accepted();
   }
 
-  private get remote() {
+  get remote() {
     return this.sender.link.remote;
   }
 
@@ -215,17 +218,14 @@ export class KeyQueue implements CheckAsker {
     const { nowMs } = sender.hub;
     const waitedMs = nowMs - (this.waitsForSlotSinceMs ?? nowMs);
     this.waitsForSlotSinceMs = undefined;
-    const answered = (outcome: HttpOutcome, isCurrent: boolean) => this.answered(chunk, encoding, outcome, isCurrent);
-    remote.request(request, answered, { waitedMs });
-  }
-
-  private answered(chunk: Chunk, encoding: 'zstd' | undefined, outcome: HttpOutcome, isCurrent: boolean): void {
-    this.isBusy = false;
-    this.isChecked = false;
-    this.remote.slots.leave(this);
-    const { count } = chunk;
-    this.act(this, { outcome, count, compressed: encoding !== undefined }, isCurrent);
-    this.sender.hub.run(this);
+    const answered = (outcome: HttpOutcome, isCurrent: boolean) => {
+      this.isBusy = false;
+      this.isChecked = false;
+      remote.slots.leave(this);
+      this.act(this, { outcome, count: chunk.count, compressed: compressed !== undefined }, isCurrent);
+      sender.hub.run(this);
+    };
+    remote.request(request, answered, waitedMs);
   }
 
   /** Suspends this send queue until `atMs`, buffering its unsent records and freeing its request slot. Always returns false. */
@@ -241,8 +241,7 @@ export class KeyQueue implements CheckAsker {
    */
   private hold(untilMs: number | undefined): boolean {
     if (this.heldBytes !== undefined) return true;
-    const { sender } = this;
-    const { unsent } = this;
+    const { sender, unsent } = this;
     const bytes = unsent.reduce((sum, { record }) => sum + recordBytes(record), 0);
     if (!sender.hub.hold(bytes)) {
       sender.endUntil(untilMs);

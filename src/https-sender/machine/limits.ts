@@ -1,27 +1,21 @@
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
 import type { StoredLimits } from './ports.js';
 
-const BOUNDS = Object.freeze({
-  maxInFlight: { least: 1, most: 256, default: 16 },
-  requestTimeoutMs: { least: 5_000, most: 120_000, default: 30_000 },
-  checkIntervalMs: { least: 10_000, most: 3_600_000, default: 60_000 },
-  idleConnTimeoutMs: { least: 1_000, most: 300_000, default: 30_000 },
-  connMaxAgeMs: { least: 10_000, most: 3_600_000, default: 300_000 },
-});
-
 export const DEFAULT_LIMITS: StoredLimits = Object.freeze({
-  maxInFlight: BOUNDS.maxInFlight.default,
-  requestTimeoutMs: BOUNDS.requestTimeoutMs.default,
-  checkIntervalMs: BOUNDS.checkIntervalMs.default,
-  idleConnTimeoutMs: BOUNDS.idleConnTimeoutMs.default,
-  connMaxAgeMs: BOUNDS.connMaxAgeMs.default,
+  maxInFlight: 16,
+  requestTimeoutMs: 30_000,
+  checkIntervalMs: 60_000,
+  idleConnTimeoutMs: 30_000,
+  connMaxAgeMs: 300_000,
   compression: 'none',
 });
 
 export function checkLimits(limits: StoredLimits): StoredLimits {
-  for (const [name, { least, most }] of Object.entries(BOUNDS)) {
-    checkInteger(name, limits[name as keyof typeof BOUNDS], least, most);
-  }
+  checkInteger('maxInFlight', limits.maxInFlight, 1, 256);
+  checkInteger('requestTimeoutMs', limits.requestTimeoutMs, 5_000, 120_000);
+  checkInteger('checkIntervalMs', limits.checkIntervalMs, 10_000, 3_600_000);
+  checkInteger('idleConnTimeoutMs', limits.idleConnTimeoutMs, 1_000, 300_000);
+  checkInteger('connMaxAgeMs', limits.connMaxAgeMs, 10_000, 3_600_000);
   const { compression } = limits;
   if (compression === 'none' || compression === 'zstd') return limits;
   throw new IsthmusError('invalidArgument', `compression ${show(compression)}: it must be none or zstd`);

@@ -20,7 +20,7 @@ export class Link {
   constructor(
     public record: StoredLink,
     readonly remote: RemoteShare,
-    private readonly hub: Hub,
+    hub: Hub,
   ) {
     const told = (hasResumed: boolean) => {
       if (hasResumed) return this.changed();
@@ -37,11 +37,6 @@ export class Link {
   changed(): void {
     this.check.hurry();
     for (const sender of this.senders) sender.changed();
-  }
-
-  accepted(): void {
-    this.lastSuccessMs = this.hub.nowMs;
-    this.check.accepted();
   }
 
   isSkipped(partition: number, offset: number): boolean {

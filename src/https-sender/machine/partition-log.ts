@@ -36,10 +36,6 @@ export class PartitionLog implements Runnable {
     this.hub.touch(this.sender);
   }
 
-  end(): void {
-    this.hub.agenda.delete(this);
-  }
-
   blocked(offset: number, state: StalledState, status: number | undefined): void {
     if (this.blockedOffsets.has(offset)) return;
     this.blockedOffsets.add(offset);
@@ -67,9 +63,7 @@ export class PartitionLog implements Runnable {
     }
     this.told = state;
     this.toldMs = nowMs;
-    const { remote } = this.link;
-    const entry = { type: 'stalled', level, remote: remote.name, state } as const;
-    this.log(status === undefined ? entry : { ...entry, status });
+    this.log({ type: 'stalled', level, remote: this.link.remote.name, state, ...(status !== undefined && { status }) });
   }
 
   log(entry: PartitionLogEntry): void {

@@ -269,7 +269,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     health.leave(this);
     health.handBack(this);
     this.link.check.leave(this);
-    this.log.end();
+    this.hub.agenda.delete(this.log);
     this.link.senders.delete(this);
     this.hub.agenda.delete(this);
     this.hub.emit({ type: 'detached', sender: this.name });
@@ -291,7 +291,8 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
 
   accepted(): void {
     this.lastSuccessMs = this.hub.nowMs;
-    this.link.accepted();
+    this.link.lastSuccessMs = this.hub.nowMs;
+    this.link.check.accepted();
     this.clearStall();
   }
 

@@ -55,12 +55,9 @@ export class RemoteShare {
   }
 
   /** Sends a request with the current credential. `isCurrent` is false if the credential changed before the answer arrived. */
-  request(
-    request: SenderRequest,
-    answered: (outcome: HttpOutcome, isCurrent: boolean) => void,
-    { waitedMs = 0, timeoutMs = this.limits.requestTimeoutMs } = {},
-  ): void {
+  request(request: SenderRequest, answered: (outcome: HttpOutcome, isCurrent: boolean) => void, waitedMs = 0): void {
     const { credential } = this;
+    const timeoutMs = this.limits.requestTimeoutMs;
     this.hub.request({ remote: this.name, credential, request, timeoutMs, waitedMs }, (outcome) => {
       const code = outcome.type === 'answer' ? String(outcome.status) : 'error';
       if (outcome.type !== 'notSent') count(this.counters.remoteRequestsTotal, code);

@@ -14,13 +14,12 @@ import {
 import { count, type LinkCounters } from './counters.js';
 import type { Hub } from './hub.js';
 import type { HttpOutcome, StoredLink } from './ports.js';
-import type { FailedAnswer, RemoteFailure, Runnable } from './remote-health.js';
+import type { FailedAnswer, Runnable } from './remote-health.js';
 import type { RemoteShare } from './remote-share.js';
 import { type Condition, stateOfClass } from './states.js';
 
 export const STOP_RETRY_MS = 30_000;
 const ERROR_RETRY_MS = 30_000;
-const SHORTEST_INTERVAL_MS = 1_000;
 const JITTER = 0.2;
 
 /** A send queue or a partition sender that waits for a check of the target topic. */
@@ -37,10 +36,6 @@ export function judgeTarget(listing: ChildrenListing, recordedId: string, descri
   const id = listing.topicId ?? (describedId === '' ? undefined : describedId);
   return id !== undefined && id !== recordedId ? 'target_replaced' : 'fine';
 }
-
-type CheckResult =
-  | { readonly type: 'verdict'; readonly verdict: TargetVerdict }
-  | { readonly type: 'failed'; readonly class: ReadClass; readonly answer: FailedAnswer; readonly wasSent: boolean };
 
 /** Errors of a target topic check that still prove that the target server is reachable. */
 const REACHED: ReadonlySet<ReadClass> = new Set(['forbidden', 'target_missing', 'redirect_refused', 'unknown']);
@@ -102,7 +97,7 @@ export class TargetCheck {
       if (this.hub.nowMs < this.dueMs) return true;
       this.start(asker);
     }
-    const mustWait = this.mustBeAwaited();
+    const mustWait = this.stop !== undefined || this.next.key !== this.key;
     // Remove a caller from the waiting list once it may send. Otherwise a later wake-up would make it send its records twice.
     if (mustWait) this.waiting.add(asker);
     else this.waiting.delete(asker);
@@ -117,54 +112,35 @@ export class TargetCheck {
     return `${this.remote.credential} ${this.remote.health.epoch} ${this.link().targetId}`;
   }
 
-  private mustBeAwaited(): boolean {
-    return this.stop !== undefined || this.next.key !== this.key;
-  }
-
   private start(starter: CheckAsker): void {
     this.running = { key: this.key, starter, wasHealthy: this.remote.health.isGood };
     const { topic } = this.link();
     this.remote.request(listingRequest(topic), (outcome, isCurrent) => {
       const listing = childrenListing(outcome);
-      if (listing === undefined) return this.ended(this.failure(outcome), isCurrent);
-      if (listing.hasRemoteChild || listing.topicId !== undefined) return this.found(listing, isCurrent);
+      if (listing === undefined) return this.ended(outcome, isCurrent);
+      const judge = (describedId?: string) => judgeTarget(listing, this.link().targetId, describedId);
+      if (listing.hasRemoteChild || listing.topicId !== undefined) return this.ended(judge(), isCurrent);
       this.remote.request(describeRequest(topic), (described, isStillCurrent) => {
         const found = described.type === 'answer' && described.status === 200 ? jsonObject(described) : undefined;
-        if (found === undefined) return this.ended(this.failure(described), isStillCurrent);
-        this.found(listing, isStillCurrent, typeof found.id === 'string' ? found.id : '');
+        if (found === undefined) return this.ended(described, isStillCurrent);
+        this.ended(judge(typeof found.id === 'string' ? found.id : ''), isStillCurrent);
       });
     });
   }
 
-  private found(listing: ChildrenListing, isCurrent: boolean, describedId?: string): void {
-    this.ended({ type: 'verdict', verdict: judgeTarget(listing, this.link().targetId, describedId) }, isCurrent);
-  }
-
-  /** An HTTP 200 response with an invalid body is attributed to a proxy (error class `edge`), not to the target server. */
-  private failure(outcome: HttpOutcome): CheckResult {
-    const answer = outcome.type === 'answer' ? outcome : undefined;
-    return {
-      type: 'failed',
-      class: readClass(outcome) ?? 'edge',
-      answer: { retryAfterMs: answer?.retryAfterMs, status: answer?.status },
-      wasSent: outcome.type !== 'notSent' && outcome.type !== 'refused',
-    };
-  }
-
-  private ended(result: CheckResult, isCurrent: boolean): void {
+  /** Ends the check with its verdict, or with the outcome of the request that failed. */
+  private ended(result: TargetVerdict | HttpOutcome, isCurrent: boolean): void {
     const { running, stop } = this;
     if (running === undefined) return;
     this.running = undefined;
     const askers = [...this.waiting];
     this.waiting.clear();
-    if (this.stop !== undefined) this.stop.dueMs = this.hub.nowMs + STOP_RETRY_MS;
-    if (result.type === 'verdict') this.take(result.verdict);
-    else if (isCurrent && (result.wasSent || result.class === 'destination_refused'))
-      this.fail(result.class, result.answer);
-    const isReached = result.type === 'verdict' || REACHED.has(result.class);
-    if (isReached) this.plan(running.key, this.intervalMs * (1 - JITTER + 2 * JITTER * this.hub.random.next()));
-    this.tellHealth(result, isReached, [running.starter, ...askers], isCurrent);
-    if (!isReached && result.type === 'failed') this.owe(running, result);
+    const prober = askers.find((one) => this.remote.health.isProber(one)) ?? running.starter;
+    if (stop !== undefined) stop.dueMs = this.hub.nowMs + STOP_RETRY_MS;
+    if (typeof result === 'string') {
+      this.take(result);
+      this.reached(running, prober, isCurrent);
+    } else this.requestFailed(running, prober, result, isCurrent);
     this.hasAccepted = false;
     this.told(stop !== undefined && this.stop === undefined);
     for (const asker of askers) asker.checked();
@@ -188,46 +164,38 @@ export class TargetCheck {
     count(this.remote.counters.remoteErrorsTotal, name);
   }
 
+  private requestFailed(running: Running, asker: CheckAsker, outcome: HttpOutcome, isCurrent: boolean): void {
+    const { health, limits } = this.remote;
+    // An HTTP 200 response with an invalid body is attributed to a proxy (error class `edge`), not to the target server.
+    const name = readClass(outcome) ?? 'edge';
+    const answer = outcome.type === 'answer' ? outcome : {};
+    if (isCurrent && outcome.type !== 'notSent') this.fail(name, answer);
+    if (REACHED.has(name)) return this.reached(running, asker, isCurrent);
+    const wasSent = outcome.type !== 'notSent' && outcome.type !== 'refused';
+    const failure = name === 'auth_failed' || name === 'throttled' || name === 'tls_failed' ? name : 'unavailable';
+    if (!isCurrent || !wasSent) {
+      if (!asker.hasRecords || !isCurrent) health.handBack(asker);
+    } else if (failure !== 'unavailable' || (health.isProber(asker) && !asker.hasRecords)) {
+      health.failed(asker, failure, this.hub.nowMs, answer);
+    }
+    // Postpone the check, so that records can be sent meanwhile. The check is not postponed if its request was sent and the
+    // circuit breaker was open at the start or end of the check.
+    if (wasSent && !(running.wasHealthy && health.isGood)) return;
+    this.plan(running.key, Math.min(limits.checkIntervalMs, ERROR_RETRY_MS));
+  }
+
   /**
-   * Postpones a target topic check that could not reach the server, so that records can be sent meanwhile. The check is not
-   * postponed if its request was sent and the circuit breaker was open at the start or end of the check.
+   * Plans the next check, and tells the circuit breaker that the server has answered. If records are waiting, a successful check
+   * is not enough to close the breaker: the target server must also accept the records.
    */
-  private owe({ key, wasHealthy }: Running, { wasSent }: { readonly wasSent: boolean }): void {
-    if (wasSent && !(wasHealthy && this.remote.health.isGood)) return;
-    this.plan(key, Math.min(this.intervalMs, ERROR_RETRY_MS));
+  private reached({ key }: Running, asker: CheckAsker, isCurrent: boolean): void {
+    const { health, limits } = this.remote;
+    this.plan(key, limits.checkIntervalMs * (1 - JITTER + 2 * JITTER * this.hub.random.next()));
+    if (!isCurrent) health.handBack(asker);
+    else if (!asker.hasRecords) health.succeeded(asker);
   }
 
   private plan(key: string, inMs: number): void {
     this.next = { key, atMs: this.hub.nowMs + inMs };
   }
-
-  /**
-   * Reports the result of a target topic check to the remote's circuit breaker. If records are waiting, a successful check is not
-   * enough to close the breaker: the target server must also accept the records.
-   */
-  private tellHealth(result: CheckResult, isReached: boolean, askers: readonly CheckAsker[], isCurrent: boolean): void {
-    const { health } = this.remote;
-    const asker = askers.find((one) => health.isProber(one)) ?? (askers[0] as CheckAsker);
-    if (isReached) {
-      if (!isCurrent) health.handBack(asker);
-      else if (!asker.hasRecords) health.succeeded(asker);
-      return;
-    }
-    if (result.type !== 'failed') return;
-    const failure = remoteFailure(result.class);
-    if (!isCurrent || !result.wasSent || failure === undefined) {
-      if (!asker.hasRecords || !isCurrent) health.handBack(asker);
-    } else if (failure !== 'unavailable' || (health.isProber(asker) && !asker.hasRecords)) {
-      health.failed(asker, failure, this.hub.nowMs, result.answer);
-    }
-  }
-
-  private get intervalMs(): number {
-    return Math.max(this.remote.limits.checkIntervalMs, SHORTEST_INTERVAL_MS);
-  }
-}
-
-function remoteFailure(name: ReadClass): RemoteFailure | undefined {
-  if (name === 'auth_failed' || name === 'throttled' || name === 'tls_failed') return name;
-  return name === 'destination_refused' ? undefined : 'unavailable';
 }

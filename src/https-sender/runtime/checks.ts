@@ -3,29 +3,22 @@
  * allowlist, results contain only the failure category, so that users cannot use the checks to scan the network.
  */
 import {
-  type CheckWarning,
   checkMember,
   foldChecks,
   type MemberCheck,
   type MemberReport,
   type RemoteLookup,
+  type SenderRequest,
 } from '../machine/index.js';
-import { type LinkRefusal, refused, type ShownReport } from './link-answers.js';
+import { DONE, type LinkAnswer, type LinkRefusal, refused, type ShownReport } from './link-answers.js';
 import type { Members } from './members.js';
 import type { SenderParts } from './parts.js';
-import type { HttpsTransport } from './transport.js';
 
 const PACE_MS = 5_000;
 const MEMBER_MS = 15_000;
 const FAN_OUT_MS = 20_000;
 
-export interface PassedCheck {
-  readonly type: 'passed';
-  /** The ID of the target topic; empty if the target server has no topic IDs. */
-  readonly targetId: string;
-  readonly warnings: readonly CheckWarning[];
-  readonly reports: readonly ShownReport[];
-}
+export type PassedCheck = Required<Exclude<LinkAnswer, LinkRefusal>>;
 
 export class Checks {
   /** Maps each remote to the start time of its last connection test, or to `running` while a test is in progress. */
@@ -51,8 +44,7 @@ export class Checks {
     const ports = {
       ...{ lookup, hasAllowedHosts, nowMs },
       dialMs: () => transport.dials.get(remote)?.lastDialMs,
-      send: (request: Parameters<HttpsTransport['send']>[2]) =>
-        transport.send(remote, credential, request, Math.max(1, endMs - clock.now())),
+      send: (request: SenderRequest) => transport.send(remote, credential, request, Math.max(1, endMs - clock.now())),
     };
     try {
       return await checkMember(node, ports, check);
@@ -77,7 +69,7 @@ export class Checks {
     const found = answers.filter((report) => report !== undefined);
     const reports = hasAllowedHosts ? found : found.map(shownToAll);
     const folded = foldChecks(names, found, check.credentialVersion);
-    if (folded.passed) return { type: 'passed', targetId: folded.targetId, warnings: folded.warnings, reports };
+    if (folded.passed) return { ...DONE, targetId: folded.targetId, warnings: folded.warnings, reports };
     const { status, members, class: failed } = folded;
     const wait = failed === 'throttled' ? { retryAfterMs: PACE_MS } : {};
     return { ...refused(status, `a check failed: ${failed}`), class: failed, members, reports, ...wait };

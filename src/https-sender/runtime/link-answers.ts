@@ -31,6 +31,8 @@ export interface LinkRefusal {
   readonly reports?: readonly ShownReport[];
 }
 
+export const DONE = { type: 'done', status: 200, warnings: [], reports: [] } as const;
+
 export function refused(status: number, reason: string): LinkRefusal {
   return { type: 'refused', status, reason };
 }

@@ -8,7 +8,7 @@ import { checkPauseReason, checkRemoteName } from '../credentials/index.js';
 import { attachRefusal, attachWarnings, type CheckWarning, checkTopicName, MAX_QUEUES } from '../machine/index.js';
 import type { LinkWrite, ParentTopic, StartMode, StoredLink } from '../ports/index.js';
 import type { Checks, PassedCheck } from './checks.js';
-import { type LinkAnswer, type LinkRefusal, refused } from './link-answers.js';
+import { DONE, type LinkAnswer, type LinkRefusal, refused } from './link-answers.js';
 import type { Members } from './members.js';
 import type { SenderParts } from './parts.js';
 import type { RegistryFollower } from './registry-follower.js';
@@ -38,8 +38,6 @@ export interface TestRequest {
   readonly topic: string;
   readonly parent: string;
 }
-
-const DONE = { type: 'done', status: 200, warnings: [], reports: [] } as const;
 
 export class LinkWrites {
   constructor(

@@ -107,10 +107,10 @@ export class PartitionSenders {
     const { cursors, clock, log, signal } = this.parts;
     const { sender, link, partition } = place;
     const { child, parent, attachEpoch } = link;
-    while (this.places.has(sender) && place.state === 'loading') {
+    while (this.places.has(sender)) {
       try {
         const written = await cursors.read(child, attachEpoch, partition);
-        if (!this.places.has(sender) || place.state !== 'loading') return;
+        if (!this.places.has(sender)) return;
         // A partition that was added after the replication link was created starts at offset 0.
         const offset = written ?? link.startOffsets[partition] ?? 0;
         this.machine.tell({ type: 'attach', sender, child, partition, offset });

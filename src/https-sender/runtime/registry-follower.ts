@@ -9,7 +9,7 @@ import type { SenderParts } from './parts.js';
 export class RegistryFollower {
   readonly remotes = new Map<string, StoredRemote>();
   readonly links = new Map<string, StoredLink>();
-  private readonly decrypted: RemoteLogins;
+  readonly decrypted: RemoteLogins;
   private logins: ReturnType<RemoteLogins['of']> = new Map();
   /** The names of remotes with invalid settings. They are ignored until their settings change. */
   private readonly unusable = new Set<string>();
@@ -50,19 +50,16 @@ export class RegistryFollower {
     if (!securityOn || legacyAuth) return { state: 'node_insecure' };
     const remote = this.remotes.get(name);
     if (remote === undefined || this.unusable.has(name)) return { state: 'remote_missing' };
-    if (!(this.logins.get(name) instanceof RemoteLogin)) return { state: 'credential_unreadable' };
+    if (this.login(name) === undefined) return { state: 'credential_unreadable' };
     const { credentialVersion, limits } = remote;
     const compression = this.canCompress() ? limits.compression : 'none';
     return { state: 'ready', remoteId: remote.binding.id, credentialVersion, limits: { ...limits, compression } };
   }
 
-  fingerprint(name: string): string | undefined {
+  /** The decrypted credential of a remote; undefined if this node cannot decrypt it. */
+  login(name: string): RemoteLogin | undefined {
     const login = this.logins.get(name);
-    return login instanceof RemoteLogin ? login.fingerprint : undefined;
-  }
-
-  get decrypts(): number {
-    return this.decrypted.decrypts;
+    return login instanceof RemoteLogin ? login : undefined;
   }
 
   private async read(version: number): Promise<void> {
@@ -88,8 +85,8 @@ export class RegistryFollower {
       if (JSON.stringify(remote) === JSON.stringify(before.get(name))) continue;
       transport.drop(name);
       this.unusable.delete(name);
-      const login = this.logins.get(name);
-      if (remote === undefined || !(login instanceof RemoteLogin)) continue;
+      const login = this.login(name);
+      if (remote === undefined || login === undefined) continue;
       try {
         transport.set(remote, login);
       } catch (error) {

@@ -2,7 +2,7 @@
  * Reads the next records of a partition. Waits up to a second for the first one, and then 25 ms for more, so that slow writers do
  * not cause one request per record.
  */
-import type { PartitionPlace, Slab, SlabLimits, SourceRecord } from '../machine/index.js';
+import { type PartitionPlace, recordBytes, type Slab, type SlabLimits, type SourceRecord } from '../machine/index.js';
 import type { RecordPlace } from '../ports/index.js';
 import type { SenderParts } from './parts.js';
 
@@ -56,5 +56,5 @@ async function gathered(
 }
 
 function bytesOf(records: readonly SourceRecord[]): number {
-  return records.reduce((sum, { key, payload }) => sum + key.length + payload.length, 0);
+  return records.reduce((sum, record) => sum + recordBytes(record), 0);
 }

@@ -78,7 +78,7 @@ export function statusOf(sources: Sources): RemoteSenderStatus {
     hasAllowedHosts,
     security: sources.security(),
     heldBytes: report.remoteHeldBytes,
-    credentialDecrypts: follower.decrypts,
+    credentialDecrypts: follower.decrypted.decrypts,
     remotes: [...follower.remotes.values()].map((remote) => remoteStatus(sources, remote)),
     links: [...follower.links.values()].map((link) => linkStatus(sources, link, nowMs)),
   };
@@ -92,7 +92,7 @@ function remoteStatus({ follower, transport, report, keys }: Sources, stored: St
     remote,
     state: lookup.state,
     credentialVersion: lookup.state === 'ready' ? lookup.credentialVersion : undefined,
-    fingerprint: follower.fingerprint(remote),
+    fingerprint: follower.login(remote)?.fingerprint,
     isKeyCurrent: stored.envelope.kv === keys.current.kv,
     passwordSetMs: stored.passwordSetMs,
     dials: { ...dials, refused: { ...dials?.refused } },

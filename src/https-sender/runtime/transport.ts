@@ -16,24 +16,18 @@ export const systemResolver: ResolveHost = async (host) =>
 /**
  * Selects the key exchanges to offer: X25519, and X25519MLKEM768 if this Node supports it (OpenSSL 3.5 or newer). The latter
  * also protects recorded traffic from future quantum computers. NIST curves are not offered.
- */
-interface KeyExchange {
-  readonly groups: string;
-  readonly isPostQuantum: boolean;
-}
-
-/**
+ *
  * Detects post-quantum support from the OpenSSL version. Trying an unsupported key exchange instead would leave an error queued
  * in OpenSSL, which Node would report on an unrelated TLS connection.
  */
-function offeredKeyExchange(): KeyExchange {
+function offeredKeyExchange(): { readonly groups: string; readonly isPostQuantum: boolean } {
   const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number);
   const isPostQuantum = major > 3 || (major === 3 && minor >= 5);
   return { groups: isPostQuantum ? 'X25519MLKEM768:X25519' : 'X25519', isPostQuantum };
 }
 
 export class HttpsTransport {
-  readonly keyExchange: KeyExchange = offeredKeyExchange();
+  readonly keyExchange = offeredKeyExchange();
   /** Connection statistics per remote: the last connect duration and the refusal counts. They outlive a deleted remote. */
   readonly dials = new Map<string, DialCounts>();
   readonly #guard: Guard;

@@ -53,7 +53,8 @@ export class StoredTopics implements ParentTopics {
     if (partition < 0 || !(partition < (this.topic(topic)?.partitions ?? 0))) {
       throw new IsthmusError('invalidArgument', `partition ${show(partition)}: topic ${show(topic)} does not have it`);
     }
-    const record = { key: bytesOf(key), payload: bytesOf(payload), storedAtMs: Date.now() };
+    // Copy the bytes, so that the caller may use its buffers again.
+    const record = { key: Buffer.from(key), payload: Buffer.from(payload), storedAtMs: Date.now() };
     return new Promise((resolve, reject) => {
       this.waiting.push({ log: logKey(topic, partition), record, resolve, reject });
       this.committing ??= this.commit();
@@ -158,9 +159,4 @@ export class StoredTopics implements ParentTopics {
       await this.appended.changedWithin(systemClock, endMs - systemClock.now(), signal);
     }
   }
-}
-
-/** Copies the bytes, so that the caller may use its buffer again. */
-function bytesOf(value: string | Uint8Array): Uint8Array {
-  return typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
 }
