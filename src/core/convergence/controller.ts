@@ -50,7 +50,6 @@ import {
   sameStatement,
   statedMarks,
   statedShape,
-  statementOf,
   undrainedSegments,
   unheardPeers,
 } from './statement.js';
@@ -168,7 +167,7 @@ class Step {
 
   /** Finishes handling an event: sends any change of the local layout or cold marks to all peers, and sets the next timer. */
   end(): ControllerStep {
-    if (!sameStatement(statementOf(this.before), statementOf(this.s))) {
+    if (!sameStatement(this.before, this.s)) {
       for (const { cluster } of this.s.peers.values()) this.setPeer(cluster, { dirty: true });
     }
     for (const { cluster } of this.s.peers.values()) this.push(cluster);
@@ -190,7 +189,11 @@ class Step {
     this.noteLeftOut(next);
     this.noteDivergence();
     if (this.s.changeRetryAtMs !== undefined) return this.answerFailed();
-    if (this.change(next)) return;
+    if (this.change(next)) {
+      this.set({ isChanging: true });
+      if (next.removed.length > 0) this.set({ lastMergeAtMs: this.nowMs });
+      return;
+    }
     this.set({ changeError: undefined });
     this.dropMarksBetweenNoSiblings(next);
     // The next layout depends on the shape that this cluster reports to peers, so recompute it if that shape has changed.
@@ -220,8 +223,6 @@ class Step {
     if (options.operations === undefined) {
       const changed = applyShape(layout, next.shape, { nowMs: this.nowMs, base: next.base });
       if (changed === layout) return false;
-      this.set({ isChanging: true });
-      this.noteMerges(next);
       this.effects.push({ type: 'commit', expectedEpoch: layout.epoch, layout: changed });
       return true;
     }
@@ -232,14 +233,9 @@ class Step {
       this.set({ goal: undefined, wish: undefined, performing: undefined });
       return false;
     }
-    this.set({ isChanging: true, goal: next.shape, wish: undefined, performing: operation });
-    this.noteMerges(next);
+    this.set({ goal: next.shape, wish: undefined, performing: operation });
     this.effects.push({ type: 'perform', operation });
     return true;
-  }
-
-  private noteMerges({ removed }: NextShape): void {
-    if (removed.length > 0) this.set({ lastMergeAtMs: this.nowMs });
   }
 
   private noteLeftOut({ leftOut }: NextShape): void {
@@ -348,10 +344,7 @@ class Step {
   /** Returns the given boundaries that some peer still needs. A peer that has not reported its layout is assumed to need all. */
   private neededByPeers(boundaries: readonly number[]): readonly number[] {
     if (unheardPeers(this.s).length > 0) return boundaries;
-    return without(
-      boundaries,
-      heardStates(this.s).reduce((left, peer) => without(left, demandedBoundaries(peer)), boundaries),
-    );
+    return both(boundaries, heardStates(this.s).map(demandedBoundaries).reduce(unionBoundaries, []));
   }
 
   private changeFailed(reason: string, layout: Layout, random: number): void {
@@ -359,9 +352,8 @@ class Step {
     if (isOther) this.adopt(layout);
     this.set({ isChanging: false, seenLayout: undefined, changeError: reason });
     if (isOther) return this.reconcile();
-    const { retryInitialMs, retryMaxMs } = this.s.options;
-    const wait = Math.ceil(random * Math.min(retryMaxMs, retryInitialMs * 2 ** this.s.changeAttempts));
-    this.set({ changeAttempts: this.s.changeAttempts + 1, changeRetryAtMs: this.nowMs + wait });
+    const { changeAttempts } = this.s;
+    this.set({ changeAttempts: changeAttempts + 1, changeRetryAtMs: this.retryTime(changeAttempts, random) });
     this.answerFailed();
   }
 
@@ -383,7 +375,7 @@ class Step {
     this.setPeer(from, { unsupported: false });
     // This incoming request shows that the peer is reachable, so reset the backoff for sends to it.
     if (!record.refused) this.setPeer(from, { attempts: 0, retryAtMs: undefined });
-    this.learn(record.cluster, state);
+    this.learn(record, state);
     // Defer the response until the peer's boundaries are stored in the local layout, because the response confirms that.
     this.set({ waiting: [...this.s.waiting, { requestId, peer: from }] });
     this.reconcile();
@@ -395,10 +387,8 @@ class Step {
   }
 
   /** Records the layout state received from a peer, unless it is stale or a duplicate. Returns true if it was recorded. */
-  private learn(cluster: string, state: PeerState): boolean {
-    const record = this.s.peers.get(cluster);
-    if (record === undefined) return false;
-    const { state: known } = record;
+  private learn(record: PeerRecord, state: PeerState): boolean {
+    const { cluster, state: known } = record;
     if (known !== undefined && !isNewer(state, known)) {
       // `revision` increases with every message from the peer. If a later message has a lower layout epoch, the peer's layout was
       // rolled back.
@@ -434,7 +424,7 @@ class Step {
     if (record?.inFlight?.pushId !== pushId) return;
     const { inFlight } = record;
     this.setPeer(peer, { inFlight: undefined, unsupported: false, refused: result.error !== undefined });
-    const learnt = result.state !== undefined && result.state.cluster === peer && this.learn(peer, result.state);
+    const learnt = result.state !== undefined && result.state.cluster === peer && this.learn(record, result.state);
     if (result.error === undefined) {
       this.setPeer(peer, { ackedEpoch: inFlight.epoch, attempts: 0, retryAtMs: undefined, lastError: undefined });
     } else {
@@ -442,7 +432,7 @@ class Step {
       // `wrongTerm` means that the peer has elected a new controller, whose term is in the response. The first retry is
       // immediate; further retries use backoff.
       if (result.error.code === 'wrongTerm' && record.attempts === 0) this.setPeer(peer, { attempts: 1 });
-      else this.retryLater(peer, random);
+      else this.retryLater(record, random);
     }
     if (learnt || record.unsupported) this.reconcile();
   }
@@ -452,19 +442,21 @@ class Step {
     const record = this.s.peers.get(peer);
     if (record?.inFlight?.pushId !== pushId) return;
     this.setPeer(peer, { inFlight: undefined, dirty: true, refused: false, lastError: reason });
-    if (!unsupported && !record.unsupported) return this.retryLater(peer, random);
+    if (!unsupported && !record.unsupported) return this.retryLater(record, random);
     // This peer does not support the exchange of layouts, so retry only at the next periodic resync. Until then, merges do not
     // need the peer's agreement, and its segment and bucket limits are ignored.
     this.setPeer(peer, { unsupported: true, dirty: false, attempts: 0, retryAtMs: undefined });
     if (!record.unsupported) this.reconcile();
   }
 
-  /** Schedules the retry of a layout update to a peer, with exponential backoff and full jitter. */
-  private retryLater(peer: string, random: number): void {
+  private retryLater({ cluster, attempts }: PeerRecord, random: number): void {
+    this.setPeer(cluster, { attempts: attempts + 1, retryAtMs: this.retryTime(attempts, random) });
+  }
+
+  /** The time of the next retry, with exponential backoff and full jitter. */
+  private retryTime(attempts: number, random: number): number {
     const { retryInitialMs, retryMaxMs } = this.s.options;
-    const attempts = (this.s.peers.get(peer)?.attempts ?? 0) + 1;
-    const wait = Math.ceil(random * Math.min(retryMaxMs, retryInitialMs * 2 ** (attempts - 1)));
-    this.setPeer(peer, { attempts, retryAtMs: this.nowMs + wait });
+    return this.nowMs + Math.ceil(random * Math.min(retryMaxMs, retryInitialMs * 2 ** attempts));
   }
 
   /** Sends a pending layout update to a peer, unless an earlier update is in flight or a retry backoff is running. */

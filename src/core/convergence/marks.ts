@@ -4,7 +4,7 @@
  * The mark of a bucket boundary counts only while the segment has the boundary.
  */
 import { type Shape, siblingBoundaries } from '../layout/index.js';
-import { covers, equalBoundaries, type HashRange, overlaps, unionBoundaries } from '../ring/index.js';
+import { covers, equalBoundaries, equalRanges, type HashRange, overlaps, unionBoundaries } from '../ring/index.js';
 import { type BucketMarks, type ColdMarks, NO_MARKS } from './peer-state.js';
 
 /** The boundaries of sorted list `a` that are not in sorted list `b`. Returns `a` itself if nothing is removed. */
@@ -79,11 +79,7 @@ export function equalMarks(a: ColdMarks | undefined, b: ColdMarks | undefined): 
     a.buckets.length === b.buckets.length &&
     a.buckets.every((mark, i) => {
       const other = b.buckets[i] as BucketMarks;
-      return (
-        mark.range.start === other.range.start &&
-        mark.range.end === other.range.end &&
-        equalBoundaries(mark.boundaries, other.boundaries)
-      );
+      return equalRanges(mark.range, other.range) && equalBoundaries(mark.boundaries, other.boundaries);
     })
   );
 }

@@ -11,7 +11,15 @@ import {
   type Shape,
   siblingBoundaries,
 } from '../layout/index.js';
-import { equalWidthSplits, type HashRange, overlaps, RING_END, unionBoundaries } from '../ring/index.js';
+import {
+  cutRange,
+  equalRanges,
+  equalWidthSplits,
+  FULL_RANGE,
+  type HashRange,
+  overlaps,
+  unionBoundaries,
+} from '../ring/index.js';
 import { both, MarkSweep, without } from './marks.js';
 import { type BucketMarks, type ColdMarks, NO_MARKS, type PeerState } from './peer-state.js';
 
@@ -105,8 +113,9 @@ function fold(input: NextShapeInput, peers: readonly Peer[], taken: readonly Pee
   );
   // If a peer's layout is too large to adopt, its new boundaries are ignored, but existing boundaries that it needs are kept.
   const cells = joinBuckets(local, localMarks, boundaries, peers, taken);
-  const removed = removableBoundaries(localMarks, boundaries, cells, peers, base);
-  const merged = removed.length === 0 ? cells : mergeAt(cells, removed);
+  // A segment boundary is removed if it has a local cold mark, no peer needs it, and it separates siblings.
+  const cold = unneededBy(peers, both(localMarks.segments, boundaries));
+  const merged = cold.length === 0 ? cells : mergeAt(cells, both(cold, siblingBoundaries({ cells }, base)));
   const equalWidth = input.equalWidth === true || peers.some((peer) => peer.equalWidth === true);
   return { cells: equalWidth ? roundUp(merged, input.bucketLimit ?? DEFAULT_BUCKET_LIMIT) : merged };
 }
@@ -127,9 +136,8 @@ function joinBuckets(
   const ownCold = new MarkSweep(localMarks.buckets);
   const demands = peers.map((peer) => ({ sweep: new DemandSweep(peer), isTaken: taken.includes(peer) }));
   let i = 0;
-  return [0, ...boundaries].map((start, index) => {
-    const range = { start, end: (boundaries[index] ?? RING_END + 1) - 1 };
-    while ((local.cells[i] as Cell).range.end < start) i++;
+  return cutRange(FULL_RANGE, boundaries).map((range) => {
+    while ((local.cells[i] as Cell).range.end < range.start) i++;
     const own = local.cells[i] as Cell;
     let added: readonly number[] = [];
     let cold = both(ownCold.coldOver(range), own.entryBucketSplits);
@@ -140,8 +148,7 @@ function joinBuckets(
       if (isTaken) added = unionBoundaries(added, demanded);
     }
     const entryBucketSplits = unionBoundaries(without(own.entryBucketSplits, cold), added);
-    const isOwn =
-      own.range.start === start && own.range.end === range.end && entryBucketSplits === own.entryBucketSplits;
+    const isOwn = equalRanges(own.range, range) && entryBucketSplits === own.entryBucketSplits;
     return isOwn ? own : { range, entryBucketSplits };
   });
 }
@@ -171,20 +178,9 @@ class DemandSweep {
   }
 }
 
-/** The segment boundaries that can be removed: they have a local cold mark, no peer needs them, and they separate siblings. */
-function removableBoundaries(
-  localMarks: ColdMarks,
-  boundaries: readonly number[],
-  cells: readonly Cell[],
-  peers: readonly Peer[],
-  base: readonly number[],
-): readonly number[] {
-  if (localMarks.segments.length === 0) return [];
-  const cold = peers.reduce(
-    (left, peer) => (left.length === 0 ? left : without(left, demandedBoundaries(peer))),
-    both(localMarks.segments, boundaries),
-  );
-  return cold.length === 0 ? cold : both(cold, siblingBoundaries({ cells }, base));
+/** Returns those of the given segment boundaries that no peer needs. */
+function unneededBy(peers: readonly Peer[], boundaries: readonly number[]): readonly number[] {
+  return peers.reduce((left, peer) => (left.length === 0 ? left : without(left, demandedBoundaries(peer))), boundaries);
 }
 
 /** Merges the segments on both sides of each removed boundary. A merged segment has the bucket boundaries of both. */
@@ -239,11 +235,9 @@ function fits(shape: Shape, { local, foldLimit, bucketLimit = DEFAULT_BUCKET_LIM
 
 /** Adds boundaries to a layout. New segments inherit the bucket boundaries of the segment that they replace. */
 export function withAdded(shape: Shape, { segments, buckets }: ShapeDifference): Shape {
-  const starts = [0, ...unionBoundaries(boundariesOf(shape), segments)];
   let i = 0;
-  const cells = starts.map((start, index) => {
-    const range = { start, end: (starts[index + 1] ?? RING_END + 1) - 1 };
-    while ((shape.cells[i] as Cell).range.end < start) i++;
+  const cells = cutRange(FULL_RANGE, unionBoundaries(boundariesOf(shape), segments)).map((range) => {
+    while ((shape.cells[i] as Cell).range.end < range.start) i++;
     const entryBucketSplits = buckets
       .filter((added) => overlaps(added.range, range))
       .reduce((list, added) => unionBoundaries(list, added.boundaries), (shape.cells[i] as Cell).entryBucketSplits);

@@ -28,9 +28,29 @@ export function isExchangeErrorCode(value: unknown): value is ExchangeErrorCode 
 /**
  * Validates the layout state that a peer has sent as JSON. Throws `invalidShape` or `invalidState`. A cold mark between segments
  * that are not siblings is dropped without an error, because the peer's version of isthmus may define siblings differently.
+ * `where` names the state in error messages.
  */
-export function parsePeerState(value: unknown): PeerState {
-  return readState(value, 'state');
+export function parsePeerState(value: unknown, where = 'state'): PeerState {
+  const members = readRecord(value, where);
+  const count = (name: string) => readInteger(members[name], `${where}.${name}`);
+  const shape = parseShape(members.shape, `${where}.shape: `);
+  const base = optional(members.base, (given) => readBoundaries(given, `${where}.base`));
+  return {
+    cluster: readText(members.cluster, `${where}.cluster`, MAX_CLUSTER_LENGTH),
+    epoch: count('epoch'),
+    revision: count('revision'),
+    shape,
+    caps: readCaps(members.caps, `${where}.caps`),
+    protocolVersion: count('protocolVersion'),
+    sentAtMs: count('sentAtMs'),
+    ...withoutAbsent({
+      term: optional(members.term, () => count('term')),
+      base,
+      coldMarks: optional(members.coldMarks, (given) => readMarks(given, shape, base, `${where}.coldMarks`)),
+      equalWidth: optional(members.equalWidth, (given) => readFlag(given, `${where}.equalWidth`)),
+      receiverTerm: optional(members.receiverTerm, () => count('receiverTerm')),
+    }),
+  };
 }
 
 /**
@@ -39,7 +59,7 @@ export function parsePeerState(value: unknown): PeerState {
  */
 export function readExchangeRequests(value: unknown): (ExchangeRequest | RefusedTopic)[] {
   return readTopics(value, 'requests', ({ state }, topic, where) => {
-    return { topic, state: readState(state, `${where}.state`) };
+    return { topic, state: parsePeerState(state, `${where}.state`) };
   });
 }
 
@@ -49,7 +69,7 @@ export function readExchangeRequests(value: unknown): (ExchangeRequest | Refused
  */
 export function readExchangeResults(value: unknown): (ExchangeResult | RefusedTopic)[] {
   return readTopics(value, 'results', (members, topic, where) => {
-    const state = optional(members.state, (given) => readState(given, `${where}.state`));
+    const state = optional(members.state, (given) => parsePeerState(given, `${where}.state`));
     const error = optional(members.error, (given) => readError(given, `${where}.error`));
     if (state === undefined && error === undefined) refuse(where, members, 'a result has a state, an error or both');
     return { topic, ...withoutAbsent({ state, error }) };
@@ -75,29 +95,6 @@ function readTopics<T>(
       throw refusal;
     }
   });
-}
-
-function readState(value: unknown, where: string): PeerState {
-  const members = readRecord(value, where);
-  const count = (name: string) => readInteger(members[name], `${where}.${name}`);
-  const shape = parseShape(members.shape, `${where}.shape: `);
-  const base = optional(members.base, (given) => readBoundaries(given, `${where}.base`));
-  return {
-    cluster: readText(members.cluster, `${where}.cluster`, MAX_CLUSTER_LENGTH),
-    epoch: count('epoch'),
-    revision: count('revision'),
-    shape,
-    caps: readCaps(members.caps, `${where}.caps`),
-    protocolVersion: count('protocolVersion'),
-    sentAtMs: count('sentAtMs'),
-    ...withoutAbsent({
-      term: optional(members.term, () => count('term')),
-      base,
-      coldMarks: optional(members.coldMarks, (given) => readMarks(given, shape, base, `${where}.coldMarks`)),
-      equalWidth: optional(members.equalWidth, (given) => readFlag(given, `${where}.equalWidth`)),
-      receiverTerm: optional(members.receiverTerm, () => count('receiverTerm')),
-    }),
-  };
 }
 
 function readMarks(value: unknown, shape: Shape, base: readonly number[] | undefined, where: string): ColdMarks {

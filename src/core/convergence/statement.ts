@@ -57,24 +57,12 @@ export function heardStates({ peers }: Pick<ControllerState, 'peers'>): PeerStat
   return [...peers.values()].flatMap(({ state, unsupported }) => (state === undefined || unsupported ? [] : [state]));
 }
 
-/** The part of a cluster's layout state that is watched for changes. Any change is sent to all peers. */
-export type PeerStatement = Pick<PeerState, 'epoch' | 'shape' | 'base' | 'coldMarks'>;
-
-export function statementOf(state: ControllerState): PeerStatement {
-  const coldMarks = statedMarks(state);
-  return {
-    epoch: state.layout.epoch,
-    shape: statedShape(state),
-    base: joinedBase(state),
-    ...(coldMarks === undefined ? {} : { coldMarks }),
-  };
-}
-
-export function sameStatement(a: PeerStatement, b: PeerStatement): boolean {
+/** True if two states of a controller report the same layout and cold marks. Any difference is sent to all peers. */
+export function sameStatement(a: ControllerState, b: ControllerState): boolean {
   return (
-    a.epoch === b.epoch &&
-    equalShapes(a.shape, b.shape) &&
-    equalBoundaries(a.base ?? [], b.base ?? []) &&
-    equalMarks(a.coldMarks, b.coldMarks)
+    a.layout.epoch === b.layout.epoch &&
+    equalShapes(statedShape(a), statedShape(b)) &&
+    equalBoundaries(joinedBase(a), joinedBase(b)) &&
+    equalMarks(statedMarks(a), statedMarks(b))
   );
 }

@@ -11,7 +11,7 @@ export function wishOf(layout: Layout, action: NonNullable<PolicyDecision['actio
   if (action.type === 'split') {
     const [segment] = segments;
     const canCut = segment !== undefined && segment.range.start < segment.range.end;
-    return canCut ? splitWish(segment, undefined) : { segments: [], buckets: [] };
+    return canCut ? splitWish(segment) : { segments: [], buckets: [] };
   }
   // When auto-scaling changes a bucket count, it only adds bucket boundaries. The existing ones stay.
   const boundaries = equalWidthSplits(action.buckets);

@@ -4,11 +4,11 @@
  */
 import { IsthmusError } from '../errors.js';
 import { hashBytes } from '../ring/index.js';
-import { type Codecs, type DecodeLimits, decompressPayload } from './codec.js';
-import { type Entry, verifyChecksum } from './entry.js';
+import type { Codecs, DecodeLimits } from './codec.js';
+import { type Entry, openPayload } from './entry.js';
 import { Inner } from './fields.js';
 import { readKeyValue } from './keyvalue.js';
-import { BYTES, decodeText, readUint32, toUint64, uint64At, VARINT, WireReader } from './wire.js';
+import { BYTES, decodeText, readUint32, toUint64, VARINT, WireReader } from './wire.js';
 
 /** The minimum size of a message in a batch, in bytes: a length prefix, and metadata with only `payload_size`. */
 const MIN_RECORD = 6;
@@ -124,6 +124,12 @@ export class BatchTable {
     return metadataEnd + payloadSize;
   }
 
+  /** Returns a new protobuf reader that iterates over the metadata fields of message `index`. */
+  fields(index: number): WireReader {
+    const start = (this.start[index] as number) + 4;
+    return new WireReader(this.bytes, start, this.metadataEnd[index] as number, 'undecodableBatch', 'a message');
+  }
+
   /** The 32-bit hash of the partition key of message `index`, or -1 if it has none. */
   keyHash(index: number): number {
     const start = this.keyStart[index] as number;
@@ -157,15 +163,11 @@ export class BatchMessage {
 
   /** The encoded metadata of this message within the batch, without its length prefix. */
   get metadataBytes(): Uint8Array {
-    return this.table.bytes.subarray(this.metadataStart, this.table.metadataEnd[this.index]);
+    return this.table.bytes.subarray((this.table.start[this.index] as number) + 4, this.table.metadataEnd[this.index]);
   }
 
   get payload(): Uint8Array {
     return this.table.bytes.subarray(this.table.metadataEnd[this.index], this.table.end[this.index]);
-  }
-
-  private get metadataStart(): number {
-    return (this.table.start[this.index] as number) + 4;
   }
 
   /** The key as stored: base64 text if `partitionKeyB64` is true. */
@@ -195,7 +197,7 @@ export class BatchMessage {
 
   get properties(): readonly (readonly [string, string])[] {
     const properties: [string, string][] = [];
-    const reader = this.fields();
+    const reader = this.table.fields(this.index);
     while (reader.next()) {
       if (reader.field === Inner.properties) {
         properties.push(readKeyValue(this.table.bytes, reader.valueStart, reader.valueEnd, 'undecodableBatch'));
@@ -211,10 +213,10 @@ export class BatchMessage {
   }
 
   get eventTimeMs(): number | undefined {
-    const reader = this.fields();
+    const reader = this.table.fields(this.index);
     let time: number | undefined;
     while (reader.next()) {
-      if (reader.field === Inner.eventTime) time = Number(uint64At(this.table.bytes, reader.valueStart));
+      if (reader.field === Inner.eventTime) time = Number(toUint64(reader.high, reader.low));
     }
     return time;
   }
@@ -239,13 +241,8 @@ export class BatchMessage {
     return this.table.bucketHash(this.index, this.table.keyHash(this.index));
   }
 
-  private fields(): WireReader {
-    const end = this.table.metadataEnd[this.index] as number;
-    return new WireReader(this.table.bytes, this.metadataStart, end, 'undecodableBatch', 'the metadata of a message');
-  }
-
   private flag(field: number): boolean | undefined {
-    const reader = this.fields();
+    const reader = this.table.fields(this.index);
     let value: boolean | undefined;
     while (reader.next()) if (reader.field === field) value = reader.low !== 0 || reader.high !== 0;
     return value;
@@ -267,14 +264,7 @@ export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits): 
     );
   }
   if (metadata.encrypted) throw new IsthmusError('encryptedBatch', 'the batch is encrypted and cannot be opened');
-  if (verifyChecksum(entry) === 'mismatch') {
-    throw new IsthmusError(
-      'checksumMismatch',
-      `the stored checksum ${entry.checksum} does not match the entry's bytes`,
-    );
-  }
-  const bytes = decompressPayload(entry.payload, metadata.compression, metadata.uncompressedSize, codecs, limits);
-  return new BatchTable(bytes, count, metadata.compactedBatchIndexes.length);
+  return new BatchTable(openPayload(entry, codecs, limits), count, metadata.compactedBatchIndexes.length);
 }
 
 /** The messages of a batch, in order. Throws the same errors as `openBatch`. `limits` bounds the memory that it allocates. */

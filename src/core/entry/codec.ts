@@ -56,11 +56,8 @@ export function codecFor(compression: Exclude<CompressionType, 'none'>, codecs: 
 }
 
 /** Compresses a payload. Throws `codecUnavailable` if the codec is missing or fails, so that the entry is held. */
-export function compressPayload(
-  payload: Uint8Array,
-  compression: Exclude<CompressionType, 'none'>,
-  codecs: Codecs,
-): Uint8Array {
+export function compressPayload(payload: Uint8Array, compression: CompressionType, codecs: Codecs): Uint8Array {
+  if (compression === 'none') return payload;
   const codec = codecFor(compression, codecs);
   try {
     return codec.compress(payload);
@@ -89,29 +86,21 @@ export function decompressPayload(
     );
   }
   if ((declaredSize ?? 0) > limit) refuse(`declares ${declaredSize} bytes uncompressed; the limit is ${limit}`);
-  const output = compression === 'none' ? payload : run(payload, compression, declaredSize, codecs, limit);
+  let output = payload;
+  if (compression !== 'none') {
+    const codec = codecFor(compression, codecs);
+    try {
+      output = codec.decompress(payload, declaredSize, limit);
+    } catch (cause) {
+      if (cause instanceof IsthmusError) throw cause;
+      refuse(`does not decompress as ${compression} (${codec.provider}: ${messageOf(cause)})`, cause);
+    }
+  }
   if (output.length > limit) refuse(`has ${output.length} bytes uncompressed; the limit is ${limit}`);
   if (declaredSize !== undefined && output.length !== declaredSize) {
     refuse(`declares ${declaredSize} bytes uncompressed, but has ${output.length}`);
   }
   return output;
-}
-
-function run(
-  payload: Uint8Array,
-  compression: Exclude<CompressionType, 'none'>,
-  declaredSize: number | undefined,
-  codecs: Codecs,
-  limit: number,
-): Uint8Array {
-  const codec = codecFor(compression, codecs);
-  try {
-    return codec.decompress(payload, declaredSize, limit);
-  } catch (cause) {
-    if (cause instanceof IsthmusError) throw cause;
-    const why = cause instanceof Error ? cause.message : String(cause);
-    return refuse(`does not decompress as ${compression} (${codec.provider}: ${why})`, cause);
-  }
 }
 
 export function refuse(rule: string, cause?: unknown): never {

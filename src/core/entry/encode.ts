@@ -3,10 +3,10 @@ import { IsthmusError, show } from '../errors.js';
 import { bucketHash, hashBytes, keyBytes } from '../ring/index.js';
 import { BatchMessage, BatchTable } from './batch.js';
 import { type Codecs, compressPayload } from './codec.js';
-import { crc32c } from './crc32c.js';
-import { Inner, KeyValue, Outer } from './fields.js';
+import { Inner, Outer } from './fields.js';
+import { keyValue } from './keyvalue.js';
 import { type CompressionType, compressionCode, type Stamp } from './metadata.js';
-import { CHECKSUM_BLOCK, type EntryBuffers, writeChecksum } from './restamp.js';
+import { type EntryBuffers, frameEntry } from './restamp.js';
 import { WireWriter, writeUint32 } from './wire.js';
 
 /** The entry metadata that a producer sets, excluding batch fields. The `metadata` of a parsed `Entry` also fits this type. */
@@ -116,8 +116,7 @@ export function encodeBatch(messages: readonly BatchMessage[], options: EncodeBa
     highestSequenceId: sequenceId,
     stamp: stamped ? { min: lowest, max: highest } : undefined,
   });
-  const payload = compression === 'none' ? region : compressPayload(region, compression, codecs);
-  return frame(metadata, payload, options.checksum !== false);
+  return frameEntry(metadata, compressPayload(region, compression, codecs), options.checksum !== false);
 }
 
 /** Writes a single message. Throws `codecUnavailable`. */
@@ -130,12 +129,9 @@ export function encodeMessage(body: Uint8Array, options: EncodeMessageOptions): 
     sequenceId: outer.sequenceId,
     compression,
     uncompressedSize: body.length,
-    numMessagesInBatch: undefined,
-    highestSequenceId: undefined,
     stamp: options.stamp === false ? undefined : { min: hash, max: hash },
   });
-  const payload = compression === 'none' ? body : compressPayload(body, compression, codecs);
-  return frame(metadata, payload, options.checksum !== false);
+  return frameEntry(metadata, compressPayload(body, compression, codecs), options.checksum !== false);
 }
 
 function concatRecords(messages: readonly BatchMessage[]): Uint8Array {
@@ -152,21 +148,12 @@ function concatRecords(messages: readonly BatchMessage[]): Uint8Array {
   return region;
 }
 
-function frame(metadata: Uint8Array, payload: Uint8Array, checksum: boolean): EntryBuffers {
-  const prefix = checksum ? CHECKSUM_BLOCK : 0;
-  const head = new Uint8Array(prefix + 4 + metadata.length);
-  writeUint32(head, prefix, metadata.length);
-  head.set(metadata, prefix + 4);
-  if (checksum) writeChecksum(head, crc32c(payload, 0, payload.length, crc32c(head, prefix)));
-  return { head, payload };
-}
-
 interface Computed {
   readonly sequenceId: bigint;
   readonly compression: CompressionType;
   readonly uncompressedSize: number | undefined;
-  readonly numMessagesInBatch: number | undefined;
-  readonly highestSequenceId: bigint | undefined;
+  readonly numMessagesInBatch?: number;
+  readonly highestSequenceId?: bigint | undefined;
   readonly stamp: Stamp | undefined;
 }
 
@@ -223,13 +210,4 @@ function outerKey({ partitionKey, partitionKeyBytes }: OuterFields): Uint8Array 
 function checkPayload(payload: unknown): void {
   if (payload instanceof Uint8Array) return;
   throw new IsthmusError('invalidArgument', `payload ${show(payload)}: expected a Uint8Array`);
-}
-
-/** Encodes a key-value pair: a property (text value) or an encryption key (binary value). */
-function keyValue(key: string, value: string | Uint8Array): Uint8Array {
-  const writer = new WireWriter();
-  writer.text(KeyValue.key, key);
-  if (typeof value === 'string') writer.text(KeyValue.value, value);
-  else writer.bytesField(KeyValue.value, value);
-  return writer.written();
 }

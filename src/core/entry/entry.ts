@@ -1,9 +1,10 @@
 /** Parses a stored entry: `[0x0e02 size broker-header]? [0x0e01 crc]? [size][metadata][payload]`, big-endian. */
 import { IsthmusError } from '../errors.js';
+import { type Codecs, type DecodeLimits, decompressPayload } from './codec.js';
 import { crc32c } from './crc32c.js';
 import { Broker } from './fields.js';
 import { EntryMetadata } from './metadata.js';
-import { readUint32, uint64At, VARINT, viewOf, WireReader } from './wire.js';
+import { readUint32, toUint64, VARINT, viewOf, WireReader } from './wire.js';
 
 const BROKER_MAGIC = 0x0e02;
 const CHECKSUM_MAGIC = 0x0e01;
@@ -94,6 +95,15 @@ export function verifyChecksum(entry: Entry): 'ok' | 'absent' | 'mismatch' {
   return crc32c(entry.bytes, entry.metadataStart - 4) === entry.checksum ? 'ok' : 'mismatch';
 }
 
+/** Verifies the checksum and decompresses the payload. Throws `checksumMismatch`, `undecodableBatch` or `codecUnavailable`. */
+export function openPayload(entry: Entry, codecs: Codecs, limits?: DecodeLimits): Uint8Array {
+  const { checksum, payload, metadata } = entry;
+  if (verifyChecksum(entry) === 'mismatch') {
+    throw new IsthmusError('checksumMismatch', `the stored checksum ${checksum} does not match the entry's bytes`);
+  }
+  return decompressPayload(payload, metadata.compression, metadata.uncompressedSize, codecs, limits);
+}
+
 function magicAt(bytes: Uint8Array, at: number): number {
   return at + 2 > bytes.length ? -1 : ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
@@ -115,7 +125,7 @@ function readBrokerEntry(bytes: Uint8Array, start: number, end: number): BrokerE
   while (reader.next()) {
     if (reader.field !== Broker.timestamp && reader.field !== Broker.index) continue;
     reader.expect(VARINT);
-    const value = uint64At(bytes, reader.valueStart);
+    const value = toUint64(reader.high, reader.low);
     if (reader.field === Broker.timestamp) fields.timestampMs = Number(value);
     else fields.index = value;
   }

@@ -36,6 +36,6 @@ export {
 // The following exports are for other folders of the core, not for users of the package.
 
 /** @internal */
-export { CHECKSUM_BLOCK, fieldsToRemove, isRemoved, writeChecksum } from './restamp.js';
+export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */
 export { stampOf } from './stamp.js';

@@ -1,7 +1,7 @@
-/** Reads properties. Entries and the messages of a batch store them as KeyValue fields. */
+/** Reads and writes properties. Entries and the messages of a batch store them as KeyValue fields. */
 import type { IsthmusErrorCode } from '../errors.js';
 import { KeyValue, SOURCE_POSITION_PROPERTY } from './fields.js';
-import { BYTES, decodeText, WireReader } from './wire.js';
+import { BYTES, decodeText, WireReader, WireWriter } from './wire.js';
 
 const POSITION_KEY = new TextEncoder().encode(SOURCE_POSITION_PROPERTY);
 
@@ -44,4 +44,13 @@ export function isPositionProperty(bytes: Uint8Array, start: number, end: number
   if (keyEnd - keyStart !== POSITION_KEY.length) return false;
   for (let i = 0; i < POSITION_KEY.length; i++) if (bytes[keyStart + i] !== POSITION_KEY[i]) return false;
   return true;
+}
+
+/** Encodes a key-value pair: a property (text value) or an encryption key (binary value). */
+export function keyValue(key: string, value: string | Uint8Array): Uint8Array {
+  const writer = new WireWriter();
+  writer.text(KeyValue.key, key);
+  if (typeof value === 'string') writer.text(KeyValue.value, value);
+  else writer.bytesField(KeyValue.value, value);
+  return writer.written();
 }

@@ -1,9 +1,9 @@
 /** Turns the messages of a producer into a stored entry, and a stored entry into the messages that a consumer gets. */
 import { IsthmusError } from '../errors.js';
 import { type BatchMessage, readBatch } from './batch.js';
-import { type Codecs, type DecodeLimits, decompressPayload } from './codec.js';
+import type { Codecs, DecodeLimits } from './codec.js';
 import { batchMessage, encodeBatch, encodeMessage, type MessageFields } from './encode.js';
-import { type Entry, parseEntry, verifyChecksum } from './entry.js';
+import { type Entry, openPayload, parseEntry } from './entry.js';
 import { SOURCE_POSITION_PROPERTY } from './fields.js';
 import type { CompressionType, EntryMetadata } from './metadata.js';
 import type { EntryBuffers } from './restamp.js';
@@ -69,20 +69,14 @@ export function readEntry(bytes: Uint8Array, codecs: Codecs, limits?: DecodeLimi
 }
 
 function readPayload(entry: Entry, codecs: Codecs, limits: DecodeLimits | undefined): Uint8Array {
-  const { chunk, encrypted, compression, uncompressedSize } = entry.metadata;
+  const { chunk, encrypted } = entry.metadata;
   if (encrypted) throw new IsthmusError('encryptedBatch', 'the message is encrypted and cannot be opened');
   if (chunk !== undefined) {
     const part = `chunk ${chunk.chunkId + 1} of ${chunk.numChunks} of the message ${chunk.uuid}`;
     const advice = 'join the payloads of all its chunks with `parseEntry`, then decompress them';
     throw new IsthmusError('invalidArgument', `the entry is ${part}: ${advice}`);
   }
-  if (verifyChecksum(entry) === 'mismatch') {
-    throw new IsthmusError(
-      'checksumMismatch',
-      `the stored checksum ${entry.checksum} does not match the entry's bytes`,
-    );
-  }
-  return decompressPayload(entry.payload, compression, uncompressedSize, codecs, limits);
+  return openPayload(entry, codecs, limits);
 }
 
 const FIELDS = [

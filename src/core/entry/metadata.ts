@@ -42,12 +42,6 @@ export function compressionCode(compression: CompressionType): number {
 
 const NONE: readonly never[] = Object.freeze([]);
 
-/** Bit flags, each set if an entry has the named metadata field. A replicator may replace these fields in its copy. */
-export const HAS_REPLICATED_FROM = 1;
-export const HAS_POSITION = 2;
-export const HAS_SCHEMA_VERSION = 4;
-export const HAS_TRANSACTION = 8;
-
 /** The protobuf wire type of each metadata field in Pulsar 5.0.1, indexed by field number. 255: unknown field, any type. */
 const WIRE_TYPES = new Uint8Array(Outer.stampMax + 1).fill(255);
 for (const field of Object.values(Outer)) WIRE_TYPES[field] = VARINT;
@@ -77,10 +71,10 @@ const REQUIRED = (1 << Outer.producerName) | (1 << Outer.sequenceId) | (1 << Out
  * rescans the metadata.
  */
 export class EntryMetadata {
-  /** `HAS_*` flags that say which replication-related metadata fields, such as `replicated_from`, this entry has. @internal */
-  owned: number;
-  /** Bit mask: bit n is set if the metadata contains protobuf field number n, for n < 32. */
-  private readonly present: number;
+  /** Bit mask: bit n is set if the metadata contains protobuf field number n, for n < 32. @internal */
+  readonly present: number;
+  /** True if one of the properties is the source position. @internal */
+  readonly hasPosition: boolean;
   private readonly keyStart: number;
   private readonly keyEnd: number;
   private readonly batchCount: number;
@@ -94,7 +88,7 @@ export class EntryMetadata {
     private readonly end: number,
   ) {
     const reader = this.fields();
-    let owned = 0;
+    let hasPosition = false;
     let present = 0;
     let keyStart = -1;
     let keyEnd = -1;
@@ -109,10 +103,7 @@ export class EntryMetadata {
       if (field < 32) present |= 1 << field;
       switch (field) {
         case Outer.properties:
-          if (isPositionProperty(bytes, reader.valueStart, reader.valueEnd)) owned |= HAS_POSITION;
-          break;
-        case Outer.replicatedFrom:
-          owned |= HAS_REPLICATED_FROM;
+          if (isPositionProperty(bytes, reader.valueStart, reader.valueEnd)) hasPosition = true;
           break;
         case Outer.partitionKey:
           keyStart = reader.valueStart;
@@ -123,13 +114,6 @@ export class EntryMetadata {
           break;
         case Outer.encryptionKeys:
           readEncryptionKey(bytes, reader.valueStart, reader.valueEnd);
-          break;
-        case Outer.schemaVersion:
-          owned |= HAS_SCHEMA_VERSION;
-          break;
-        case Outer.txnLeastBits:
-        case Outer.txnMostBits:
-          owned |= HAS_TRANSACTION;
           break;
         case Outer.stampMin:
           stampMin = reader.low >>> 0;
@@ -142,7 +126,7 @@ export class EntryMetadata {
     if ((present & REQUIRED) !== REQUIRED) {
       reader.refuse('lacks one of producer_name, sequence_id and publish_time, which are required');
     }
-    this.owned = owned;
+    this.hasPosition = hasPosition;
     this.present = present;
     this.keyStart = keyStart;
     this.keyEnd = keyEnd;
@@ -221,7 +205,7 @@ export class EntryMetadata {
 
   /** The position of the original entry on the source cluster, read from a message property. If repeated, the last value wins. */
   get sourcePosition(): string | undefined {
-    if ((this.owned & HAS_POSITION) === 0) return undefined;
+    if (!this.hasPosition) return undefined;
     return this.properties.findLast(([name]) => name === SOURCE_POSITION_PROPERTY)?.[1];
   }
 

@@ -6,13 +6,7 @@ import { crc32c, shiftCrc } from './crc32c.js';
 import type { Entry } from './entry.js';
 import { Outer } from './fields.js';
 import { isPositionProperty } from './keyvalue.js';
-import {
-  type EntryMetadata,
-  HAS_POSITION,
-  HAS_REPLICATED_FROM,
-  HAS_SCHEMA_VERSION,
-  HAS_TRANSACTION,
-} from './metadata.js';
+import type { EntryMetadata } from './metadata.js';
 import { type RestampOptions, stampOf } from './stamp.js';
 import { allocate, type WireReader, writeUint32 } from './wire.js';
 
@@ -22,8 +16,8 @@ export interface EntryBuffers {
   readonly payload: Uint8Array;
 }
 
-/** Size in bytes of an entry's checksum header: the magic number 0x0e01 and a CRC32C. @internal */
-export const CHECKSUM_BLOCK = 6;
+/** Size in bytes of an entry's checksum header: the magic number 0x0e01 and a CRC32C. */
+const CHECKSUM_BLOCK = 6;
 
 /**
  * Prepares a copy of an entry for a remote, without the broker header. A missing checksum stays missing, and a wrong
@@ -47,6 +41,15 @@ export function restamp(entry: Entry, options: RestampOptions): EntryBuffers {
   return { head, payload };
 }
 
+/** Builds a new entry from its encoded metadata and its payload. @internal */
+export function frameEntry(metadata: Uint8Array, payload: Uint8Array, hasChecksum: boolean): EntryBuffers {
+  const prefix = hasChecksum ? CHECKSUM_BLOCK : 0;
+  const head = allocate(prefix + 4 + metadata.length);
+  head.set(metadata, writeUint32(head, prefix, metadata.length));
+  if (hasChecksum) writeChecksum(head, crc32c(payload, 0, payload.length, crc32c(head, prefix)));
+  return { head, payload };
+}
+
 /** Concatenates an entry's head and payload, for transports that need a single buffer. */
 export function joinBuffers(buffers: EntryBuffers): Uint8Array {
   const joined = new Uint8Array(buffers.head.length + buffers.payload.length);
@@ -55,29 +58,19 @@ export function joinBuffers(buffers: EntryBuffers): Uint8Array {
   return joined;
 }
 
-/** Returns a bit mask (`HAS_*`) of the metadata fields to replace or remove when this entry is replicated. @internal */
+/** Returns the metadata fields that a copy of this entry replaces or removes. Bit n stands for field number n. @internal */
 export function fieldsToRemove(metadata: EntryMetadata, options: RestampOptions): number {
-  let owned = HAS_REPLICATED_FROM | HAS_POSITION;
-  if (options.schemaVersion !== undefined) owned |= HAS_SCHEMA_VERSION;
-  if (options.removeTransaction !== false) owned |= HAS_TRANSACTION;
-  return metadata.owned & owned;
+  let fields = 1 << Outer.replicatedFrom;
+  if (metadata.hasPosition) fields |= 1 << Outer.properties;
+  if (options.schemaVersion !== undefined) fields |= 1 << Outer.schemaVersion;
+  if (options.removeTransaction !== false) fields |= (1 << Outer.txnLeastBits) | (1 << Outer.txnMostBits);
+  return metadata.present & fields;
 }
 
-/** @internal */
-export function isRemoved(reader: WireReader, bytes: Uint8Array, remove: number): boolean {
-  switch (reader.field) {
-    case Outer.replicatedFrom:
-      return (remove & HAS_REPLICATED_FROM) !== 0;
-    case Outer.properties:
-      return (remove & HAS_POSITION) !== 0 && isPositionProperty(bytes, reader.valueStart, reader.valueEnd);
-    case Outer.schemaVersion:
-      return (remove & HAS_SCHEMA_VERSION) !== 0;
-    case Outer.txnLeastBits:
-    case Outer.txnMostBits:
-      return (remove & HAS_TRANSACTION) !== 0;
-    default:
-      return false;
-  }
+/** True if a copy omits the reader's current field. The only property that a copy omits is the source position. @internal */
+export function isRemoved({ field, valueStart, valueEnd }: WireReader, bytes: Uint8Array, remove: number): boolean {
+  if (field >= 32 || (remove & (1 << field)) === 0) return false;
+  return field !== Outer.properties || isPositionProperty(bytes, valueStart, valueEnd);
 }
 
 function keptFields(entry: Entry, remove: number): Uint8Array {
@@ -93,8 +86,8 @@ function keptFields(entry: Entry, remove: number): Uint8Array {
   return kept.subarray(0, length);
 }
 
-/** Writes an entry's checksum header (the magic number 0x0e01 and the CRC32C) at the start of `head`. @internal */
-export function writeChecksum(head: Uint8Array, checksum: number): void {
+/** Writes an entry's checksum header (the magic number 0x0e01 and the CRC32C) at the start of `head`. */
+function writeChecksum(head: Uint8Array, checksum: number): void {
   head[0] = 0x0e;
   head[1] = 0x01;
   writeUint32(head, 2, checksum);

@@ -3,7 +3,8 @@
  * version. From one entry to the next, usually only the digits of the position change. So the bytes before them are cached.
  */
 import { IsthmusError, show } from '../errors.js';
-import { KeyValue, Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
+import { Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
+import { keyValue } from './keyvalue.js';
 import { type SourcePosition, writePosition } from './position.js';
 import { WireWriter } from './wire.js';
 
@@ -22,7 +23,7 @@ export interface RestampOptions {
   readonly isSentAgain?: boolean | undefined;
 }
 
-const SENT_AGAIN = propertyField(SENT_AGAIN_PROPERTY, 'true');
+const SENT_AGAIN = keyValue(SENT_AGAIN_PROPERTY, 'true').slice();
 
 /** Cached prefixes of the encoded replication metadata, indexed by the length of the position string that follows them. */
 let templates: (Uint8Array | undefined)[] = [];
@@ -56,26 +57,14 @@ export function stampOf(options: RestampOptions): Uint8Array {
     stamp.uint32(Outer.stampMin, bucketHash);
     stamp.uint32(Outer.stampMax, bucketHash);
   }
-  if (isSentAgain === true) stamp.raw(SENT_AGAIN);
+  if (isSentAgain === true) stamp.bytesField(Outer.properties, SENT_AGAIN);
   return stamp.written();
 }
 
-function propertyField(name: string, value: string): Uint8Array {
-  const property = new WireWriter();
-  property.text(KeyValue.key, name);
-  property.text(KeyValue.value, value);
-  const field = new WireWriter();
-  field.bytesField(Outer.properties, property.written());
-  return Uint8Array.from(field.written());
-}
-
 function buildTemplate(replicatedFrom: string, length: number): Uint8Array {
-  const property = new WireWriter();
-  property.text(KeyValue.key, SOURCE_POSITION_PROPERTY);
-  property.bytesField(KeyValue.value, digits.subarray(0, length));
   const fields = new WireWriter();
   fields.text(Outer.replicatedFrom, replicatedFrom);
-  fields.bytesField(Outer.properties, property.written());
+  fields.bytesField(Outer.properties, keyValue(SOURCE_POSITION_PROPERTY, digits.subarray(0, length)));
   const built = fields.written().slice(0, -length);
   templates[length] = built;
   return built;

@@ -151,24 +151,6 @@ export function toUint64(high: number, low: number): bigint {
   return high === 0 ? BigInt(low >>> 0) : (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
 }
 
-/** Reads an unsigned varint whose bounds a WireReader has already checked. */
-export function uint64At(bytes: Uint8Array, start: number): bigint {
-  let low = 0;
-  let high = 0;
-  let shift = 0;
-  for (let at = start; ; at++) {
-    const byte = bytes[at] as number;
-    const bits = byte & 0x7f;
-    if (shift < 28) low |= bits << shift;
-    else if (shift === 28) {
-      low |= bits << 28;
-      high = bits >>> 4;
-    } else high |= bits << (shift - 32);
-    if (byte < 0x80) return toUint64(high, low);
-    shift += 7;
-  }
-}
-
 /** Writes an unsigned 32-bit number as a varint and returns the offset after it. */
 export function writeVarint(target: Uint8Array, at: number, value: number): number {
   let rest = value;

@@ -1,11 +1,9 @@
 /** Builds layouts. Every layout change that creates segments uses `replaceSegments`. */
 import { checkInteger, IsthmusError } from '../errors.js';
-import type { HashRange } from '../ring/index.js';
 import { isLegacy, type Layout, type Segment } from './segment.js';
+import type { Cell } from './shape.js';
 
-export interface NewSegment {
-  readonly range: HashRange;
-  readonly entryBucketSplits: readonly number[];
+export interface NewSegment extends Cell {
   /** The ids of the active segments that the new segment replaces, in the order in which they are stored. */
   readonly parentIds: readonly number[];
 }

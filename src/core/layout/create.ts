@@ -1,6 +1,6 @@
 /** Creates the first layout of a topic, with segments of equal width or at given boundaries. */
 import { checkInteger, IsthmusError, show } from '../errors.js';
-import { equalWidthSplits, parseBoundaries, RING_END } from '../ring/index.js';
+import { cutRange, equalWidthSplits, FULL_RANGE, parseBoundaries, RING_END } from '../ring/index.js';
 import { assembleLayout, bornSegment } from './assemble.js';
 import { deriveBase } from './base.js';
 import type { Layout, Segment } from './segment.js';
@@ -22,17 +22,16 @@ const BUCKET_BUDGET = 4;
 /** The first layout of a topic, at epoch 0. Throws `invalidArgument`. */
 export function createLayout(options: CreateLayoutOptions): Layout {
   checkInteger('nowMs', options.nowMs);
-  const starts = [0, ...firstBoundaries(options)];
-  const entryBucketSplits = equalWidthSplits(options.buckets ?? Math.max(1, Math.floor(BUCKET_BUDGET / starts.length)));
+  const ranges = cutRange(FULL_RANGE, firstBoundaries(options));
+  const entryBucketSplits = equalWidthSplits(options.buckets ?? Math.max(1, Math.floor(BUCKET_BUDGET / ranges.length)));
   const segments = new Map<number, Segment>();
-  starts.forEach((start, segmentId) => {
-    const range = { start, end: (starts[segmentId + 1] ?? RING_END + 1) - 1 };
+  ranges.forEach((range, segmentId) => {
     segments.set(segmentId, bornSegment(segmentId, { range, entryBucketSplits, parentIds: [] }, 0, options.nowMs));
   });
   const base = deriveBase(segments.values());
   return assembleLayout({
     epoch: 0,
-    nextSegmentId: starts.length,
+    nextSegmentId: ranges.length,
     segments,
     ...(base === undefined ? {} : { base }),
     properties: {},

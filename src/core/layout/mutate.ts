@@ -5,6 +5,7 @@
  */
 import { IsthmusError, show } from '../errors.js';
 import {
+  cutRange,
   equalBoundaries,
   equalWidthSplits,
   formatRange,
@@ -57,12 +58,7 @@ export function splitSegment(layout: Layout, segmentId: number, options: SplitOp
     options.bucketPolicy === 'divide'
       ? equalWidthSplits(dividedCount(parent.entryBucketSplits.length + 1))
       : parent.entryBucketSplits;
-  const starts = [parent.range.start, ...at];
-  const children = starts.map((start, i) => ({
-    range: { start, end: (starts[i + 1] ?? parent.range.end + 1) - 1 },
-    entryBucketSplits,
-    parentIds: [segmentId],
-  }));
+  const children = cutRange(parent.range, at).map((range) => ({ range, entryBucketSplits, parentIds: [segmentId] }));
   return replaceSegments(layout, children, options.nowMs);
 }
 

@@ -2,7 +2,7 @@
  * Simulates the cluster during planning: the active segments after each operation, with the ids that the cluster will give them.
  * As on an unmodified Pulsar broker, a split halves the number of buckets, and a merge adds the numbers of both segments.
  */
-import { equalWidthSplits, type HashRange, midpoint, unionBoundaries } from '../ring/index.js';
+import { cutRange, equalWidthSplits, type HashRange, midpoint, unionBoundaries } from '../ring/index.js';
 import { goalSplits } from './goal.js';
 import { dividedCount, mergeSegments, rebucketSegment, splitSegment, summedCount } from './mutate.js';
 import type { Layout } from './segment.js';
@@ -73,7 +73,7 @@ export class PlannedHost {
       const middle = wantedMidpoint(range, isWanted);
       if (middle === undefined) continue;
       cuts.add(middle);
-      pending.push({ start: range.start, end: middle - 1 }, { start: middle, end: range.end });
+      pending.push(...cutRange(range, [middle]));
     }
     return cuts;
   }
@@ -118,12 +118,8 @@ export class PlannedHost {
   }
 
   #halves({ range, goal, buckets }: PlannedSegment, middle: number): PlannedSegment[] {
-    const ranges = [
-      { start: range.start, end: middle - 1 },
-      { start: middle, end: range.end },
-    ];
     const half = dividedCount(countOf(buckets));
-    return ranges.map((range) => ({ segmentId: this.#nextSegmentId++, range, buckets: half, goal }));
+    return cutRange(range, [middle]).map((range) => ({ segmentId: this.#nextSegmentId++, range, buckets: half, goal }));
   }
 
   #merge(left: PlannedSegment, right: PlannedSegment): PlannedSegment {

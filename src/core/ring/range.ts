@@ -55,6 +55,11 @@ export function midpoint(range: HashRange): number {
   return range.start + ((range.end - range.start) >> 1) + 1;
 }
 
+/** Divides a range at the given boundaries, which must ascend inside it. Each boundary is the first hash of a new range. */
+export function cutRange(range: HashRange, boundaries: readonly number[]): HashRange[] {
+  return [range.start, ...boundaries].map((start, i) => ({ start, end: (boundaries[i] ?? range.end + 1) - 1 }));
+}
+
 /** Formats a range as in segment names: `0000-7fff`. */
 export function formatRange(range: HashRange): string {
   return `${range.start.toString(16).padStart(4, '0')}-${range.end.toString(16).padStart(4, '0')}`;

@@ -1,16 +1,14 @@
 /** Writes the parts of a divided batch: smaller batches, into which the messages are copied unchanged. */
 import {
-  allocate,
   type BatchTable,
-  CHECKSUM_BLOCK,
   type Codecs,
   type CompressionType,
   compressionCode,
   compressPayload,
-  crc32c,
   type Entry,
   type EntryBuffers,
   fieldsToRemove,
+  frameEntry,
   Inner,
   isRemoved,
   Outer,
@@ -18,10 +16,7 @@ import {
   RunCopier,
   type SourcePosition,
   stampOf,
-  WireReader,
   WireWriter,
-  writeChecksum,
-  writeUint32,
 } from '../entry/index.js';
 
 /** Options for re-batching, which splits a batch into smaller batches (parts). */
@@ -129,7 +124,7 @@ export class PartEncoder {
   private reserve(length: number): { readonly regions: Uint8Array; readonly copier: RunCopier } {
     const { memory, table } = this;
     if (memory !== undefined && this.used + length <= memory.regions.length) return memory;
-    const regions = new Uint8Array(Math.max(length, memory === undefined ? table.bytes.length : length));
+    const regions = new Uint8Array(memory === undefined ? table.bytes.length : length);
     this.used = 0;
     this.memory = { regions, copier: new RunCopier(regions, table.bytes) };
     return this.memory;
@@ -161,15 +156,8 @@ export class PartEncoder {
     writer.uint32(Outer.stampMin, lowestHash);
     writer.uint32(Outer.stampMax, highestHash);
     writer.raw(stampOf({ ...this.options.stamp, sourcePosition: position }));
-    const metadata = writer.written();
-
-    const prefix = entry.checksum === undefined ? 0 : CHECKSUM_BLOCK;
-    const head = allocate(prefix + 4 + metadata.length);
-    head.set(metadata, writeUint32(head, prefix, metadata.length));
-    if (entry.checksum !== undefined) {
-      writeChecksum(head, crc32c(payload, 0, payload.length, crc32c(head, prefix, head.length)));
-    }
-    return { buffers: { head, payload }, length: head.length + payload.length, lowestHash };
+    const buffers = frameEntry(writer.written(), payload, entry.checksum !== undefined);
+    return { buffers, length: buffers.head.length + payload.length, lowestHash };
   }
 
   /** Writes a part's sequence id: the highest among its messages, as in Pulsar. Ids are compared as signed 64-bit integers. */
@@ -197,18 +185,10 @@ export class PartEncoder {
   }
 
   private writeKey(message: number): void {
-    const { bytes, start, metadataEnd } = this.table;
-    const metadataStart = (start[message] as number) + 4;
-    const reader = new WireReader(
-      bytes,
-      metadataStart,
-      metadataEnd[message] as number,
-      'undecodableBatch',
-      'a message',
-    );
+    const reader = this.table.fields(message);
     while (reader.next()) {
       const outer = KEY_FIELDS.get(reader.field);
-      if (outer !== undefined) this.writer.retagged(outer, reader, bytes);
+      if (outer !== undefined) this.writer.retagged(outer, reader, this.table.bytes);
     }
   }
 }

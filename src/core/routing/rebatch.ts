@@ -13,7 +13,7 @@ import {
 } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
-import { bucketIndex, bucketRange, contains, FULL_RANGE, type HashRange } from '../ring/index.js';
+import { bucketIndex, bucketRange, contains, cutRange, FULL_RANGE, midpoint } from '../ring/index.js';
 import { PartEncoder, type PartOptions } from './part.js';
 import { isDone, type Rectangle } from './rectangle.js';
 import { type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
@@ -54,31 +54,23 @@ export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayou
   const encoder = new PartEncoder(entry, table, groups.bucketHashes, options);
   const base = wholePosition(options.stamp.sourcePosition);
   const parts: Part[] = [];
-  for (const group of groups.list) {
-    const rectangle = rectangleOf(group, routes, table);
-    emit(group.messages, rectangle.buckets, (messages, buckets, encoded) => {
+  for (const group of groups.list) emit(group.segment.segmentId, rectangleOf(group, routes, table), group.messages);
+  return parts;
+
+  /** Writes messages as one batch. If it is too large, divides them by their bucket hashes until each batch fits. */
+  function emit(segmentId: number, rectangle: Rectangle, messages: Int32Array): void {
+    if (messages.length === 0) return;
+    const { buckets } = rectangle;
+    const encoded = encoder.encode(messages, { ...base, part: buckets.end });
+    if (encoded.length <= maxEntryBytes) {
       parts.push({
-        segmentId: group.segment.segmentId,
-        rectangle: { ...rectangle, buckets },
+        segmentId,
+        rectangle,
         position: { ...base, part: buckets.end },
         lowestHash: encoded.lowestHash,
         buffers: encoded.buffers,
         messageCount: messages.length,
       });
-    });
-  }
-  return parts;
-
-  /** Writes messages as one batch. If it is too large, divides them by their bucket hashes until each batch fits. */
-  function emit(
-    messages: Int32Array,
-    buckets: HashRange,
-    add: (messages: Int32Array, buckets: HashRange, encoded: ReturnType<PartEncoder['encode']>) => void,
-  ): void {
-    if (messages.length === 0) return;
-    const encoded = encoder.encode(messages, { ...base, part: buckets.end });
-    if (encoded.length <= maxEntryBytes) {
-      add(messages, buckets, encoded);
       return;
     }
     if (buckets.start === buckets.end) {
@@ -87,19 +79,10 @@ export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayou
         `${messages.length} messages with bucket hash ${buckets.end} need one entry of ${encoded.length} bytes; the limit is ${maxEntryBytes}`,
       );
     }
-    const middle = (buckets.start + buckets.end) >>> 1;
-    const left = { start: buckets.start, end: middle };
-    const right = { start: middle + 1, end: buckets.end };
-    emit(
-      messages.filter((i) => contains(left, groups.bucketHashes[i] as number)),
-      left,
-      add,
-    );
-    emit(
-      messages.filter((i) => contains(right, groups.bucketHashes[i] as number)),
-      right,
-      add,
-    );
+    for (const half of cutRange(buckets, [midpoint(buckets)])) {
+      const inHalf = messages.filter((i) => contains(half, groups.bucketHashes[i] as number));
+      emit(segmentId, { ...rectangle, buckets: half }, inHalf);
+    }
   }
 }
 

@@ -30,8 +30,6 @@ export interface TopicAnswers {
   readonly scalable: LookUp<readonly LookedUpSegment[]>;
 }
 
-type Unknown = Extract<TopicShape, { readonly type: 'unknown' }>;
-
 /** Returns the kind of a topic with its partitions or segments, or `unknown` if one of the necessary look-ups has failed. */
 export function shapeFromAnswers({ name, namespace, partitions, names, scalable }: TopicAnswers): TopicShape {
   if (namespace.type === 'missing') return { type: 'namespaceMissing' };
@@ -70,10 +68,10 @@ function scalableShape(segments: readonly LookedUpSegment[]): TopicShape {
   return absent.length > 0 ? { type: 'scalablePartial', starts, absent } : { type: 'scalable', starts };
 }
 
-function unknown({ failure, reason }: { readonly failure: LookUpFailure; readonly reason: string }): Unknown {
+function unknown({ failure, reason }: { readonly failure: LookUpFailure; readonly reason: string }): TopicShape {
   return { type: 'unknown', failure, reason };
 }
 
-function unclear(reason: string): Unknown {
+function unclear(reason: string): TopicShape {
   return { type: 'unknown', failure: 'unclear', reason };
 }

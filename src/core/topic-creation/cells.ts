@@ -14,12 +14,14 @@ export const CREATION_PHASES = Object.freeze(['waiting', 'running'] as const);
 
 export type CreationPhase = (typeof CREATION_PHASES)[number];
 
+const IRREGULAR = ['unknown', 'namespaceMissing', 'mixed', 'both', 'scalablePartial', 'missing'] as const;
+
 /** For each kind of local topic, the remote topic states that the topic creation rules distinguish. `any` is a wildcard. */
 export const REMOTE_KINDS = Object.freeze({
-  nonPartitioned: [...irregular(), 'nonPartitioned', 'partitioned', 'orphans', 'scalable'],
-  partitionNamed: [...irregular(), 'nonPartitioned', 'partitioned', 'orphans', 'scalable'],
+  nonPartitioned: [...IRREGULAR, 'nonPartitioned', 'partitioned', 'orphans', 'scalable'],
+  partitionNamed: [...IRREGULAR, 'nonPartitioned', 'partitioned', 'orphans', 'scalable'],
   partitioned: [
-    ...irregular(),
+    ...IRREGULAR,
     'nonPartitioned',
     'equal',
     'equalAbsent',
@@ -31,7 +33,7 @@ export const REMOTE_KINDS = Object.freeze({
     'orphansAbove',
     'scalable',
   ],
-  scalable: [...irregular(), 'nonPartitioned', 'partitioned', 'orphans', 'sameSegments', 'otherSegments'],
+  scalable: [...IRREGULAR, 'nonPartitioned', 'partitioned', 'orphans', 'sameSegments', 'otherSegments'],
   irregular: ['any'],
   missing: ['any'],
   unknown: ['any'],
@@ -39,10 +41,6 @@ export const REMOTE_KINDS = Object.freeze({
 
 export type LocalKind = keyof typeof REMOTE_KINDS;
 export type RemoteKind = (typeof REMOTE_KINDS)[LocalKind][number];
-
-function irregular() {
-  return ['unknown', 'namespaceMissing', 'mixed', 'both', 'scalablePartial', 'missing'] as const;
-}
 
 /** One input of the topic creation rules: the local and remote topic states, the policy, and whether a replicator runs. */
 export interface CreationCell {

@@ -3,9 +3,9 @@
  * local and the remote cluster. The caller must report the result of every effect, except `wake` and `log`, as an event.
  */
 import type { CreationPhase } from './cells.js';
-import type { CreationCounters } from './counters.js';
 import type { Creation, CreationDecision, Reasoning, ReplicationScope } from './decide.js';
 import type { CreationPolicy } from './policy.js';
+import type { CreationReason } from './reasons.js';
 import type { TopicShape } from './shapes.js';
 
 /** The options of a topic creator. All durations are in milliseconds. */
@@ -21,6 +21,18 @@ export interface CreationOptions {
    * periodic look-ups.
    */
   readonly watchMs?: number | undefined;
+}
+
+/** Counts since the topic creator started. An absent count is 0. */
+export interface CreationCounters {
+  /** Number of topic creation decisions, by reason. */
+  readonly decisions: { readonly [reason in CreationReason]?: number };
+  /** Number of calls that create a topic or partitions, by kind. */
+  readonly creations: { readonly [creation in Creation['type']]?: number };
+  /** Number of replicators that were started. */
+  readonly starts: number;
+  /** Number of running replicators that were stopped. */
+  readonly stops: number;
 }
 
 export interface CreationState {

@@ -1,10 +1,8 @@
 /** Decides whether a topic is created on the remote, and with which segments or partitions. */
 export * from './answers.js';
 export * from './cells.js';
-export type { CreationCounters } from './counters.js';
 export * from './decide.js';
 export type * from './events.js';
-export * from './initial-segments.js';
 export * from './machine.js';
 export {
   type CreationPolicy,

@@ -5,9 +5,8 @@
  */
 import { IsthmusError, show } from '../errors.js';
 import type { CreationPhase } from './cells.js';
-import { NO_COUNTS, oneMore } from './counters.js';
 import { type CreationDecision, decideCreation, type ReplicationScope } from './decide.js';
-import type { CreationEffect, CreationEvent, CreationOptions, CreationState, CreationStep, Drawn } from './events.js';
+import type { CreationEvent, CreationOptions, CreationState, CreationStep, Drawn } from './events.js';
 import { DEFAULT_POLICY } from './policy.js';
 import type { TopicShape } from './shapes.js';
 
@@ -37,7 +36,7 @@ export function startCreation(options: CreationOptions): CreationStep {
     attempts: 0,
     replicator: { type: 'none' },
     hasEnded: false,
-    counters: NO_COUNTS,
+    counters: { decisions: {}, creations: {}, starts: 0, stops: 0 },
   });
 }
 
@@ -78,15 +77,15 @@ function lookFresh(state: CreationState): CreationStep {
 function decide(state: CreationState, { lookId, local, remote, ...drawn }: Looked): CreationStep {
   const phase = state.replicator.type === 'running' ? 'running' : 'waiting';
   const decision = decideCreation({ local, remote, policy: state.options.policy, phase });
-  const decided: CreationState = {
-    ...state,
-    decision,
-    decidedLookId: lookId,
-    counters: { ...state.counters, decisions: oneMore(state.counters.decisions, decision.reason) },
-  };
-  const said = log(decided, phase, `${brief(local)} ${brief(remote)}`);
-  const acted = act(said.state, decision, drawn);
-  return { state: acted.state, effects: [...said.effects, ...acted.effects] };
+  const decided = withDecision({ ...state, decidedLookId: lookId }, decision);
+  return then(log(decided, phase, `${brief(local)} ${brief(remote)}`), (next) => act(next, decision, drawn));
+}
+
+/** Stores a decision as the latest one, and counts it. */
+function withDecision(state: CreationState, decision: CreationDecision): CreationState {
+  const { counters } = state;
+  const decisions = { ...counters.decisions, [decision.reason]: (counters.decisions[decision.reason] ?? 0) + 1 };
+  return { ...state, decision, counters: { ...counters, decisions } };
 }
 
 type Looked = Extract<CreationEvent, { readonly type: 'looked' }>;
@@ -108,8 +107,9 @@ function act(state: CreationState, decision: CreationDecision, drawn: Drawn): Cr
         return then(stop(rested), (next) => wait(next, drawn));
       }
       if (state.hasCreated) return wait(rested, drawn);
-      const creations = oneMore(state.counters.creations, creation.type);
-      const creating: CreationState = { ...rested, asking: 'creation', counters: { ...state.counters, creations } };
+      const { counters } = state;
+      const creations = { ...counters.creations, [creation.type]: (counters.creations[creation.type] ?? 0) + 1 };
+      const creating: CreationState = { ...rested, asking: 'creation', counters: { ...counters, creations } };
       return { state: creating, effects: [{ type: 'create', creation }] };
     }
   }
@@ -140,19 +140,15 @@ function stop(state: CreationState): CreationStep {
 /** Handles a replicator's report that the remote topic is gone: stops the replicator, and looks up the topic again later. */
 function lose(state: CreationState): CreationStep {
   if (state.replicator.type !== 'running') return still(state);
-  const decisions = oneMore(state.counters.decisions, 'topicLost');
   const message = 'the replicator found that the remote topic is gone';
-  const decision: CreationDecision = { type: 'wait', outcome: 'wait', reason: 'topicLost', message };
-  const lost: CreationState = { ...state, decision, counters: { ...state.counters, decisions } };
+  const lost = withDecision(state, { type: 'wait', outcome: 'wait', reason: 'topicLost', message });
   return then(log(lost, 'running', ''), stop);
 }
 
 /** Records that the replicator failed to start. Logs nothing, because the runtime reports the failure itself. */
 function notStarted(state: CreationState, message: string): CreationState {
-  const { counters } = state;
-  const decisions = oneMore(counters.decisions, 'startFailed');
-  const decision: CreationDecision = { type: 'wait', outcome: 'wait', reason: 'startFailed', message };
-  return { ...state, decision, counters: { ...counters, decisions, starts: counters.starts - 1 } };
+  const counters = { ...state.counters, starts: state.counters.starts - 1 };
+  return withDecision({ ...state, counters }, { type: 'wait', outcome: 'wait', reason: 'startFailed', message });
 }
 
 /** Schedules the next topic look-up, or starts it immediately if one was requested. */
@@ -198,5 +194,5 @@ function still(state: CreationState): CreationStep {
 
 function then(first: CreationStep, next: (state: CreationState) => CreationStep): CreationStep {
   const { state, effects } = next(first.state);
-  return { state, effects: [...first.effects, ...effects] as readonly CreationEffect[] };
+  return { state, effects: [...first.effects, ...effects] };
 }
