@@ -37,12 +37,11 @@ const A_WHILE = 40;
 const PLENTY: ReadLimits = { maxEntries: 1_000, maxBytes: 1_000_000 };
 
 export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): void {
-  const it = testsOf('EntrySource', setup, test);
+  const it = sourceTestsOf(setup, test);
 
   it('a watch yields the current layout and every change in order, and ends when its signal aborts', async (made) => {
-    const { source, split, eventually } = made;
+    const { source, split, eventually, segmentId } = made;
     check(source.cluster !== '', 'the cluster has no name');
-    const [segmentId] = await activeSegments(source);
     const seen = await checkLayouts(
       (signal) => source.layouts(signal),
       () => split(segmentId),
@@ -52,9 +51,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('a read returns all entries after a position in order, and can be repeated', async (made) => {
-    const { source, append, eventually } = made;
-    const reader = new Reader(source, eventually);
-    const [segmentId, otherId] = await activeSegments(source);
+    const { reader, append, segmentId, otherId } = made;
     await append(segmentId, 5);
     await append(otherId, 1);
     const all = await reader.upTo(5, segmentId);
@@ -71,9 +68,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('a read respects maxEntries and maxBytes, but returns at least one entry and skips none', async (made) => {
-    const { source, append, eventually } = made;
-    const reader = new Reader(source, eventually);
-    const [segmentId] = await activeSegments(source);
+    const { reader, append, segmentId } = made;
     await append(segmentId, 6);
     const all = await reader.upTo(6, segmentId);
     const bytes = all.reduce((sum, entry) => sum + entry.bytes.length, 0);
@@ -88,9 +83,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('a read at the end of an active segment waits for an entry, and rejects when its signal aborts', async (made) => {
-    const { source, append, eventually } = made;
-    const reader = new Reader(source, eventually);
-    const [segmentId] = await activeSegments(source);
+    const { reader, append, eventually, segmentId } = made;
     const first = await reader.waiting(segmentId, undefined);
     await append(segmentId, 1);
     await eventually(first.isSettled, 'a waiting read does not return the first entry of a segment');
@@ -108,9 +101,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('a sealed segment is read to its end, and a waiting read ends when the segment is sealed', async (made) => {
-    const { source, append, split, eventually } = made;
-    const reader = new Reader(source, eventually);
-    const [segmentId, emptyId] = await activeSegments(source);
+    const { reader, append, split, eventually, segmentId, otherId } = made;
     await append(segmentId, 3);
     const all = await reader.upTo(3, segmentId);
     const waiting = await reader.waiting(segmentId, all.at(-1)?.position);
@@ -122,19 +113,13 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
       const again = await reader.toEnd(segmentId, { ...PLENTY, maxEntries });
       checkSame(again, all, 'a sealed segment does not return the same entries as before');
     }
-    await split(emptyId);
-    const none = await reader.toEnd(emptyId);
+    await split(otherId);
+    const none = await reader.toEnd(otherId);
     checkEqual(none.length, 0, 'an empty sealed segment has entries');
   });
 
-  it('the source reports the position of the last written entry as the last position of a segment', async ({
-    source,
-    append,
-    split,
-    eventually,
-  }) => {
-    const reader = new Reader(source, eventually);
-    const [segmentId] = await activeSegments(source);
+  it('the source reports the position of the last written entry as the last position of a segment', async (made) => {
+    const { source, reader, append, split, segmentId } = made;
     const none = await source.lastPosition(segmentId);
     checkEqual(none, undefined, 'an empty segment has a last position');
     await append(segmentId, 3);
@@ -148,9 +133,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('an acknowledgement covers all entries up to its position, but only in its segment', async (made) => {
-    const { source, append, eventually } = made;
-    const reader = new Reader(source, eventually);
-    const [segmentId, otherId] = await activeSegments(source);
+    const { source, reader, append, eventually, segmentId, otherId } = made;
     await append(segmentId, 4);
     await append(otherId, 1);
     const all = await reader.upTo(4, segmentId);
@@ -166,13 +149,9 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
     checkEqual(other, undefined, 'an acknowledgement on one segment counts on another');
   });
 
-  it('after release() has removed the source subscription, no segment reports an acknowledged position', async ({
-    source,
-    append,
-    eventually,
-  }) => {
-    const reader = new Reader(source, eventually);
-    const segments = (await activeSegments(source)).slice(0, 2);
+  it('after release() has removed the source subscription, no segment reports an acknowledged position', async (made) => {
+    const { source, reader, append } = made;
+    const segments = [made.segmentId, made.otherId];
     for (const segmentId of segments) {
       await append(segmentId, 1);
       const [entry] = await reader.upTo(1, segmentId);
@@ -186,10 +165,26 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 }
 
-async function activeSegments(source: EntrySource): Promise<readonly [number, number, ...number[]]> {
-  const { active } = await currentLayout((signal) => source.layouts(signal));
-  check(active.length > 1, 'the setup of this suite must have at least two active segments');
-  return active.map(({ segmentId }) => segmentId) as [number, number, ...number[]];
+/** The context of a test: the setup, a reader, and two active segments. */
+interface SourceTest extends EntrySourceSetup {
+  readonly eventually: Eventually;
+  readonly reader: Reader;
+  readonly segmentId: number;
+  readonly otherId: number;
+}
+
+function sourceTestsOf(setup: EntrySourceFactory, test: RegisterTest) {
+  const it = testsOf('EntrySource', setup, test);
+  return (title: string, work: (made: SourceTest) => Promise<void>) =>
+    it(title, async (made) => {
+      const [first, second] = (await currentLayout((signal) => made.source.layouts(signal))).active;
+      check(
+        first !== undefined && second !== undefined,
+        'the setup of this suite must have at least two active segments',
+      );
+      const reader = new Reader(made.source, made.eventually);
+      await work({ ...made, reader, segmentId: first.segmentId, otherId: second.segmentId });
+    });
 }
 
 /** Reads from one source, and checks that each read returns in time and respects its limits. */

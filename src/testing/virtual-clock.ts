@@ -8,7 +8,6 @@ const MOST_AT_ONCE = 100_000;
 
 interface Scheduled {
   readonly atMs: number;
-  readonly order: number;
   readonly run: () => void;
 }
 
@@ -17,7 +16,6 @@ export class VirtualClock {
   nowMs: number;
   /** The scheduled callbacks by descending time. The next one is the last element, which can be removed quickly. */
   private readonly scheduled: Scheduled[] = [];
-  private nextOrder = 0;
   private ran = 0;
   private ranNow = 0;
 
@@ -27,7 +25,7 @@ export class VirtualClock {
 
   /** Runs a callback after `delayMs`, a whole number of milliseconds from 0. The returned function cancels the callback. */
   schedule(delayMs: number, run: () => void): () => void {
-    const entry = { atMs: this.nowMs + delayMs, order: this.nextOrder++, run };
+    const entry = { atMs: this.nowMs + delayMs, run };
     let low = 0;
     let high = this.scheduled.length;
     while (low < high) {

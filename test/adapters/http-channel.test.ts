@@ -283,10 +283,9 @@ describe('HTTP peer channel: B75 (redirects)', () => {
       req.resume();
       res.writeHead(307, { location: `/${hops}` }).end();
     });
-    const reply = await call(url, { maxRedirects: 4 });
-    expect(reply).toEqual({ type: 'failed', reason: 'more than 4 redirects' });
-    expect(hops).toBe(5);
-    expect(await call(url, { maxRedirects: 0 })).toEqual({ type: 'failed', reason: 'more than 0 redirects' });
+    const reply = await call(url);
+    expect(reply).toEqual({ type: 'failed', reason: 'more than 3 redirects' });
+    expect(hops).toBe(4);
   });
 });
 
@@ -338,7 +337,7 @@ describe('HTTP peer channel: time limits', () => {
       req.resume();
       setTimeout(() => res.writeHead(307, { location: '/' }).end(), 40);
     });
-    const reply = await call(url, { timeoutMs: 100, maxRedirects: 100 });
+    const reply = await call(url, { timeoutMs: 100 });
     expect(reply).toEqual({ type: 'failed', reason: 'no answer within 100 ms' });
   });
 
@@ -419,7 +418,7 @@ describe('HTTP peer channel: options', () => {
     expect(create).not.toThrow(/secret/);
   });
 
-  it.each([{ timeoutMs: 0 }, { timeoutMs: 2 ** 31 }, { maxResponseBytes: 0 }, { maxRedirects: -1 }])(
+  it.each([{ timeoutMs: 0 }, { timeoutMs: 2 ** 31 }, { maxResponseBytes: 0 }])(
     'the HTTP channel refuses the invalid limit %o',
     (limit) => {
       expect(() => channelTo(url, limit)).toThrow(expect.objectContaining({ code: 'invalidArgument' }));

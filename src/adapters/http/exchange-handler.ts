@@ -158,19 +158,18 @@ function checkContent({ headers }: Request): void {
 const trimmed = (text: string): string => text.trim();
 
 async function readBody(request: Request, maxBytes: number): Promise<Uint8Array> {
-  let bytes: Uint8Array | undefined;
-  try {
-    bytes = await readLimited(request, maxBytes);
-  } catch {
+  const bytes = await readLimited(request, maxBytes).catch(() => {
     throw new Refusal('invalidRequest', 'the body was cut off');
-  }
+  });
   if (bytes === undefined) throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes`);
   return bytes;
 }
 
 /** Parses a layout exchange request. Refuses it if it has no topics or too many, or if the caller impersonates a cluster. */
 function readCall(bytes: Uint8Array, from: string, maxTopics: number): (ExchangeRequest | RefusedTopic)[] {
-  const { cluster = from, requests } = refusing(() => readEnvelope(parseJson(bytes)));
+  const call = refusing(() => parseJson(bytes));
+  if (!isRecord(call)) throw new Refusal('invalidRequest', `body is ${show(call)}: a call is an object with requests`);
+  const { cluster = from, requests } = call;
   if (cluster !== from)
     throw new Refusal('forbidden', `cluster is ${show(cluster)}: the credential belongs to another cluster`);
   if (Array.isArray(requests) && (requests.length === 0 || requests.length > maxTopics)) {
@@ -188,11 +187,6 @@ function readCall(bytes: Uint8Array, from: string, maxTopics: number): (Exchange
     );
   }
   return topics;
-}
-
-function readEnvelope(call: unknown): { readonly cluster?: unknown; readonly requests?: unknown } {
-  if (isRecord(call)) return call;
-  throw new IsthmusError('invalidState', `body is ${show(call)}: a call is an object with requests`);
 }
 
 function refusing<T>(read: () => T): T {

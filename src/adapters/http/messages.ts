@@ -3,7 +3,6 @@
  * with `{ cluster, results: [{ topic, state?, error? }] }` in request order, or another status with `{ cluster, error: { code,
  * message }, state? }`.
  */
-import type { ExchangeRequest } from '../../core/convergence/index.js';
 
 export const CONTENT_TYPE = 'application/json';
 
@@ -26,8 +25,4 @@ export type CallErrorCode = keyof typeof CALL_ERRORS;
 
 export function isCallErrorCode(value: unknown): value is CallErrorCode {
   return typeof value === 'string' && Object.hasOwn(CALL_ERRORS, value);
-}
-
-export function formatCall(cluster: string, requests: readonly ExchangeRequest[]): string {
-  return JSON.stringify({ cluster, requests });
 }

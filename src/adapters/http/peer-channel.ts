@@ -10,12 +10,12 @@ import {
   type RefusedTopic,
   readExchangeResults,
 } from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
-import { CONTENT_TYPE, formatCall, isCallErrorCode } from './messages.js';
+import { CONTENT_TYPE, isCallErrorCode } from './messages.js';
 import { isHost, type PeerAddress, redirectTarget } from './redirects.js';
 
 export interface HttpPeer {
@@ -34,8 +34,6 @@ export interface HttpPeerChannelOptions {
   readonly timeoutMs?: number;
   /** Maximum size of a peer's HTTP response, in bytes after decompression; default 4 MiB. */
   readonly maxResponseBytes?: number;
-  /** How many redirects a call follows; default 3. */
-  readonly maxRedirects?: number;
   readonly fetch?: typeof globalThis.fetch;
 }
 
@@ -46,6 +44,7 @@ interface Peer extends PeerAddress {
 
 /** The longest delay that `setTimeout` supports. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+const MAX_REDIRECTS = 3;
 
 /** Longer error messages of a peer are truncated to this length, in UTF-16 units. */
 const MAX_MESSAGE_LENGTH = 1000;
@@ -55,10 +54,9 @@ const MAX_MESSAGE_LENGTH = 1000;
  * wrong cluster, only that topic fails. Throws `invalidArgument` for an invalid URL, token or limit.
  */
 export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChannel {
-  const { cluster, timeoutMs = 10_000, maxResponseBytes = 4 * 1024 * 1024, maxRedirects = 3 } = options;
+  const { cluster, timeoutMs = 10_000, maxResponseBytes = 4 * 1024 * 1024 } = options;
   checkInteger('timeoutMs', timeoutMs, 1, MAX_TIMEOUT_MS);
   checkInteger('maxResponseBytes', maxResponseBytes, 1);
-  checkInteger('maxRedirects', maxRedirects, 0);
   const peers = new Map(Object.entries(options.peers).map(([name, peer]) => [name, checkedPeer(name, peer)]));
 
   /** POSTs a request to a peer and follows allowed redirects. Returns the final response, or why a redirect was refused. */
@@ -66,7 +64,7 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
     const { fetch = globalThis.fetch } = options;
     const headers = { authorization: `Bearer ${peer.token}`, 'content-type': CONTENT_TYPE, accept: CONTENT_TYPE };
     let target: URL | string = peer.url;
-    for (let hops = 0; hops <= maxRedirects; hops++) {
+    for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
       const response: Response = await fetch(target, { method: 'POST', headers, body, signal, redirect: 'manual' });
       if (response.status < 300 || response.status > 399) return response;
       await response.body?.cancel();
@@ -74,7 +72,7 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
       target = redirectTarget(peer, target, { status, location: response.headers.get('location') });
       if (typeof target === 'string') return target;
     }
-    return `more than ${maxRedirects} redirects`;
+    return `more than ${MAX_REDIRECTS} redirects`;
   }
 
   async function call(peer: Peer, requests: readonly ExchangeRequest[], body: string, signal: AbortSignal) {
@@ -92,7 +90,7 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
       const peer = peers.get(name);
       if (peer === undefined) return failed(`no address of ${show(name)} is configured`);
       if (requests.length === 0) return { type: 'answered', results: [] };
-      const body = formatCall(cluster, requests);
+      const body = JSON.stringify({ cluster, requests });
       const deadline = AbortSignal.timeout(timeoutMs);
       try {
         const reply = await withSignals([signal, deadline], (either) => call(peer, requests, body, either));
@@ -112,8 +110,13 @@ function failed(reason: string): ExchangeReply {
 function readAnswer(peer: Peer, requests: readonly ExchangeRequest[], answer: unknown): ExchangeReply {
   const { cluster = peer.name, results: given } = membersOf(answer);
   if (cluster !== peer.name) return failed(quoting(answer, `cluster ${show(cluster)} answers at this address`, peer));
-  const results = readingOf(answer, peer, () => readExchangeResults(given));
-  if (typeof results === 'string') return failed(results);
+  let results: readonly (ExchangeResult | RefusedTopic)[];
+  try {
+    results = readExchangeResults(given);
+  } catch (error) {
+    if (error instanceof IsthmusError) return failed(quoting(answer, error.message, peer));
+    throw error;
+  }
   if (results.length !== requests.length || results.some(({ topic }, i) => topic !== requests[i]?.topic)) {
     return failed(`results has ${results.length} members for ${requests.length} topics, or in another order`);
   }
@@ -171,17 +174,7 @@ function checkedResult(answer: unknown, result: ExchangeResult | RefusedTopic, p
 type Members = Readonly<Record<string, unknown>>;
 
 function membersOf(value: unknown): Members {
-  return typeof value === 'object' && value !== null ? (value as Members) : {};
-}
-
-/** Runs the parser `read` on a peer's response. If it throws an `IsthmusError`, returns an error message instead. */
-function readingOf<T extends object>(answer: unknown, peer: Peer, read: () => T): T | string {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof IsthmusError) return quoting(answer, error.message, peer);
-    throw error;
-  }
+  return isRecord(value) ? value : {};
 }
 
 /**

@@ -4,8 +4,7 @@ import { type EntryBuffers, formatSourcePosition } from '../../core/entry/index.
 import { IsthmusError } from '../../core/errors.js';
 import type { AppendResult } from './append-result.js';
 import { entryKey, positionOf } from './entry-keys.js';
-import type { TopicState } from './topic-state.js';
-import { unknownSegment } from './topic-state.js';
+import { type TopicState, unknownSegment } from './topic-state.js';
 import type { WriteTransaction } from './write-transaction.js';
 
 /** Throws `tooLarge` if the entry exceeds the size limit of the topic. */

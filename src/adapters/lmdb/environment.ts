@@ -4,7 +4,8 @@
  */
 import { type Database, open, type RootDatabase } from 'lmdb';
 import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
+import { messageOf, show } from '../../core/errors.js';
+import { refuse } from './checks.js';
 import { preparedFolder, syncFolder } from './folder.js';
 
 export interface TopicRow {
@@ -73,7 +74,7 @@ export class Environment {
    */
   static open(path: string): Environment {
     const folder = preparedFolder(path);
-    if (openFolders.has(folder)) refuse(folder, 'this process has it open already; share that store');
+    if (openFolders.has(folder)) refuse('store', folder, 'this process has it open already; share that store');
     let root: RootDatabase<unknown, string>;
     try {
       root = open(folder, {
@@ -85,9 +86,7 @@ export class Environment {
         encoding: 'json',
       });
     } catch (error) {
-      throw new IsthmusError('invalidArgument', `store ${show(folder)}: LMDB cannot open it: ${messageOf(error)}`, {
-        cause: error,
-      });
+      refuse('store', folder, `LMDB cannot open it: ${messageOf(error)}`, { cause: error });
     }
     try {
       checkFormat(folder, root);
@@ -155,13 +154,13 @@ function checkFormat(folder: string, root: RootDatabase<unknown, string>): void 
   const strange = names.find((name) => name !== 'meta');
   const isNew = names.length === 0;
   if (!isNew && !names.includes('meta'))
-    refuse(folder, `it contains ${show(strange)}, so it is not a store of isthmus`);
+    refuse('store', folder, `it contains ${show(strange)}, so it is not a store of isthmus`);
   const meta = root.openDB<number, string>('meta', { encoding: 'json' });
   const format = meta.get('format');
   if (format === FORMAT) return;
   // Treat a store with no format version and no data tables as new: its creation may have been interrupted.
   if (format !== undefined || strange !== undefined) {
-    refuse(folder, `it is of format ${show(format)}, and this version reads format ${FORMAT}`);
+    refuse('store', folder, `it is of format ${show(format)}, and this version reads format ${FORMAT}`);
   }
   meta.putSync('format', FORMAT);
 }
@@ -177,8 +176,4 @@ function openTables(root: RootDatabase<unknown, string>): Tables {
     subscriptions: root.openDB('subscriptions', { encoding: 'json' }),
     entries: root.openDB('entries', { encoding: 'binary', keyEncoding: 'binary' }),
   };
-}
-
-function refuse(folder: string, rule: string): never {
-  throw new IsthmusError('invalidArgument', `store ${show(folder)}: ${rule}`);
 }

@@ -12,7 +12,8 @@ import {
   realpathSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
+import { IsthmusError, messageOf } from '../../core/errors.js';
+import { refuse } from './checks.js';
 
 /** The number that identifies an LMDB file. It comes after the header of the first page and before the format version. */
 const MAGIC = Uint8Array.of(0xde, 0xc0, 0xef, 0xbe);
@@ -35,8 +36,7 @@ export function preparedFolder(path: string): string {
   } catch (error) {
     if (error instanceof IsthmusError) throw error;
     // Report file system errors, such as missing permissions, as an invalid store path.
-    const rule = 'it must be a writable folder';
-    throw new IsthmusError('invalidArgument', `store ${show(path)}: ${rule}: ${messageOf(error)}`, { cause: error });
+    refuse('store', path, `it must be a writable folder: ${messageOf(error)}`, { cause: error });
   }
   return folder;
 }
@@ -54,10 +54,10 @@ function checkFile(path: string): void {
     const header = Buffer.alloc(MAGIC_WITHIN + 8);
     readSync(file, header, 0, header.length, 0);
     const magicAt = header.indexOf(MAGIC);
-    if (magicAt < 0 || magicAt > MAGIC_WITHIN) refuseFile(path, 'it is not an LMDB file');
+    if (magicAt < 0 || magicAt > MAGIC_WITHIN) refuse('file', path, 'it is not an LMDB file');
     const version = header.readUInt16LE(magicAt + MAGIC.length);
-    if (version !== VERSION) refuseFile(path, `it has LMDB format ${version}; format ${VERSION} is needed`);
-    if (size < LEAST_BYTES) refuseFile(path, `it is truncated after ${size} bytes`);
+    if (version !== VERSION) refuse('file', path, `it has LMDB format ${version}; format ${VERSION} is needed`);
+    if (size < LEAST_BYTES) refuse('file', path, `it is truncated after ${size} bytes`);
   } finally {
     closeSync(file);
   }
@@ -78,8 +78,4 @@ export function syncFolder(folder: string): void {
       // the store's parent directory.
     }
   }
-}
-
-function refuseFile(path: string, rule: string): never {
-  throw new IsthmusError('invalidArgument', `file ${show(path)}: ${rule}`);
 }

@@ -5,8 +5,7 @@
  */
 import { IsthmusError, show } from '../../core/errors.js';
 import { formatLayout, type Layout, type Segment } from '../../core/layout/index.js';
-import type { TopicState } from './topic-state.js';
-import { unknownSegment } from './topic-state.js';
+import { type TopicState, unknownSegment } from './topic-state.js';
 import { inheritWindow } from './windows.js';
 import type { WriteTransaction } from './write-transaction.js';
 

@@ -6,11 +6,7 @@ import type { TopicState } from './topic-state.js';
 import type { WriteTransaction } from './write-transaction.js';
 
 /** Gives a controller access to a topic's layout. The callback `removed` triggers the cleanup of deleted segments. */
-export function layoutHost(topic: TopicState, removed: () => void) {
-  return { store: layoutStore(topic, removed), segments: segmentHost(topic) };
-}
-
-function layoutStore(topic: TopicState, removed: () => void): LayoutStore {
+export function layoutStore(topic: TopicState, removed: () => void): LayoutStore {
   return {
     load: async () => topic.layout(),
     watch: (signal) => topic.layouts(signal, (layout) => layout),
@@ -39,7 +35,7 @@ function layoutStore(topic: TopicState, removed: () => void): LayoutStore {
   };
 }
 
-function segmentHost(topic: TopicState): AtomicSegmentHost {
+export function segmentHost(topic: TopicState): AtomicSegmentHost {
   return {
     supports: { atomicLayoutChange: true },
     async list() {

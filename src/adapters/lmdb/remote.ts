@@ -3,7 +3,6 @@
  * it is a duplicate. After a failed send, all later ones fail too, because an entry is stored only if its predecessor is.
  */
 import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize, sizeOf } from './append.js';
@@ -11,19 +10,15 @@ import type { TopicState } from './topic-state.js';
 import { StoreStopped } from './write-queue.js';
 import type { WriteTransaction } from './write-transaction.js';
 
-/** The (segment id, producer name) pairs in use. A segment allows one open producer per name; see R14 (one producer). */
-export type ProducerLocks = Set<string>;
-
 interface Opening {
   readonly topic: TopicState;
   readonly segmentId: number;
   readonly producer: string;
   readonly lock: string;
-  readonly locks: ProducerLocks;
   onResult(result: SendResult): void;
 }
 
-export function remoteTopic(topic: TopicState, sourceCluster: string, locks: ProducerLocks): RemoteTopic {
+export function remoteTopic(topic: TopicState, sourceCluster: string): RemoteTopic {
   const nameOf = (source: SegmentIdentity) => producerKey(sourceCluster, source);
   return {
     cluster: topic.cluster,
@@ -34,48 +29,35 @@ export function remoteTopic(topic: TopicState, sourceCluster: string, locks: Pro
       topic.layouts(signal, ({ epoch, active, segments }) => ({ cluster: topic.cluster, epoch, active, segments })),
     open(source, segmentId, onResult) {
       const producer = nameOf(source);
-      return open({ topic, segmentId, producer, lock: `${segmentId}/${producer}`, locks, onResult });
+      return open({ topic, segmentId, producer, lock: `${segmentId}/${producer}`, onResult }).catch(unavailable);
     },
-    watermark: (source, segmentId) => watermark(topic, segmentId, nameOf(source)),
+    watermark: (source, segmentId) => watermark(topic, segmentId, nameOf(source)).catch(unavailable),
     // biome-ignore lint/correctness/useYield: this generator always throws.
     async *readBack() {
-      throw withoutReadBack();
+      withoutReadBack();
     },
   };
 }
 
 async function open(opening: Opening): Promise<OpenResult> {
-  const { topic, segmentId, producer, lock, locks } = opening;
-  try {
-    const state = topic.environment.tables.segments.get([topic.id, segmentId])?.state;
-    if (state !== 'open') return closed(segmentId);
-    if (locks.has(lock)) return { type: 'fenced', reason: `${producer} is open on segment ${segmentId}` };
-    locks.add(lock);
-    const opened = await openLocked(opening);
-    if (opened.type !== 'opened') locks.delete(lock);
-    return opened;
-  } catch (error) {
-    return { type: 'unavailable', reason: messageOf(error) };
-  }
-}
-
-async function openLocked(opening: Opening): Promise<OpenResult> {
-  const { topic, segmentId, producer } = opening;
-  try {
-    // Read the watermark after all queued writes, because a previous producer with the same name may still have writes queued.
-    const { state, watermark } = await topic.queue.transact((transaction) => ({
-      state: transaction.segment(topic.id, segmentId)?.state,
-      watermark: transaction.window(topic.id, segmentId, producer).watermark(producer),
-    }));
-    if (state !== 'open') return closed(segmentId);
-    return { type: 'opened', producer: producerOf(opening), ...(watermark === undefined ? {} : { watermark }) };
-  } catch (error) {
-    return { type: 'unavailable', reason: messageOf(error) };
-  }
+  const { topic, segmentId, producer, lock } = opening;
+  if (topic.environment.tables.segments.get([topic.id, segmentId])?.state !== 'open') return closed(segmentId);
+  if (topic.producers.has(lock)) return { type: 'fenced', reason: `${producer} is open on segment ${segmentId}` };
+  topic.producers.add(lock);
+  // Read the watermark after all queued writes, because a previous producer with the same name may still have writes queued.
+  const opened = await topic.queue
+    .transact((transaction): OpenResult => {
+      if (transaction.segment(topic.id, segmentId)?.state !== 'open') return closed(segmentId);
+      const watermark = transaction.window(topic.id, segmentId, producer).watermark(producer);
+      return { type: 'opened', producer: producerOf(opening), ...(watermark === undefined ? {} : { watermark }) };
+    })
+    .catch(unavailable);
+  if (opened.type !== 'opened') topic.producers.delete(lock);
+  return opened;
 }
 
 function producerOf(opening: Opening): RemoteProducer {
-  const { topic, segmentId, lock, locks } = opening;
+  const { topic, segmentId, lock } = opening;
   let closed = false;
   const tell = (result: SendResult) => {
     if (!closed) opening.onResult(result);
@@ -93,13 +75,11 @@ function producerOf(opening: Opening): RemoteProducer {
         failed: (error) => tell(failureOf(error)),
       });
     },
-    async barrier(): Promise<SourcePosition> {
-      throw withoutReadBack();
-    },
+    barrier: async () => withoutReadBack(),
     async close() {
       if (closed) return;
       closed = true;
-      locks.delete(lock);
+      topic.producers.delete(lock);
     },
   };
 }
@@ -112,17 +92,17 @@ function store(transaction: WriteTransaction, { topic, segmentId, producer }: Op
   return result.type === 'sealed' ? closed(segmentId) : result;
 }
 
-async function watermark(topic: TopicState, segmentId: number, producer: string): Promise<WatermarkResult> {
-  try {
-    return await topic.queue.transact((transaction): WatermarkResult => {
-      const state = transaction.segment(topic.id, segmentId)?.state;
-      if (state === undefined || state === 'deleted') return { type: 'pruned' };
-      const known = transaction.window(topic.id, segmentId, producer).handedOn(producer);
-      return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
-    });
-  } catch (error) {
-    return { type: 'unavailable', reason: messageOf(error) };
-  }
+function watermark(topic: TopicState, segmentId: number, producer: string): Promise<WatermarkResult> {
+  return topic.queue.transact((transaction): WatermarkResult => {
+    const state = transaction.segment(topic.id, segmentId)?.state;
+    if (state === undefined || state === 'deleted') return { type: 'pruned' };
+    const known = transaction.window(topic.id, segmentId, producer).handedOn(producer);
+    return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
+  });
+}
+
+function unavailable(error: unknown) {
+  return { type: 'unavailable', reason: messageOf(error) } as const;
 }
 
 function failureOf(error: unknown): SendResult {
@@ -136,8 +116,8 @@ function closed(segmentId: number) {
   return { type: 'sealed', reason: `segment ${segmentId} takes no more writes` } as const;
 }
 
-function withoutReadBack(): IsthmusError {
-  return new IsthmusError(
+function withoutReadBack(): never {
+  throw new IsthmusError(
     'invalidOperation',
     'this remote cannot be read back: each of its segments has a dedup window',
   );

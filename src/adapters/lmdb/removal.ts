@@ -10,30 +10,18 @@ import type { WriteTransaction } from './write-transaction.js';
 
 const ROWS = 1024;
 
-interface Remains {
-  readonly topicId: number;
-  readonly segmentId: number;
-}
-
 /** Removes what is left of all deleted segments in the store. Rejects if the store stops. */
 export async function removeDeleted(environment: Environment, queue: WriteQueue): Promise<void> {
-  for (const remains of remainsIn(environment)) {
-    while (await queue.transact((transaction) => removeSome(transaction, remains))) {
+  const deleted = [...environment.tables.segments.getRange({}).filter(({ value }) => value.state === 'deleted')];
+  for (const { key } of deleted) {
+    while (await queue.transact((transaction) => removeSome(transaction, ...key))) {
       // Each batch of deletions goes through the write queue, so it can share a transaction with appends.
     }
   }
 }
 
-function remainsIn({ tables }: Environment): Remains[] {
-  const remains: Remains[] = [];
-  for (const { key, value } of tables.segments.getRange({})) {
-    if (value.state === 'deleted') remains.push({ topicId: key[0], segmentId: key[1] });
-  }
-  return remains;
-}
-
 /** Removes the next batch of a deleted segment's LMDB rows. Returns true if more may remain. */
-function removeSome(transaction: WriteTransaction, { topicId, segmentId }: Remains): boolean {
+function removeSome(transaction: WriteTransaction, topicId: number, segmentId: number): boolean {
   const { tables } = transaction;
   if (transaction.segment(topicId, segmentId)?.state !== 'deleted') return false;
   const range = { start: entryKey(topicId, segmentId, 0), end: entryKey(topicId, segmentId + 1, 0), limit: ROWS };

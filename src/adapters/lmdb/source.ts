@@ -6,25 +6,23 @@ import type { TopicState } from './topic-state.js';
 export function entrySource(topic: TopicState, remoteCluster: string): EntrySource {
   // True once the replication subscription is deleted. Prevents a late acknowledgement from recreating it.
   let released = false;
-  const acknowledgedId = (segmentId: number) =>
-    topic.environment.tables.acknowledged.get([topic.id, remoteCluster, segmentId]);
   return {
     cluster: topic.cluster,
     identity: async () => topic.identity,
     layouts: (signal) => topic.layouts(signal, (layout) => layout),
     lastPosition: async (segmentId) => topic.lastPosition(segmentId),
     async acknowledged(segmentId) {
-      const entryId = acknowledgedId(segmentId);
-      return entryId === undefined ? undefined : positionOf(segmentId, entryId);
+      const entryId = topic.acknowledgedId(segmentId, remoteCluster);
+      return entryId < 0 ? undefined : positionOf(segmentId, entryId);
     },
-    backlog: async (segmentId) => topic.segment(segmentId).entries - 1 - (acknowledgedId(segmentId) ?? -1),
+    backlog: async (segmentId) => topic.backlog(segmentId, remoteCluster),
     read: (segmentId, after, options) => read(topic, segmentId, firstAfter(segmentId, after), options),
     acknowledge: (segmentId, position) =>
       topic.queue.transact((transaction) => {
         const entryId = firstAfter(segmentId, position) - 1;
         const { entries = 0 } = transaction.segment(topic.id, segmentId) ?? {};
         // Ignore an acknowledgement if the subscription was released, or if the entry does not exist or is already acknowledged.
-        if (released || entryId < 0 || entryId >= entries || entryId <= (acknowledgedId(segmentId) ?? -1)) return;
+        if (released || entryId >= entries || entryId <= topic.acknowledgedId(segmentId, remoteCluster)) return;
         transaction.tables.acknowledged.putSync([topic.id, remoteCluster, segmentId], entryId);
       }),
     async release() {

@@ -2,12 +2,12 @@
  * A store: a folder with topics. Appends, layout commits, seals and cursor writes resolve once they are on disk, and readers see
  * them only then. So a replicated entry cannot be missing on the source after a power failure.
  */
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, show } from '../../core/errors.js';
 import type { Layout } from '../../core/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
+import { checkName, refuse } from './checks.js';
 import { Environment, type TopicRow } from './environment.js';
 import { recordLayout } from './layout-changes.js';
-import { checkName } from './names.js';
 import { removeDeleted } from './removal.js';
 import { LmdbTopic } from './topic.js';
 import { TopicState } from './topic-state.js';
@@ -84,7 +84,7 @@ export class LmdbStore {
     });
     checkCluster(name, state.cluster, cluster);
     if (state.maxEntryBytes !== maxEntryBytes) {
-      refuse(`maxEntryBytes ${maxEntryBytes}`, `topic ${show(name)} is open with ${state.maxEntryBytes}`);
+      refuse('maxEntryBytes', maxEntryBytes, `topic ${show(name)} is open with ${state.maxEntryBytes}`);
     }
     return topic;
   }
@@ -128,7 +128,7 @@ function makeTopic(transaction: WriteTransaction, name: string, cluster: string,
   const { topics } = transaction.tables;
   const stored = topics.get(name);
   if (stored !== undefined) return stored;
-  if (layout === undefined) refuse(`topic ${show(name)}`, 'it is new, and a new topic needs a layout');
+  if (layout === undefined) refuse('topic', name, 'it is new, and a new topic needs a layout');
   let id = 1;
   for (const { value } of topics.getRange({})) id = Math.max(id, value.id + 1);
   const row = { id, cluster };
@@ -139,9 +139,5 @@ function makeTopic(transaction: WriteTransaction, name: string, cluster: string,
 
 function checkCluster(topic: string, stored: string, cluster: string): void {
   if (stored === cluster) return;
-  refuse(`cluster ${show(cluster)}`, `topic ${show(topic)} belongs to cluster ${show(stored)}`);
-}
-
-function refuse(value: string, rule: string): never {
-  throw new IsthmusError('invalidArgument', `${value}: ${rule}`);
+  refuse('cluster', cluster, `topic ${show(topic)} belongs to cluster ${show(stored)}`);
 }

@@ -18,6 +18,8 @@ export class TopicState {
   readonly id: number;
   readonly cluster: string;
   readonly layoutChanged = new Notifier();
+  /** The (segment id, producer name) pairs in use. A segment allows one open producer per name; see R14 (one producer). */
+  readonly producers = new Set<string>();
   private readonly segmentsChanged = new Map<number, Notifier>();
   private parsed: { readonly text: string; readonly layout: Layout } | undefined;
 
@@ -54,6 +56,15 @@ export class TopicState {
   lastPosition(segmentId: number): SourcePosition | undefined {
     const { entries } = this.segment(segmentId);
     return entries === 0 ? undefined : positionOf(segmentId, entries - 1);
+  }
+
+  /** The id of the last entry that a remote has acknowledged; -1 if there is none. */
+  acknowledgedId(segmentId: number, remoteCluster: string): number {
+    return this.environment.tables.acknowledged.get([this.id, remoteCluster, segmentId]) ?? -1;
+  }
+
+  backlog(segmentId: number, remoteCluster: string): number {
+    return this.segment(segmentId).entries - 1 - this.acknowledgedId(segmentId, remoteCluster);
   }
 
   /** The notifier of a segment. It wakes waiting readers when this process stores an entry, or seals or deletes the segment. */

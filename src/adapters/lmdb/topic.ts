@@ -13,11 +13,11 @@ import type {
 } from '../../ports/index.js';
 import { appendEntry, checkSize, sizeOf } from './append.js';
 import type { AppendResult } from './append-result.js';
+import { checkName } from './checks.js';
 import { cursorStore } from './cursor-store.js';
 import { firstAfter } from './entry-keys.js';
-import { layoutHost } from './layout-host.js';
+import { layoutStore, segmentHost } from './layout-host.js';
 import { lockSubscription } from './locked-subscription.js';
-import { checkName } from './names.js';
 import { remoteTopic } from './remote.js';
 import { entrySource } from './source.js';
 import type { TopicState } from './topic-state.js';
@@ -31,7 +31,6 @@ export interface AppendOffer extends Offer {
 
 /** One topic on one cluster. Applications store their messages in it; replicators read from it and write to it. */
 export class LmdbTopic {
-  private readonly producers = new Set<string>();
   private readonly lockedSubscriptions = new Set<string>();
 
   /** Use `LmdbStore.topic` to get a topic. @internal */
@@ -86,8 +85,7 @@ export class LmdbTopic {
 
   /** Number of entries in a segment that a remote has not acknowledged. */
   backlog(segmentId: number, remoteCluster: string): number {
-    const acknowledged = this.state.environment.tables.acknowledged.get([this.state.id, remoteCluster, segmentId]);
-    return this.state.segment(segmentId).entries - (acknowledged === undefined ? 0 : acknowledged + 1);
+    return this.state.backlog(segmentId, remoteCluster);
   }
 
   /** Returns a copy of the segment's dedup state for all producers. */
@@ -97,7 +95,7 @@ export class LmdbTopic {
   }
 
   layoutHost(): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost } {
-    return layoutHost(this.state, this.removed);
+    return { store: layoutStore(this.state, this.removed), segments: segmentHost(this.state) };
   }
 
   cursors(remoteCluster: string): CursorStore {
@@ -121,6 +119,6 @@ export class LmdbTopic {
 
   remote(sourceCluster: string): RemoteTopic {
     checkName('cluster', sourceCluster);
-    return remoteTopic(this.state, sourceCluster, this.producers);
+    return remoteTopic(this.state, sourceCluster);
   }
 }

@@ -26,8 +26,6 @@ export class StoreStopped extends Error {}
 const MOST_BYTES = 8 * 1024 * 1024;
 const MOST_WORKS = 4096;
 
-type Outcome = { readonly result: unknown } | { readonly refused: IsthmusError };
-
 export class WriteQueue {
   private waiting: Work<unknown>[] = [];
   private running: Promise<void> | undefined;
@@ -67,7 +65,7 @@ export class WriteQueue {
 
   private async commit(): Promise<void> {
     let batch: Work<unknown>[] = [];
-    const outcomes: Outcome[] = [];
+    const outcomes: (() => void)[] = [];
     try {
       await this.environment.transaction((tables) => {
         batch = this.take();
@@ -82,7 +80,7 @@ export class WriteQueue {
       if (batch.length === 0) this.refuseAll(error);
       return;
     }
-    for (const [i, outcome] of outcomes.entries()) reportOutcome(batch[i] as Work<unknown>, outcome);
+    for (const outcome of outcomes) report(outcome);
   }
 
   /** Dequeues as many writes as fit into one transaction, but at least one. */
@@ -99,23 +97,19 @@ export class WriteQueue {
   }
 
   private refuseAll(error: unknown): void {
-    const refused = this.waiting;
-    this.waiting = [];
-    for (const work of refused) report(() => work.failed(error));
+    for (const work of this.waiting.splice(0)) report(() => work.failed(error));
   }
 }
 
-function attempt(work: Work<unknown>, transaction: WriteTransaction): Outcome {
+/** Runs a write. The returned function reports its outcome. */
+function attempt(work: Work<unknown>, transaction: WriteTransaction): () => void {
   try {
-    return { result: work.run(transaction) };
+    const result = work.run(transaction);
+    return () => work.done(result);
   } catch (error) {
-    if (error instanceof IsthmusError) return { refused: error };
+    if (error instanceof IsthmusError) return () => work.failed(error);
     throw error;
   }
-}
-
-function reportOutcome(work: Work<unknown>, outcome: Outcome): void {
-  report(() => ('refused' in outcome ? work.failed(outcome.refused) : work.done(outcome.result)));
 }
 
 /** Runs a callback and rethrows its error asynchronously, so that the remaining callbacks still run. */

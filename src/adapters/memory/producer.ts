@@ -22,16 +22,15 @@ export interface ProducerPlace {
 
 export class MemoryProducer implements RemoteProducer, NameHolder {
   private state: 'open' | 'cut' | 'closed' = 'open';
-  private readonly judge: (send: Send) => SendResult;
+  private lastStored: SourcePosition | undefined;
+  private hasFailed = false;
   private isTelling = false;
   private readonly untold: SendResult[] = [];
 
   constructor(
     private readonly place: ProducerPlace,
     private readonly onResult: (result: SendResult) => void,
-  ) {
-    this.judge = place.supports.dedup === 'window' ? windowJudge(place) : storingJudge(place);
-  }
+  ) {}
 
   get sourceCluster(): string {
     return this.place.sourceCluster;
@@ -46,27 +45,47 @@ export class MemoryProducer implements RemoteProducer, NameHolder {
     else this.tell(result);
   }
 
+  /**
+   * Stores an entry. Each send names the entry sent before it. A dedup window refuses the send with the result `gap` if the
+   * segment lacks that entry, see R12b (previous send). Without a window, the option `failStop` does so after a failed send.
+   */
   private store(send: Send): SendResult {
+    const { log, name, supports, maxEntryBytes } = this.place;
+    const hasWindow = supports.dedup === 'window';
+    if (log.sealed) return SEALED;
+    if (!hasWindow && supports.failStop && this.hasFailed && this.isMissing(send.previous)) return GAP;
+    this.hasFailed = true;
+    const size = send.buffers.head.length + send.buffers.payload.length;
+    if (size > maxEntryBytes) {
+      return { type: 'tooLarge', reason: `an entry of ${size} bytes; the limit is ${maxEntryBytes}` };
+    }
     try {
-      return this.judge(send);
+      const answer = hasWindow ? log.window.offer(name, send) : undefined;
+      if (answer !== undefined && answer.type !== 'accept') return answer;
+      const at = log.append(send.buffers);
+      answer?.commit();
+      this.lastStored = send.position;
+      this.hasFailed = false;
+      return { type: 'stored', at };
     } catch (error) {
       return { type: 'unavailable', reason: messageOf(error) };
     }
+  }
+
+  private isMissing(previous: SourcePosition | undefined): boolean {
+    return previous !== undefined && (this.lastStored === undefined || comparePositions(this.lastStored, previous) < 0);
   }
 
   private tell(result: SendResult): void {
     this.isTelling = true;
     try {
       this.onResult(result);
-      if (this.untold.length > 0) this.tellRest();
+      if (this.untold.length === 0) return;
+      for (const untold of this.untold) this.onResult(untold);
+      this.untold.length = 0;
     } finally {
       this.isTelling = false;
     }
-  }
-
-  private tellRest(): void {
-    for (let i = 0; i < this.untold.length; i++) this.onResult(this.untold[i] as SendResult);
-    this.untold.length = 0;
   }
 
   async barrier(): Promise<SourcePosition> {
@@ -94,52 +113,4 @@ export class MemoryProducer implements RemoteProducer, NameHolder {
     const { log, name } = this.place;
     if (log.producers.get(name) === this) log.producers.delete(name);
   }
-}
-
-/**
- * Returns a function that deduplicates and stores entries. Each send names the entry sent before it; if the segment lacks that
- * entry, the send is refused with the result `gap`. See R12b (previous send).
- */
-function windowJudge({ log, name, maxEntryBytes }: ProducerPlace): (send: Send) => SendResult {
-  return (send) => {
-    if (log.sealed) return SEALED;
-    if (sizeOf(send) > maxEntryBytes) return tooLarge(send, maxEntryBytes);
-    const answer = log.window.offer(name, send);
-    if (answer.type !== 'accept') return answer;
-    const at = log.append(send.buffers);
-    answer.commit();
-    return { type: 'stored', at };
-  };
-}
-
-/**
- * Returns a function that stores entries without deduplication. With the option `failStop`, a failed send makes it refuse later
- * entries with the result `gap`, until the replicator resends the failed entry.
- */
-function storingJudge({ log, supports, maxEntryBytes }: ProducerPlace): (send: Send) => SendResult {
-  let lastStored: SourcePosition | undefined;
-  let hasFailed = false;
-  const isMissing = (previous: SourcePosition | undefined): boolean =>
-    previous !== undefined && (lastStored === undefined || comparePositions(lastStored, previous) < 0);
-  return (send) => {
-    if (log.sealed) return SEALED;
-    if (hasFailed && supports.failStop && isMissing(send.previous)) return GAP;
-    if (sizeOf(send) > maxEntryBytes) {
-      hasFailed = true;
-      return tooLarge(send, maxEntryBytes);
-    }
-    hasFailed = true;
-    const at = log.append(send.buffers);
-    lastStored = send.position;
-    hasFailed = false;
-    return { type: 'stored', at };
-  };
-}
-
-function sizeOf({ buffers }: Send): number {
-  return buffers.head.length + buffers.payload.length;
-}
-
-function tooLarge(send: Send, maxEntryBytes: number): SendResult {
-  return { type: 'tooLarge', reason: `an entry of ${sizeOf(send)} bytes; the limit is ${maxEntryBytes}` };
 }

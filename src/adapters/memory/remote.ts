@@ -1,15 +1,7 @@
 /** A topic in memory as the destination of replication from one source cluster. */
 import { producerKey } from '../../core/dedup/index.js';
 import { IsthmusError } from '../../core/errors.js';
-import type {
-  OpenResult,
-  RemotePin,
-  RemoteSupport,
-  RemoteTopic,
-  SendResult,
-  StoredEntry,
-  WatermarkResult,
-} from '../../ports/index.js';
+import type { RemotePin, RemoteSupport, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { MemoryProducer } from './producer.js';
 import type { SegmentLog } from './segment-log.js';
 import type { TopicStore } from './store.js';
@@ -42,11 +34,22 @@ export function memoryRemote(
     },
     open: async (source, segmentId, onResult) => {
       const name = producerKey(sourceCluster, source);
-      return open(store, { segmentId, name, sourceCluster, supports }, onResult);
+      const log = store.logs.get(segmentId);
+      if (log === undefined || log.sealed)
+        return { type: 'sealed', reason: `segment ${segmentId} takes no more writes` };
+      if (log.producers.has(name)) return { type: 'fenced', reason: `a producer ${name} is open` };
+      const { maxEntryBytes } = store;
+      const producer = new MemoryProducer({ log, name, sourceCluster, supports, maxEntryBytes }, onResult);
+      log.producers.set(name, producer);
+      const known = dedup === 'window' ? log.window.watermark(name) : undefined;
+      return { type: 'opened', producer, ...(known === undefined ? {} : { watermark: known }) };
     },
     watermark: async (source, segmentId) => {
       if (dedup !== 'window') return { type: 'unsupported', reason: 'this remote is read back' };
-      return watermark(store.logs.get(segmentId), producerKey(sourceCluster, source));
+      const log = store.logs.get(segmentId);
+      if (log === undefined) return { type: 'pruned' };
+      const known = log.window.handedOn(producerKey(sourceCluster, source));
+      return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
     },
     async *readBack(segmentId, range, signal) {
       if (dedup !== 'readBack') throw new IsthmusError('invalidOperation', 'this remote keeps dedup windows');
@@ -54,34 +57,6 @@ export function memoryRemote(
     },
   };
   return dedup === 'readBack' ? { ...remote, pin: pin(store, sourceCluster) } : remote;
-}
-
-interface Opening {
-  readonly segmentId: number;
-  readonly name: string;
-  readonly sourceCluster: string;
-  readonly supports: RemoteSupport;
-}
-
-function open(
-  store: TopicStore,
-  { segmentId, name, sourceCluster, supports }: Opening,
-  onResult: (result: SendResult) => void,
-): OpenResult {
-  const log = store.logs.get(segmentId);
-  if (log === undefined || log.sealed) return { type: 'sealed', reason: `segment ${segmentId} takes no more writes` };
-  if (log.producers.has(name)) return { type: 'fenced', reason: `a producer ${name} is open` };
-  const { maxEntryBytes } = store;
-  const producer = new MemoryProducer({ log, name, sourceCluster, supports, maxEntryBytes }, onResult);
-  log.producers.set(name, producer);
-  const known = supports.dedup === 'window' ? log.window.watermark(name) : undefined;
-  return { type: 'opened', producer, ...(known === undefined ? {} : { watermark: known }) };
-}
-
-function watermark(log: SegmentLog | undefined, name: string): WatermarkResult {
-  if (log === undefined) return { type: 'pruned' };
-  const known = log.window.handedOn(name);
-  return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
 }
 
 /**
@@ -109,10 +84,7 @@ function pin(store: TopicStore, sourceCluster: string): RemotePin {
   const name = `isthmus.${sourceCluster}`;
   store.subscribe(name, 'pin');
   return {
-    position: async (segmentId) => {
-      const log = store.log(segmentId);
-      return log.positionBefore(log.place(name));
-    },
+    position: async (segmentId) => store.log(segmentId).acknowledged(name),
     end: async (segmentId) => store.log(segmentId).last,
     move: async (segmentId, position) => {
       const log = store.log(segmentId);

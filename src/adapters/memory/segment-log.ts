@@ -77,7 +77,7 @@ export class SegmentLog {
   }
 
   /** Returns the position of the entry just before the given offset in the segment; undefined for offset 0. */
-  positionBefore(place: number): SourcePosition | undefined {
+  private positionBefore(place: number): SourcePosition | undefined {
     return place === 0 ? undefined : { ledgerId: this.ledgerId, entryId: BigInt(place - 1) };
   }
 
@@ -99,6 +99,10 @@ export class SegmentLog {
   /** Returns the offset of a subscription's first unacknowledged entry. */
   place(subscription: string): number {
     return this.progress(subscription).place;
+  }
+
+  acknowledged(subscription: string): SourcePosition | undefined {
+    return this.positionBefore(this.place(subscription));
   }
 
   /** Acknowledges all entries before the offset `place`. Never moves the subscription backwards. */

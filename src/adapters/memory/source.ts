@@ -16,10 +16,7 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
     identity: async () => store.identity,
     layouts: (signal) => store.watch(signal),
     lastPosition: async (segmentId) => store.log(segmentId).last,
-    acknowledged: async (segmentId) => {
-      const log = store.log(segmentId);
-      return log.positionBefore(log.place(name));
-    },
+    acknowledged: async (segmentId) => store.log(segmentId).acknowledged(name),
     backlog: async (segmentId) => {
       const log = store.log(segmentId);
       return log.end - Math.max(log.start, log.place(name));

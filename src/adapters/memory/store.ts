@@ -25,30 +25,14 @@ export class TopicStore {
     public layout: Layout,
     readonly maxEntryBytes: number,
   ) {
-    for (const { segmentId, state } of layout.segments.values()) {
-      if (state === 'sealed') this.create(segmentId).seal();
-      else this.create(segmentId);
-    }
+    this.record(layout);
   }
 
-  /** Returns a segment's log, even if the segment is not in the layout yet. Throws `invalidArgument` if there is no log. */
+  /** Throws `invalidArgument` if the segment does not exist. */
   log(segmentId: number): SegmentLog {
     const log = this.logs.get(segmentId);
     if (log !== undefined) return log;
     throw new IsthmusError('invalidArgument', `segment ${show(segmentId)}: the topic has no such segment`);
-  }
-
-  create(segmentId: number): SegmentLog {
-    return getOrCreate(this.logs, segmentId, () => new SegmentLog(segmentId, new DedupWindow()));
-  }
-
-  /** Removes a segment that is no longer in the layout. */
-  drop(segmentId: number): void {
-    const log = this.logs.get(segmentId);
-    if (log === undefined) return;
-    log.pruned = true;
-    log.seal();
-    this.logs.delete(segmentId);
   }
 
   /**
@@ -58,13 +42,18 @@ export class TopicStore {
   record(next: Layout): void {
     const before = this.layout;
     for (const { segmentId, parentIds, state } of next.segments.values()) {
-      const log = this.create(segmentId);
+      const log = getOrCreate(this.logs, segmentId, () => new SegmentLog(segmentId, new DedupWindow()));
       if (!before.segments.has(segmentId)) {
         log.window = inheritedWindow(parentIds, next, (id) => this.logs.get(id)?.window);
       }
       if (state === 'sealed') log.seal();
     }
-    for (const segmentId of before.segments.keys()) if (!next.segments.has(segmentId)) this.drop(segmentId);
+    for (const [segmentId, log] of this.logs) {
+      if (next.segments.has(segmentId)) continue;
+      log.pruned = true;
+      log.seal();
+      this.logs.delete(segmentId);
+    }
     this.layout = next;
     this.changed.wake();
   }

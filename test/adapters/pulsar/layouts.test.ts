@@ -10,10 +10,10 @@ import {
   stopAutomaticMerges,
 } from '../../../src/adapters/pulsar/layout/index.js';
 import type {
-  LayoutEvents,
-  LayoutSessionResult,
   LayoutUpdate,
   PulsarClient,
+  StreamEvents,
+  StreamResult,
 } from '../../../src/adapters/pulsar/protocol/index.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { until } from '../../support/until.js';
@@ -24,14 +24,17 @@ const FIRST = createLayout({ segments: 2, ...NOW });
 const SPLIT = splitSegment(FIRST, 0, NOW);
 
 class Sessions {
-  readonly opened: { readonly topic: string; readonly events: LayoutEvents; closed: boolean }[] = [];
+  readonly opened: { readonly topic: string; readonly events: StreamEvents<LayoutUpdate>; closed: boolean }[] = [];
   /** The next requests for a layout are refused with these errors. */
-  readonly refusals: LayoutSessionResult[] = [];
+  readonly refusals: StreamResult<LayoutUpdate>[] = [];
 
   constructor(public layout: Layout) {}
 
   readonly client = {
-    openLayoutSession: async (topic: string, events: LayoutEvents): Promise<LayoutSessionResult> => {
+    openLayoutSession: async (
+      topic: string,
+      events: StreamEvents<LayoutUpdate>,
+    ): Promise<StreamResult<LayoutUpdate>> => {
       const refusal = this.refusals.shift();
       if (refusal !== undefined) return refusal;
       const session = { topic, events, closed: false };

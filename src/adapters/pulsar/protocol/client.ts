@@ -6,9 +6,9 @@ import { layoutStream } from './layout-stream.js';
 import { checkProducerOptions, openProducer } from './producer.js';
 import { getOrCreateSchema, getSchema } from './schemas.js';
 import { readSettings } from './settings.js';
-import { openStream, type StreamEvents, type StreamKind, type StreamResult } from './stream.js';
+import { openStream, type StreamKind } from './stream.js';
 import { topicsStream } from './topics-stream.js';
-import type { PulsarClient, PulsarClientOptions } from './types.js';
+import type { PulsarClient, PulsarClientOptions, StreamEvents, StreamResult } from './types.js';
 
 /** Creates a client, which connects when it is first used. Throws `invalidArgument` for invalid options. */
 export function createPulsarClient(options: PulsarClientOptions): PulsarClient {

@@ -21,18 +21,24 @@ export function decodeCommand(bytes: Uint8Array): BaseCommand {
   return decode(COMMANDS, bytes);
 }
 
+/** The commands that answer a request. ERROR can answer every request. */
+const ANSWERS = [
+  'success',
+  'error',
+  'producerSuccess',
+  'lookupResponse',
+  'lastMessageId',
+  'getSchemaResponse',
+  'getOrCreateSchemaResponse',
+  'ackResponse',
+] as const;
+
+export type AnswerName = Exclude<(typeof ANSWERS)[number], 'error'>;
+
 /** Returns the id of the request that a command answers; undefined if it answers none. */
 export function answeredRequest(command: BaseCommand): bigint | undefined {
-  const answer =
-    command.success ??
-    command.error ??
-    command.producerSuccess ??
-    command.lookupResponse ??
-    command.lastMessageId ??
-    command.getSchemaResponse ??
-    command.getOrCreateSchemaResponse ??
-    command.ackResponse;
-  return answer?.requestId;
+  const name = ANSWERS.find((answer) => command[answer] !== undefined);
+  return name && command[name]?.requestId;
 }
 
 /** Returns the id of the producer, consumer, session or watch that a command is for; undefined if it is for none. */

@@ -1,7 +1,15 @@
 /** One connection to a broker. When it ends, its requests, producers and consumers get the reason. It is never reopened. */
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { after } from '../../../platform/index.js';
-import { addressee, answeredRequest, type BaseCommand, type Command, refused, unreachable } from './commands.js';
+import {
+  type AnswerName,
+  addressee,
+  answeredRequest,
+  type BaseCommand,
+  type Command,
+  refused,
+  unreachable,
+} from './commands.js';
 import { DEFAULT_MAX_MESSAGE_BYTES, type Link } from './link.js';
 import type { Target } from './service-url.js';
 import type { Settings } from './settings.js';
@@ -11,23 +19,13 @@ import { type AckPosition, type ConnectionEnd, type EntryPosition, type Refusal,
 /** The broker uses this request id for an error that concerns the whole connection. */
 const NO_REQUEST = 2n ** 64n - 1n;
 
-export interface Endpoint {
+export interface Receiver {
   receive(command: BaseCommand): void;
   onMessage?(at: AckPosition | undefined, entry: Uint8Array): void;
   onReceipt?(sequenceId: bigint, at: EntryPosition | undefined): void;
   /** Called once, when the connection has ended. Nothing is received afterwards. */
   disconnected(end: ConnectionEnd): void;
 }
-
-/** The commands that answer a request, apart from ERROR, which can answer every request. */
-type AnswerName =
-  | 'success'
-  | 'producerSuccess'
-  | 'lookupResponse'
-  | 'lastMessageId'
-  | 'getSchemaResponse'
-  | 'getOrCreateSchemaResponse'
-  | 'ackResponse';
 
 type Answer = { readonly type: 'command'; readonly command: BaseCommand } | Refusal;
 
@@ -44,7 +42,7 @@ export class Connection {
   inFlightBytes = 0;
   ended: ConnectionEnd | undefined;
   private readonly answers = new Map<bigint, (answer: Answer) => void>();
-  private readonly endpoints = new Map<bigint, Endpoint>();
+  private readonly endpoints = new Map<bigint, Receiver>();
   private lastId = 0n;
   private waitingForRoom: (() => void)[] = [];
 
@@ -110,7 +108,7 @@ export class Connection {
     for (const resolve of waiting) resolve();
   }
 
-  attach(id: bigint, endpoint: Endpoint): void {
+  attach(id: bigint, endpoint: Receiver): void {
     this.endpoints.set(id, endpoint);
   }
 

@@ -2,13 +2,11 @@
 import { checkInteger, IsthmusError } from '../../../core/errors.js';
 import { checkDataTopic, checkPosition } from './checks.js';
 import { type BaseCommand, type Command, positionOf, refused, unreachable } from './commands.js';
-import type { Connection, Endpoint, RequestResult } from './connection.js';
-import { Gate } from './gate.js';
+import type { Connection, RequestResult } from './connection.js';
+import { Endpoint } from './endpoint.js';
 import type {
   AckPosition,
   AckType,
-  Closed,
-  ConnectionEnd,
   Consumer,
   ConsumerEvents,
   LastMessageIdResult,
@@ -23,6 +21,7 @@ const EARLIEST = 1;
 const LATEST = 0;
 const ACK_TYPES = { individual: 0, cumulative: 1 } as const;
 const MAX_UINT32 = 2 ** 32 - 1;
+const NOT_OPEN = unreachable('the consumer is closed');
 
 export function checkSubscribeOptions(options: SubscribeOptions): void {
   checkDataTopic(options.topic);
@@ -38,7 +37,7 @@ export function openConsumer(
   const consumer = new ConnectedConsumer(connection, events);
   return new Promise((resolve) => {
     const make = (requestId: bigint) => subscribing(options, consumer.id, requestId);
-    connection.ask('success', make, (result) => consumer.answered(result, resolve));
+    connection.ask('success', make, (result) => resolve(consumer.answered(result)));
   });
 }
 
@@ -61,20 +60,9 @@ function subscribing(options: SubscribeOptions, consumerId: bigint, requestId: b
   };
 }
 
-class ConnectedConsumer implements Consumer, Endpoint {
-  readonly id: bigint;
-  private state: 'opening' | 'open' | 'closed' = 'opening';
-  private readonly gate = new Gate();
+class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
   private readonly retained = new WeakSet<ArrayBufferLike>();
   private bytesSinceRetained = 0;
-
-  constructor(
-    private readonly connection: Connection,
-    private readonly events: ConsumerEvents,
-  ) {
-    this.id = connection.newId();
-    connection.attach(this.id, this);
-  }
 
   flow(permits: number): void {
     checkInteger('permits', permits, 1, MAX_UINT32);
@@ -82,13 +70,13 @@ class ConnectedConsumer implements Consumer, Endpoint {
   }
 
   ack(type: AckType, positions: readonly AckPosition[]): void {
-    const command = this.acknowledging(type, positions);
-    if (this.state === 'open') this.connection.send(command);
+    const ack = this.acknowledging(type, positions);
+    if (this.state === 'open') this.connection.send({ ack });
   }
 
   async ackAnswered(type: AckType, positions: readonly AckPosition[]): Promise<{ type: 'answered' } | Refusal> {
-    const { ack } = this.acknowledging(type, positions);
-    if (this.state !== 'open') return this.notOpen();
+    const ack = this.acknowledging(type, positions);
+    if (this.state !== 'open') return NOT_OPEN;
     const result = await this.connection.request('ackResponse', (requestId) => ({ ack: { ...ack, requestId } }));
     if (result.type !== 'answered') return result;
     const { error, message } = result.answer;
@@ -96,7 +84,7 @@ class ConnectedConsumer implements Consumer, Endpoint {
   }
 
   async lastMessageId(): Promise<LastMessageIdResult> {
-    if (this.state !== 'open') return this.notOpen();
+    if (this.state !== 'open') return NOT_OPEN;
     const result = await this.connection.request('lastMessageId', (requestId) => ({
       getLastMessageId: { consumerId: this.id, requestId },
     }));
@@ -109,24 +97,10 @@ class ConnectedConsumer implements Consumer, Endpoint {
     };
   }
 
-  async close(): Promise<void> {
-    this.gate.close();
-    if (this.state === 'closed') return;
-    this.release();
-    await this.connection.request('success', (requestId) => this.closing(requestId));
-  }
-
-  answered(result: RequestResult<'success'>, resolve: (result: SubscribeResult) => void): void {
-    if (result.type === 'answered') {
-      this.state = 'open';
-      this.gate.open();
-      return resolve({ type: 'subscribed', consumer: this });
-    }
-    this.release();
-    // The request has timed out, but the broker may still open the consumer. Close it, so that the subscription does not stay in
-    // use.
-    if (result.type === 'unreachable') this.connection.send(this.closing(this.connection.newId()));
-    resolve(result);
+  answered(result: RequestResult<'success'>): SubscribeResult {
+    if (result.type !== 'answered') return this.notOpened(result);
+    this.opened();
+    return { type: 'subscribed', consumer: this };
   }
 
   onMessage(at: AckPosition | undefined, received: Uint8Array): void {
@@ -135,8 +109,8 @@ class ConnectedConsumer implements Consumer, Endpoint {
     // Copy the position field by field, because the spread operator is several times slower.
     const { ledgerId, entryId, ackSet } = at;
     const entry = ackSet === undefined ? { ledgerId, entryId, bytes } : { ledgerId, entryId, ackSet, bytes };
-    if (this.gate.isOpen) this.events.onEntry(entry);
-    else this.gate.pass(() => this.events.onEntry(entry));
+    if (this.delivery === 'direct') this.events.onEntry(entry);
+    else this.emit(() => this.events.onEntry(entry));
   }
 
   /**
@@ -155,14 +129,10 @@ class ConnectedConsumer implements Consumer, Endpoint {
 
   receive({ reachedEndOfTopic, closeConsumer }: BaseCommand): void {
     if (reachedEndOfTopic !== undefined) {
-      this.gate.pass(() => this.events.onEndOfTopic?.());
+      this.emit(() => this.events.onEndOfTopic?.());
     } else if (closeConsumer !== undefined && this.state === 'open') {
       this.closed({ type: 'closedByBroker' });
     }
-  }
-
-  disconnected(end: ConnectionEnd): void {
-    this.closed({ type: 'disconnected', ...end });
   }
 
   private acknowledging(type: AckType, positions: readonly AckPosition[]) {
@@ -173,30 +143,10 @@ class ConnectedConsumer implements Consumer, Endpoint {
         `${positions.length} positions in one ${type} acknowledgement: ${type === 'cumulative' ? 'one' : 'one or more'}`,
       );
     }
-    return {
-      ack: {
-        consumerId: this.id,
-        ackType: ACK_TYPES[type],
-        messageId: positions,
-      },
-    };
+    return { consumerId: this.id, ackType: ACK_TYPES[type], messageId: positions };
   }
 
-  private closed(closed: Closed): void {
-    this.release();
-    this.gate.pass(() => this.events.onClosed(closed));
-  }
-
-  private release(): void {
-    this.state = 'closed';
-    this.connection.detach(this.id);
-  }
-
-  private notOpen(): Refusal {
-    return unreachable('the consumer is closed');
-  }
-
-  private closing(requestId: bigint): Command {
-    return { closeConsumer: { consumerId: this.id, requestId } };
+  protected closeOnBroker(): Promise<unknown> {
+    return this.connection.request('success', (requestId) => ({ closeConsumer: { consumerId: this.id, requestId } }));
   }
 }

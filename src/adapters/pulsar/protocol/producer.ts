@@ -3,17 +3,9 @@ import type { EntryBuffers } from '../../../core/entry/index.js';
 import { checkInteger, IsthmusError } from '../../../core/errors.js';
 import { checkDataTopic, checkId } from './checks.js';
 import type { BaseCommand, Command } from './commands.js';
-import type { Connection, Endpoint, RequestResult } from './connection.js';
-import { Gate } from './gate.js';
-import type {
-  Closed,
-  ConnectionEnd,
-  EntryPosition,
-  OpenProducerResult,
-  Producer,
-  ProducerEvents,
-  ProducerOptions,
-} from './types.js';
+import type { Connection, RequestResult } from './connection.js';
+import { Endpoint } from './endpoint.js';
+import type { EntryPosition, OpenProducerResult, Producer, ProducerEvents, ProducerOptions } from './types.js';
 
 const ACCESS_MODES = { shared: 0, exclusive: 1, waitForExclusive: 2 } as const;
 
@@ -51,28 +43,14 @@ export function openProducer(
   });
 }
 
-class ConnectedProducer implements Producer, Endpoint {
-  readonly id: bigint;
+class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
   name = '';
+  ready = false;
   lastSequenceId = -1n;
   topicEpoch: bigint | undefined;
-  private state: 'opening' | 'waiting' | 'ready' | 'closed' = 'opening';
   private lastSent = -1n;
   /** The size of each unanswered entry in bytes, by sequence id. */
   private readonly inFlight = new Map<bigint, number>();
-  private readonly gate = new Gate();
-
-  constructor(
-    private readonly connection: Connection,
-    private readonly events: ProducerEvents,
-  ) {
-    this.id = connection.newId();
-    connection.attach(this.id, this);
-  }
-
-  get ready(): boolean {
-    return this.state === 'ready';
-  }
 
   get maxMessageBytes(): number {
     return this.connection.maxMessageBytes;
@@ -100,51 +78,35 @@ class ConnectedProducer implements Producer, Endpoint {
     while (this.state !== 'closed' && !this.connection.hasRoom) await this.connection.roomChange();
   }
 
-  async close(): Promise<void> {
-    this.gate.close();
-    if (this.state === 'closed') return;
-    this.release();
-    await this.connection.request('success', (requestId) => this.closing(requestId));
-  }
-
   /** Handles the broker's reply to opening this producer. If it must wait for exclusive access, a second reply grants that. */
   answered(result: RequestResult<'producerSuccess'>, resolve: (result: OpenProducerResult) => void): void {
     if (this.state === 'opening') {
-      if (result.type === 'answered') {
-        this.grant(result.answer);
-        this.gate.open();
-        return resolve({ type: 'opened', producer: this });
-      }
-      this.release();
-      // The request has timed out, but the broker may still open the producer. Close it, so that its name does not stay in use.
-      if (result.type === 'unreachable') this.connection.send(this.closing(this.connection.newId()));
-      return resolve(result);
+      if (result.type !== 'answered') return resolve(this.notOpened(result));
+      this.grant(result.answer);
+      this.opened();
+      return resolve({ type: 'opened', producer: this });
     }
-    if (this.state !== 'waiting') return;
+    if (this.state === 'closed' || this.ready) return;
     if (result.type === 'refused') return this.closed(result);
     if (result.type !== 'answered') return;
     this.grant(result.answer);
-    this.gate.pass(() => this.events.onReady?.(this.topicEpoch));
+    this.emit(() => this.events.onReady?.(this.topicEpoch));
   }
 
   onReceipt(sequenceId: bigint, at: EntryPosition | undefined): void {
     if (!this.removeInFlight(sequenceId)) return;
-    if (this.gate.isOpen) this.events.onReceipt({ sequenceId, at });
-    else this.gate.pass(() => this.events.onReceipt({ sequenceId, at }));
+    if (this.delivery === 'direct') this.events.onReceipt({ sequenceId, at });
+    else this.emit(() => this.events.onReceipt({ sequenceId, at }));
   }
 
   receive({ sendError, closeProducer }: BaseCommand): void {
     if (sendError !== undefined) {
       const { sequenceId, error: code, message } = sendError;
       if (!this.removeInFlight(sequenceId)) return;
-      this.gate.pass(() => this.events.onSendError({ sequenceId, code, message }));
+      this.emit(() => this.events.onSendError({ sequenceId, code, message }));
     } else if (closeProducer !== undefined && this.state !== 'opening') {
       this.closed({ type: 'closedByBroker' });
     }
-  }
-
-  disconnected(end: ConnectionEnd): void {
-    this.closed({ type: 'disconnected', ...end });
   }
 
   private checkSend(sequenceId: bigint, messages: number, bytes: number): void {
@@ -161,7 +123,7 @@ class ConnectedProducer implements Producer, Endpoint {
     const { producerName, lastSequenceId = -1n, producerReady = true, topicEpoch } = success;
     this.name = producerName;
     this.lastSequenceId = lastSequenceId;
-    this.state = producerReady ? 'ready' : 'waiting';
+    this.ready = producerReady;
     this.topicEpoch = topicEpoch;
   }
 
@@ -174,21 +136,16 @@ class ConnectedProducer implements Producer, Endpoint {
     return true;
   }
 
-  private closed(closed: Closed): void {
-    this.release();
-    this.gate.pass(() => this.events.onClosed(closed));
-  }
-
   /** Removes this producer from the connection. Unanswered entries get no answer. */
-  private release(): void {
-    this.state = 'closed';
-    this.connection.detach(this.id);
+  protected override release(): void {
+    super.release();
+    this.ready = false;
     for (const bytes of this.inFlight.values()) this.connection.removeInFlight(bytes);
     this.inFlight.clear();
     this.connection.wake();
   }
 
-  private closing(requestId: bigint): Command {
-    return { closeProducer: { producerId: this.id, requestId } };
+  protected closeOnBroker(): Promise<unknown> {
+    return this.connection.request('success', (requestId) => ({ closeProducer: { producerId: this.id, requestId } }));
   }
 }

@@ -2,9 +2,9 @@
 
 import { after } from '../../../platform/index.js';
 import { type BaseCommand, type Command, unreachable } from './commands.js';
-import type { Connection, Endpoint } from './connection.js';
-import { Gate } from './gate.js';
-import type { BrokerRefusal, Closed, ConnectionEnd, Refusal, Session, Unsupported } from './types.js';
+import type { Connection } from './connection.js';
+import { Endpoint } from './endpoint.js';
+import type { BrokerRefusal, ConnectionEnd, Refusal, Session, StreamEvents, StreamResult } from './types.js';
 
 export type StreamRead<Update> =
   | { readonly type: 'update'; readonly update: Update }
@@ -19,16 +19,6 @@ export interface StreamKind<Update> {
   read(command: BaseCommand): StreamRead<Update>;
 }
 
-export interface StreamEvents<Update> {
-  onUpdate(update: Update): void;
-  onClosed(closed: Closed): void;
-}
-
-export type StreamResult<Update> =
-  | { readonly type: 'opened'; readonly session: Session; readonly first: Update }
-  | Refusal
-  | Unsupported;
-
 export function openStream<Update>(
   connection: Connection,
   kind: StreamKind<Update>,
@@ -42,36 +32,28 @@ export function openStream<Update>(
   });
 }
 
-class Stream<Update> implements Session, Endpoint {
-  private readonly id: bigint;
-  private state: 'opening' | 'open' | 'closed' = 'opening';
+class Stream<Update> extends Endpoint<StreamEvents<Update>> implements Session {
   private cancelTimeout = () => {};
-  private readonly gate = new Gate();
 
   constructor(
-    private readonly connection: Connection,
+    connection: Connection,
     private readonly kind: StreamKind<Update>,
-    private readonly events: StreamEvents<Update>,
+    events: StreamEvents<Update>,
     private readonly resolve: (result: StreamResult<Update>) => void,
   ) {
-    this.id = connection.newId();
+    super(connection, events);
   }
 
   open(): void {
     const { ended, settings } = this.connection;
     if (ended !== undefined) return this.disconnected(ended);
-    this.connection.attach(this.id, this);
     this.cancelTimeout = after(settings.clock, settings.requestTimeoutMs, () => {
-      this.connection.send(this.kind.closing(this.id));
       this.fail(unreachable(`no answer within ${settings.requestTimeoutMs} ms`));
     });
     this.connection.send(this.kind.opening(this.id));
   }
 
-  close(): void {
-    this.gate.close();
-    if (this.state === 'closed') return;
-    this.release();
+  protected async closeOnBroker(): Promise<void> {
     this.connection.send(this.kind.closing(this.id));
   }
 
@@ -80,31 +62,19 @@ class Stream<Update> implements Session, Endpoint {
     if (read.type === 'malformed') return this.connection.end('protocol', read.reason);
     if (read.type === 'refused') return this.state === 'open' ? this.closed(read) : this.fail(read);
     const { update } = read;
-    if (this.state === 'open') return this.gate.pass(() => this.events.onUpdate(update));
-    this.state = 'open';
+    if (this.state === 'open') return this.emit(() => this.events.onUpdate(update));
     this.cancelTimeout();
-    this.gate.open();
+    this.opened();
     this.resolve({ type: 'opened', session: this, first: update });
   }
 
-  disconnected(end: ConnectionEnd): void {
+  override disconnected(end: ConnectionEnd): void {
     if (this.state === 'opening') this.fail(unreachable(end.reason));
-    else this.closed({ type: 'disconnected', ...end });
+    else super.disconnected(end);
   }
 
   private fail(refusal: Refusal): void {
-    this.release();
-    this.resolve(refusal);
-  }
-
-  private closed(closed: Closed): void {
-    this.release();
-    this.gate.pass(() => this.events.onClosed(closed));
-  }
-
-  private release(): void {
-    this.state = 'closed';
     this.cancelTimeout();
-    this.connection.detach(this.id);
+    this.resolve(this.notOpened(refusal));
   }
 }

@@ -274,10 +274,10 @@ export interface Unsupported {
   readonly reason: string;
 }
 
-export interface LayoutEvents {
-  /** Called for each layout that the broker sends. It may send the same one several times. */
-  onUpdate(update: LayoutUpdate): void;
-  /** Called once, when the layout watch ends. */
+export interface StreamEvents<Update> {
+  /** Called for each update that the broker sends. It may send the same layout several times. */
+  onUpdate(update: Update): void;
+  /** Called once, when the watch ends. */
   onClosed(closed: Closed): void;
 }
 
@@ -285,8 +285,8 @@ export interface Session {
   close(): void;
 }
 
-export type LayoutSessionResult =
-  | { readonly type: 'opened'; readonly session: Session; readonly first: LayoutUpdate }
+export type StreamResult<Update> =
+  | { readonly type: 'opened'; readonly session: Session; readonly first: Update }
   | Refusal
   | Unsupported;
 
@@ -294,17 +294,6 @@ export type LayoutSessionResult =
 export type TopicsUpdate =
   | { readonly type: 'snapshot'; readonly topics: readonly string[] }
   | { readonly type: 'diff'; readonly added: readonly string[]; readonly removed: readonly string[] };
-
-export interface TopicsEvents {
-  onUpdate(update: TopicsUpdate): void;
-  /** Called once, when the watch on the namespace's topic list ends. */
-  onClosed(closed: Closed): void;
-}
-
-export type TopicsWatchResult =
-  | { readonly type: 'opened'; readonly session: Session; readonly first: TopicsUpdate }
-  | Refusal
-  | Unsupported;
 
 // ---- schemas
 
@@ -331,9 +320,9 @@ export interface PulsarClient {
   openProducer(options: ProducerOptions, events: ProducerEvents): Promise<OpenProducerResult>;
   subscribe(options: SubscribeOptions, events: ConsumerEvents): Promise<SubscribeResult>;
   /** Returns a scalable topic's layout and reports changes. Never creates the topic: error 11 if it is missing. */
-  openLayoutSession(topic: string, events: LayoutEvents): Promise<LayoutSessionResult>;
+  openLayoutSession(topic: string, events: StreamEvents<LayoutUpdate>): Promise<StreamResult<LayoutUpdate>>;
   /** Returns the scalable topics of a namespace (`tenant/namespace`), and reports every change. */
-  watchTopics(namespace: string, events: TopicsEvents): Promise<TopicsWatchResult>;
+  watchTopics(namespace: string, events: StreamEvents<TopicsUpdate>): Promise<StreamResult<TopicsUpdate>>;
   /** Reads a schema of a topic. `version` is the schema version of an entry; the default is the latest one. */
   getSchema(topic: string, version?: Uint8Array): Promise<GetSchemaResult>;
   /** Returns the version that this schema has in the topic, and registers the schema if the topic does not have it. */

@@ -6,6 +6,9 @@ const MOST_LENGTH = 512;
 /** Throws `invalidArgument` for a name that cannot be part of a key. A zero character would end the name within the key. */
 export function checkName(what: string, name: unknown): void {
   if (typeof name === 'string' && name.length >= 1 && name.length <= MOST_LENGTH && !name.includes('\0')) return;
-  const rule = `a name is a text of 1 to ${MOST_LENGTH} characters without a zero`;
-  throw new IsthmusError('invalidArgument', `${what} ${show(name)}: ${rule}`);
+  refuse(what, name, `a name is a text of 1 to ${MOST_LENGTH} characters without a zero`);
+}
+
+export function refuse(what: string, value: unknown, rule: string, options?: { cause: unknown }): never {
+  throw new IsthmusError('invalidArgument', `${what} ${show(value)}: ${rule}`, options);
 }
