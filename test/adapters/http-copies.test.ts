@@ -113,3 +113,15 @@ it.each([
   const limited = createHttpExchangeHandler({ ...handlerOptions, ...limit, copies: () => newTopic().copyStore() });
   expect((await limited(copyRequest(header, entry))).status).toBe(status);
 });
+
+it('an answer of more than 64 MiB is refused without reading it', async () => {
+  const fetch = async () => new Response('{}', { headers: { 'content-length': String(2 ** 26 + 1) } });
+  const remote = createHttpRemoteTopic({
+    cluster: 'west',
+    topic: 'orders',
+    peer: { url: 'http://west', token: 'token' },
+    fetch,
+  });
+  const answer = await remote.watermark({ segmentId: 0, createdAtMs: 0 }, 0);
+  expect(answer).toEqual({ type: 'unavailable', reason: 'the answer is longer than 67108864 bytes' });
+});

@@ -6,7 +6,7 @@ import { type Layout, parseLayout } from '../../core/layout/index.js';
 import { withSignals } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { redact } from './bearer.js';
-import { parseJson } from './body.js';
+import { parseJson, readLimited } from './body.js';
 import { COPY_CONTENT_TYPE, type CopyLane, formatCopyCall, formatStoreCall, readPosition } from './copy-messages.js';
 import { checkedPeer, describe, describeRefusal, type HttpPeer } from './peer-channel.js';
 
@@ -26,6 +26,7 @@ const TIMEOUT_MS = 10_000;
 /** Maximum total size of the entries in one request, in bytes. A larger entry is sent alone. */
 const CALL_BYTES = 4 * 1024 * 1024;
 const CALL_ENTRIES = 1_000;
+const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /**
  * Writes to a topic of another cluster, which must use `createHttpExchangeHandler` with the option `copies`. Throws
@@ -49,7 +50,8 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
       signal,
       redirect: 'error',
     });
-    const bytes = new Uint8Array(await response.arrayBuffer());
+    const bytes = await readLimited(response, MAX_ANSWER_BYTES);
+    if (bytes === undefined) throw new Error(`the answer is longer than ${MAX_ANSWER_BYTES} bytes`);
     if (response.status === 204) return undefined;
     if (response.ok) return parseJson(bytes);
     const reason = redact(describeRefusal(response.status, bytes), token);
