@@ -28,7 +28,8 @@ export default defineConfig({
     maxWorkers: 4,
     sequence: { sequencer: longFirst(['simulation', 'mutants', 'claims']) },
     // Both cores are busy, so rare garbage collections without helper threads are the cheapest.
-    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'],
+    // Tests are short, so inlining costs the optimising compiler more time than it saves.
+    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc', '--no-turbo-inlining'],
     experimental: { fsModuleCache: true },
     reporters: countsFile ? ['default', 'json'] : ['default'],
     ...(countsFile ? { outputFile: { json: countsFile } } : {}),
