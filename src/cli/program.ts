@@ -12,7 +12,7 @@ import {
   type TopicsUpdate,
 } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
-import { defaultCodecs, deferred, orAborted, systemClock } from '../platform/index.js';
+import { defaultCodecs, deferred, orAborted, sharedAbortController, systemClock } from '../platform/index.js';
 import { batchExchanges, createExchangeHandler, SharedLimit } from '../runtime/index.js';
 import { checkAccess, checkCluster, checkTopicOn, missingTopic } from './check.js';
 import type { Cluster } from './cluster.js';
@@ -48,7 +48,7 @@ const MAX_LAYOUTS_PER_CALL = 10;
 
 export class Program {
   private readonly topics = new Map<string, ReplicatedTopic>();
-  private readonly stopping = new AbortController();
+  private readonly stopping = sharedAbortController();
   /** One promise per cluster, which settles when this process has stopped its controllers and released the leader lock. */
   private readonly leading: Promise<void>[] = [];
   private readonly startedAtMs = Date.now();
@@ -57,7 +57,7 @@ export class Program {
   private shared: Shared | undefined;
   private readonly opened = new Map<string, Cluster>();
   /** Aborts topic discovery, so that it can restart after a configuration change. */
-  private search = new AbortController();
+  private search = sharedAbortController();
   private readonly leads = new Map<string, Lead>();
   private readonly creation: TopicCreation;
   /** The problems that currently prevent replication, keyed by the check that found them. */
@@ -190,7 +190,7 @@ export class Program {
   private findAll(): void {
     if (this.stopping.signal.aborted) return;
     this.search.abort();
-    this.search = new AbortController();
+    this.search = sharedAbortController();
     for (const cluster of this.opened.values()) this.findTopics(cluster, this.search.signal);
   }
 

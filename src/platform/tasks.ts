@@ -1,8 +1,9 @@
 import type { Clock } from '../ports/index.js';
+import { sharedAbortController } from './with-signals.js';
 
 /** The tasks that an object runs in the background until it is stopped. */
 export class Tasks {
-  private readonly stopping = new AbortController();
+  private readonly stopping = sharedAbortController();
   private readonly running = new Set<Promise<void>>();
   /** Aborts when `stop` is called, to cancel all background tasks. */
   readonly signal: AbortSignal = this.stopping.signal;

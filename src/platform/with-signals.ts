@@ -1,3 +1,12 @@
+import { setMaxListeners } from 'node:events';
+
+/** Creates a controller whose signal is shared by any number of waiting tasks. By default, Node warns of a leak above ten. */
+export function sharedAbortController(): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  return controller;
+}
+
 /** The reason for `abort`. Without one, `abort` would create an error with a stack trace each time, which is slow. */
 const ENDED = new Error('the call has ended');
 

@@ -2,9 +2,8 @@
  * The sender of one node, which copies topics to remotes over HTTPS. The host provides the replication settings, the source
  * records and the offset storage.
  */
-import { setMaxListeners } from 'node:events';
 import { checkInteger, IsthmusError } from '../../core/errors.js';
-import { callHost, defaultCodecs, EventStream, systemClock } from '../../platform/index.js';
+import { callHost, defaultCodecs, EventStream, sharedAbortController, systemClock } from '../../platform/index.js';
 import type { Clock, Random } from '../../ports/index.js';
 import { Guard, type GuardOptions, type ResolveHost } from '../address-filter/index.js';
 import { CredentialKeys, type CredentialStore, type Reencrypted, reencrypt } from '../credentials/index.js';
@@ -112,10 +111,8 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
   const { clock = systemClock, random = { next: Math.random }, resolve = systemResolver } = ports;
   const { keys, guard = {}, node = 'local', maxHeldBytes, security = () => SECURE } = options;
   if (!(keys instanceof CredentialKeys)) throw new IsthmusError('invalidArgument', 'keys must be CredentialKeys');
-  const stopping = new AbortController();
+  const stopping = sharedAbortController();
   const { signal } = stopping;
-  // Each partition adds listeners, so Node's warning about many listeners is turned off.
-  setMaxListeners(0, signal);
   const events = new EventStream<RemoteSenderEvent>();
   const log = new EventLog(ports.logger, clock, (event) => events.emit(event));
   const transport = new HttpsTransport(new Guard(guard), resolve);

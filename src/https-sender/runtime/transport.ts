@@ -1,7 +1,6 @@
 import { lookup } from 'node:dns/promises';
-import { setMaxListeners } from 'node:events';
 import { IsthmusError } from '../../core/errors.js';
-import { getOrCreate } from '../../platform/index.js';
+import { getOrCreate, sharedAbortController } from '../../platform/index.js';
 import { canonicalUrl, type Guard, guardTarget, type ResolveHost } from '../address-filter/index.js';
 import type { RemoteLogin } from '../credentials/index.js';
 import { checkLimits, type HttpOutcome, type SenderRequest } from '../machine/index.js';
@@ -33,13 +32,11 @@ export class HttpsTransport {
   readonly #guard: Guard;
   readonly #resolve: ResolveHost;
   readonly #clients = new Map<string, RemoteClient>();
-  readonly #closing = new AbortController();
+  readonly #closing = sharedAbortController();
 
   constructor(guard: Guard, resolve: ResolveHost) {
     this.#guard = guard;
     this.#resolve = resolve;
-    // Each request adds a listener, so Node's warning about many listeners is turned off.
-    setMaxListeners(0, this.#closing.signal);
   }
 
   /** Uses this remote and login from now on. Throws `invalidArgument`, and changes nothing, for invalid settings. */

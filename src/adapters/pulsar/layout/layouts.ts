@@ -4,7 +4,14 @@
  */
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
-import { callHost, deferred, Notifier, orAborted, systemClock } from '../../../platform/index.js';
+import {
+  callHost,
+  deferred,
+  Notifier,
+  orAborted,
+  sharedAbortController,
+  systemClock,
+} from '../../../platform/index.js';
 import type { Clock, LayoutReader } from '../../../ports/index.js';
 import {
   type Closed,
@@ -34,7 +41,7 @@ const LOAD_MS = 20_000;
 export class PulsarLayouts implements LayoutReader {
   private readonly clock: Clock;
   private readonly changes = new Notifier();
-  private readonly closing = new AbortController();
+  private readonly closing = sharedAbortController();
   private following: Promise<void> | undefined;
   private current: Layout | undefined;
   /** The last known layout. It is kept when the topic is deleted, to recognise a new topic with the same name. */

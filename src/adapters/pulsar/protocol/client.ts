@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { sharedAbortController } from '../../../platform/index.js';
 import { Brokers } from './brokers.js';
 import { Connection } from './connection.js';
 import { checkSubscribeOptions, openConsumer } from './consumer.js';
@@ -12,9 +12,7 @@ import type { PulsarClient, PulsarClientOptions, StreamEvents, StreamResult } fr
 
 /** Creates a client, which connects when it is first used. Throws `invalidArgument` for invalid options. */
 export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
-  const closing = new AbortController();
-  // Allow any number of listeners on this signal, because each segment that waits for its broker adds one.
-  setMaxListeners(0, closing.signal);
+  const closing = sharedAbortController();
   const settings = readSettings(options, closing.signal);
   const brokers = new Brokers(settings);
 

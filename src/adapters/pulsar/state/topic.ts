@@ -4,9 +4,8 @@
  * their start to find duplicates.
  */
 import { randomUUID } from 'node:crypto';
-import { setMaxListeners } from 'node:events';
 import { checkInteger } from '../../../core/errors.js';
-import { getOrCreate, withSignals } from '../../../platform/index.js';
+import { getOrCreate, sharedAbortController, withSignals } from '../../../platform/index.js';
 import type { Clock, CursorStore, CursorWrite } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
@@ -59,7 +58,7 @@ export class StateTopic {
   private readonly calls: StateCalls;
   private readonly stores = new Map<string, StateCursors>();
   private readonly groups = new Map<string, Group>();
-  private readonly closing = new AbortController();
+  private readonly closing = sharedAbortController();
   private beating: Promise<void> | undefined;
   private willBeat = false;
   private beatAtMs = Number.NEGATIVE_INFINITY;
@@ -80,8 +79,6 @@ export class StateTopic {
       clock,
     );
     this.fold = new StateFold(clock, () => this.update(), this.calls);
-    // Allow any number of listeners on this signal, because each pending request adds one.
-    setMaxListeners(0, this.closing.signal);
     this.log = new StateLog({ client, topic, process, clock, timeoutMs }, this.fold);
   }
 
