@@ -1,4 +1,4 @@
-/** What a replicator asks its clusters while no entries arrive. */
+/** Tests the requests that a replicator sends while no entries arrive. */
 import { createLayout, createReplicator, defaultCodecs, writeEntry } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { expect, it, onTestFinished } from 'vitest';
@@ -9,7 +9,7 @@ import { HandClock } from '../support/hand-clock.js';
 const codecs = await defaultCodecs();
 const entry = writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'p', publishTimeMs: 1 });
 
-/** Starts a replicator, and lets it copy one entry and become idle. */
+/** Starts a replicator, and waits until it has copied one entry and is idle. */
 async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
   const layout = createLayout({ segments: 1, buckets: 1, nowMs: 0 });
   const [a, b] = [new MemoryTopic({ cluster: 'a', layout }), new MemoryTopic({ cluster: 'b', layout })];
@@ -27,7 +27,7 @@ async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
     { codecs },
   );
   onTestFinished(() => replicator.stop());
-  /** Lets time pass, and returns the requests of that time. */
+  /** Advances the clock, and returns the number of requests that were sent meanwhile. */
   const pass = async (seconds: number) => {
     asked = { backlog: 0, end: 0 };
     for (let i = 0; i < seconds; i++) {

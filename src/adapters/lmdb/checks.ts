@@ -1,6 +1,6 @@
 import { IsthmusError, show } from '../../core/errors.js';
 
-/** The longest name, in UTF-16 units. LMDB keys have at most 1978 bytes, and a UTF-16 unit takes up to three bytes in UTF-8. */
+/** The longest name, in UTF-16 units. LMDB keys have at most 1978 bytes, and a UTF-16 unit needs at most three bytes in UTF-8. */
 const MOST_LENGTH = 512;
 
 /** Throws `invalidArgument` for a name that cannot be part of a key. A zero character would end the name within the key. */

@@ -81,10 +81,14 @@ function decide(state: CreationState, { lookId, local, remote, ...drawn }: Looke
   return then(log(decided, phase, `${brief(local)} ${brief(remote)}`), (next) => act(next, decision, drawn));
 }
 
+function oneMore<Name extends string>(counts: { readonly [name in Name]?: number }, name: Name): typeof counts {
+  return { ...counts, [name]: (counts[name] ?? 0) + 1 };
+}
+
 /** Stores a decision as the latest one, and counts it. */
 function withDecision(state: CreationState, decision: CreationDecision): CreationState {
   const { counters } = state;
-  const decisions = { ...counters.decisions, [decision.reason]: (counters.decisions[decision.reason] ?? 0) + 1 };
+  const decisions = oneMore(counters.decisions, decision.reason);
   return { ...state, decision, counters: { ...counters, decisions } };
 }
 
@@ -108,7 +112,7 @@ function act(state: CreationState, decision: CreationDecision, drawn: Drawn): Cr
       }
       if (state.hasCreated) return wait(rested, drawn);
       const { counters } = state;
-      const creations = { ...counters.creations, [creation.type]: (counters.creations[creation.type] ?? 0) + 1 };
+      const creations = oneMore(counters.creations, creation.type);
       const creating: CreationState = { ...rested, asking: 'creation', counters: { ...counters, creations } };
       return { state: creating, effects: [{ type: 'create', creation }] };
     }

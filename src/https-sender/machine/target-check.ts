@@ -185,7 +185,7 @@ export class TargetCheck {
   }
 
   /**
-   * Plans the next check, and tells the circuit breaker that the server has answered. If records are waiting, a successful check
+   * Plans the next check, and reports the server's answer to the circuit breaker. If records are waiting, a successful check
    * is not enough to close the breaker: the target server must also accept the records.
    */
   private reached({ key }: Running, asker: CheckAsker, isCurrent: boolean): void {

@@ -4,7 +4,7 @@
  */
 import { Notifier, systemClock } from '../../../platform/index.js';
 
-/** What a broker reports about the Pulsar topic that stores a segment. */
+/** A broker's statistics of the Pulsar topic that stores a segment. */
 export interface TopicActivity {
   /** The number of messages that were written since the broker loaded the topic. */
   readonly messages: number;
@@ -14,10 +14,11 @@ export interface TopicActivity {
 
 /** By default, brokers update their report at this interval. */
 const INTERVAL_MS = 60_000;
-/** A report lists all topics of a broker. It is worth its size if at least this number and this share of them are watched. */
+/** A report lists all topics of a broker, so it is large. It is requested only if at least this many topics are watched. */
 const MIN_TOPICS = 20;
+/** More than this share of the reported topics must be watched. Otherwise, polling them is cheaper. */
 const MIN_SHARE = 0.05;
-/** How long no reports are requested after they were refused or were not worth their size. */
+/** The delay before the next request, if the reports were refused or contained too few watched topics. */
 const PAUSE_MS = 15 * 60_000;
 
 export class IdleWatch {
