@@ -13,6 +13,8 @@ const CORE = {
   'core/comparison': ['core/ring', 'core/entry', 'core/layout', 'core/routing', 'core/replication'],
   'core/subscriptions': ['core/entry', 'core/dedup', 'core/replication', 'core/comparison'],
   'core/topic-creation': [],
+  'core/selection': [],
+  'core/health': ['core/replication', 'core/convergence'],
 };
 
 const FOLDERS = {
@@ -22,7 +24,7 @@ const FOLDERS = {
   runtime: ['core', 'ports', 'platform'],
   adapters: ['core', 'ports', 'platform'],
   testing: ['core', 'ports', 'runtime'],
-  simulator: ['core', 'ports', 'runtime', 'testing'],
+  simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],
   'https-sender/address-filter': [],
   'https-sender/credentials': [],
   'https-sender/machine': [],
@@ -30,28 +32,33 @@ const FOLDERS = {
   'https-sender/store': ['https-sender/credentials', 'https-sender/machine', 'https-sender/ports', 'platform'],
   'https-sender/runtime': [
     ...['address-filter', 'credentials', 'machine', 'ports', 'store'].map((folder) => `https-sender/${folder}`),
-    ...['core/entry', 'ports', 'platform'],
+    ...['core', 'ports', 'platform'],
   ],
   'https-sender/fake-target': ['https-sender/machine', 'platform'],
   'https-sender/testing': ['https-sender', 'core/entry', 'ports', 'testing'],
   cli: ['core', 'ports', 'platform', 'runtime', 'adapters'],
+  compat: ['core', 'ports', 'platform', 'runtime', 'adapters', 'testing', 'simulator', 'https-sender'],
 };
 
 /** Folders that decide: they read no clock, no random source, no network and no disk. biome.json forbids them the globals. */
 const DECIDING = [...Object.keys(CORE), 'https-sender/machine'];
 
-const ERRORS = '^src/core/errors\\.ts$';
-/** The files that other folders may import. */
-const INDEX = '/index\\.ts$';
+/** Small files that every folder may import. */
+const BASICS = '^src/core/(errors|backoff)\\.ts$';
+/** The files that other folders may import. Where index.ts is an entry point, internal.ts has what is not published. */
+const INDEX = '/(index|internal)\\.ts$';
 
 const inside = (folders) => `^src/(${folders.join('|')})/`;
+
+/** Entry points import their deprecated names from compat, and compat imports the present names from them. */
+const WITH_COMPAT = { adapters: ['^src/compat/pulsar\\.ts$'], compat: ['^src/index\\.ts$'] };
 
 const layers = Object.entries(FOLDERS).map(([folder, allowed]) => ({
   name: `imports-of-${folder}`,
   comment: `${folder} may import ${allowed.join(', ') || 'no other folder'}`,
   severity: 'error',
   from: { path: `^src/${folder}/` },
-  to: { path: '^src/', pathNot: [inside([folder, ...allowed]), ERRORS] },
+  to: { path: '^src/', pathNot: [inside([folder, ...allowed]), BASICS, ...(WITH_COMPAT[folder] ?? [])] },
 }));
 
 module.exports = {
@@ -59,9 +66,9 @@ module.exports = {
     ...layers,
     {
       name: 'errors-below-all',
-      comment: 'Every folder may import the error class, so it imports nothing.',
+      comment: 'Every folder may import the errors and the backoff, so they import nothing.',
       severity: 'error',
-      from: { path: ERRORS },
+      from: { path: BASICS },
       to: {},
     },
     {
@@ -70,7 +77,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^src/',
-        pathNot: [inside(Object.keys(FOLDERS)), ERRORS, '^src/(core/|https-sender/)?index\\.ts$'],
+        pathNot: [inside(Object.keys(FOLDERS)), BASICS, '^src/(core/|https-sender/)?(index|internal)\\.ts$'],
       },
       to: {},
     },
@@ -78,8 +85,8 @@ module.exports = {
       name: 'through-the-index',
       comment: 'A folder is imported through its index.ts.',
       severity: 'error',
-      from: { path: `^src/(${Object.keys(FOLDERS).join('|')})/` },
-      to: { path: '^src/', pathNot: ['^src/$1/', INDEX, ERRORS] },
+      from: { path: `^src/(${Object.keys(FOLDERS).join('|')})/`, pathNot: '^src/compat/pulsar\\.ts$' },
+      to: { path: '^src/', pathNot: ['^src/$1/', '^src/compat/', INDEX, BASICS] },
     },
     {
       name: 'adapters-apart',

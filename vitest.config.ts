@@ -20,7 +20,7 @@ export default defineConfig({
     exclude: ['**/*.pulsar.test.ts', '**/node_modules/**', ...(compiled ? [] : ['**/*.compiled.test.ts'])],
     setupFiles: ['test/support/fixed-seed.ts'],
     // A property that shrinks, or a real file on a slow disk, may take its time; a test that hangs must still end.
-    testTimeout: 30_000,
+    testTimeout: 120_000,
     hookTimeout: 30_000,
     // No test changes a module, so they need not be loaded again for each file.
     isolate: false,

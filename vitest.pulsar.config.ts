@@ -1,12 +1,25 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { longFirst } from './test/support/long-first.js';
+import { printRetries } from './test/support/print-retries.js';
 
 const countsFile = process.env.ISTHMUS_TEST_JSON;
 const src = fileURLToPath(new URL('./src', import.meta.url));
 
 /** The test files that take minutes. */
-const LONG = ['outages', 'switch', 'limits', 'takeovers', 'scenarios', 'mesh', 'recreated', 'messages', 'secure'];
+const LONG = [
+  'deployments',
+  'outages',
+  'switch',
+  'limits',
+  'losses',
+  'takeovers',
+  'scenarios',
+  'mesh',
+  'recreated',
+  'messages',
+  'secure',
+];
 
 /** Tests on real brokers, which `npm test` does without. */
 export default defineConfig({
@@ -22,10 +35,9 @@ export default defineConfig({
     // They wait more than they work; but brokers and clients share the machine with them.
     maxWorkers: 3,
     sequence: { sequencer: longFirst(LONG) },
-    reporters: countsFile ? ['default', 'json'] : ['default'],
+    // No test is retried, unless it names a fault of Pulsar in its own option `retry`.
+    reporters: ['default', printRetries, ...(countsFile ? ['json'] : [])],
     ...(countsFile ? { outputFile: { json: countsFile } } : {}),
-    // In CI one flaw of a busy machine is not the end: what was tried again is said in the report.
-    retry: process.env.CI ? 1 : 0,
     testTimeout: 240_000,
     hookTimeout: 300_000,
   },

@@ -58,7 +58,7 @@ async function time(candidate: Candidate, iterations: number): Promise<number> {
   return told ?? Number(process.hrtime.bigint() - begun) / iterations;
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[sorted.length >> 1] ?? Number.NaN;
 }

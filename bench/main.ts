@@ -4,12 +4,15 @@
  */
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
+import { configurationRows } from './configuration.js';
 import { convergenceRows } from './convergence.js';
 import { dedupRows } from './dedup.js';
 import { printRows, type Row } from './harness.js';
 import { startPeer } from './java-peer.js';
 import { layoutRows } from './layout.js';
 import { memoryRows } from './memory.js';
+import { postgresRows } from './postgres.js';
+import { readBackRows } from './read-back.js';
 import { rebatchRows } from './rebatch.js';
 import { replicatorRows } from './replicator.js';
 import { senderRows } from './sender.js';
@@ -25,9 +28,12 @@ const suites = {
   convergence: convergenceRows,
   dedup: dedupRows,
   replicator: replicatorRows,
+  readBack: readBackRows,
+  postgres: postgresRows,
   sender: senderRows,
   storm: stormRows,
   memory: memoryRows,
+  configuration: configurationRows,
 };
 
 const peer = await startPeer();

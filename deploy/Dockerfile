@@ -1,4 +1,4 @@
-# Expects the package next to this file: npm pack isthmus --pack-destination deploy && docker build -t isthmus deploy
+# Expects the package next to this file. In a clone: npm pack --pack-destination deploy && docker build -t isthmus deploy
 ARG BASE=node:22-slim
 FROM $BASE
 COPY isthmus-*.tgz /tmp/isthmus.tgz

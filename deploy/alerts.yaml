@@ -1,5 +1,6 @@
 # Alert rules for Prometheus. They expect that the program is scraped as the job "isthmus".
-# docs/runbook.md says for each alert what it means, what to check, and what to do.
+# The program decides what is a problem; the rules say only how long it may last. Each code belongs to exactly one rule.
+# docs/runbook.md lists the alerts, and docs/problems.md says what to do for each code.
 groups:
   - name: isthmus
     rules:
@@ -11,85 +12,93 @@ groups:
           summary: No process of isthmus answers, so nothing is replicated
           runbook: docs/runbook.md#isthmusdown
 
-      - alert: IsthmusNotReplicated
-        expr: max by (where) (isthmus_obstacles) > 0
-        for: 10m
+      - alert: IsthmusMessagesLost
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="messagesLost"})
         labels: { severity: critical }
-        annotations:
-          summary: "Not replicated: {{ $labels.where }}"
-          runbook: docs/runbook.md#isthmusnotreplicated
-
-      - alert: IsthmusTopicMissing
-        expr: max by (topic, cluster, remote_cluster, reason) (isthmus_topic_creation_state{state!="running"}) > 0
-        for: 10m
-        labels: { severity: critical }
-        annotations:
+        annotations: &problem
           summary: >-
-            {{ $labels.topic }} is not replicated from {{ $labels.cluster }} to {{ $labels.remote_cluster }}:
-            {{ $labels.reason }}
-          runbook: docs/runbook.md#isthmustopicmissing
+            {{ $labels.code }}:{{ with or $labels.topic $labels.namespace }} {{ . }}{{ end }} {{ $labels.cluster }}
+            {{- with $labels.remote_cluster }} -> {{ . }}{{ end }}
+          runbook: docs/problems.md#{{ $labels.code | toLower }}
 
-      - alert: IsthmusBlocked
-        expr: max by (topic, cluster, remote_cluster) (isthmus_replication_blocked) > 0
+      - alert: IsthmusNotReplicated
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code=~"clusterUnreachable|clusterUnusable|namespaceUnreadable|topicUnusable"})
         for: 5m
         labels: { severity: critical }
-        annotations:
-          summary: Replication of {{ $labels.topic }} from {{ $labels.cluster }} to {{ $labels.remote_cluster }} is blocked
-          runbook: docs/runbook.md#isthmusblocked
+        annotations: *problem
+
+      - alert: IsthmusTopicMissing
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="topicMissing"})
+        for: 10m
+        labels: { severity: critical }
+        annotations: *problem
+
+      - alert: IsthmusBlocked
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code=~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled"})
+        for: 5m
+        labels: { severity: critical }
+        annotations: *problem
 
       - alert: IsthmusSegmentStopped
         expr: >-
-          sum by (topic, cluster, remote_cluster, reason) (isthmus_replication_waiting{reason=~"failed|held|fenced|pinLost|unauthorized|unsupported|sourceWentBackwards"})
-          > 0
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code=~"entryHeld|segmentStopped|segmentFailed"})
         for: 5m
         labels: { severity: critical }
-        annotations:
-          summary: >-
-            {{ $value }} segments of {{ $labels.topic }} from {{ $labels.cluster }} to {{ $labels.remote_cluster }}
-            have stopped: {{ $labels.reason }}
-          runbook: docs/runbook.md#isthmussegmentstopped
+        annotations: *problem
 
       - alert: IsthmusLagging
-        expr: max by (topic, cluster, remote_cluster) (pulsar_replication_delay_in_seconds{job="isthmus"}) > 300
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="lagging"})
         for: 10m
         labels: { severity: warning }
-        annotations:
-          summary: >-
-            {{ $labels.topic }} from {{ $labels.cluster }} to {{ $labels.remote_cluster }}
-            lags {{ $value | humanizeDuration }}
-          runbook: docs/runbook.md#isthmuslagging
-
-      # A process may count its first loss before it is scraped for the first time. The missing earlier value is then 0.
-      - alert: IsthmusMessagesLost
-        expr: >-
-          max by (topic, cluster, remote_cluster) (
-            isthmus_replication_lost_at_source_total
-            > (isthmus_replication_lost_at_source_total offset 1h or isthmus_replication_lost_at_source_total * 0)
-          )
-        labels: { severity: critical }
-        annotations:
-          summary: >-
-            {{ $labels.cluster }} deleted messages of {{ $labels.topic }}
-            before they were replicated to {{ $labels.remote_cluster }}
-          runbook: docs/runbook.md#isthmusmessageslost
+        annotations: *problem
 
       - alert: IsthmusLayoutRefused
-        expr: max by (topic, cluster) (isthmus_convergence_refused_changes) > 0
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="layoutRefused"})
         for: 15m
         labels: { severity: warning }
-        annotations:
-          summary: Cluster {{ $labels.cluster }} refuses to change the segments of {{ $labels.topic }}
-          runbook: docs/runbook.md#isthmuslayoutrefused
+        annotations: *problem
 
       - alert: IsthmusLayoutUnknown
-        expr: max by (topic, cluster, remote_cluster) (isthmus_convergence_peer_state_age_seconds) > 300
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="layoutUnknown"})
         for: 5m
         labels: { severity: warning }
-        annotations:
-          summary: >-
-            {{ $labels.cluster }} has not received the segments of {{ $labels.topic }}
-            on {{ $labels.remote_cluster }} for {{ $value | humanizeDuration }}
-          runbook: docs/runbook.md#isthmuslayoutunknown
+        annotations: *problem
+
+      # All other codes, also those of later versions.
+      - alert: IsthmusCritical
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{severity="critical",
+          code!~"messagesLost|topicMissing|entryHeld|segmentStopped|segmentFailed",
+          code!~"clusterUnreachable|clusterUnusable|namespaceUnreadable|topicUnusable",
+          code!~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled"})
+        for: 5m
+        labels: { severity: critical }
+        annotations: *problem
+
+      - alert: IsthmusWarning
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{severity="warning",
+          code!~"lagging|layoutRefused|layoutUnknown"})
+        for: 10m
+        labels: { severity: warning }
+        annotations: *problem
 
       # Choose a number that your consumers can repeat without harm. It is infinite while the program does not know it.
       - alert: IsthmusManyRepeats

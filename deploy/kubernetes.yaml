@@ -1,15 +1,30 @@
-# Put your clusters and topics into the Secret, and the name of your image into the Deployment.
+# Put your clusters and topics into the ConfigMap, and the name of your image into the Deployment.
+# If the clusters need tokens, remove the comment signs before `token`, and run:
+#   kubectl create secret generic isthmus-tokens --from-file=east.token --from-file=west.token
 apiVersion: v1
-kind: Secret
+kind: ConfigMap
 metadata: { name: isthmus }
-stringData:
+data:
   isthmus.yaml: |
     clusters:
-      east: { serviceUrls: pulsar://pulsar-east.example:6650, adminUrls: http://pulsar-east.example:8080 }
-      west: { serviceUrls: pulsar://pulsar-west.example:6650, adminUrls: http://pulsar-west.example:8080 }
+      east:
+        serviceUrls: pulsar://pulsar-east.example:6650
+        adminUrls: http://pulsar-east.example:8080
+        # token: { file: /run/secrets/isthmus/east.token }
+      west:
+        serviceUrls: pulsar://pulsar-west.example:6650
+        adminUrls: http://pulsar-west.example:8080
+        # token: { file: /run/secrets/isthmus/west.token }
     topics:
       public/default/orders:
-    http: { host: 0.0.0.0, port: 8085 }
+    http:
+      host: 0.0.0.0
+      port: 8085
+      names:
+        - isthmus
+        - isthmus.${POD_NAMESPACE}
+        - isthmus.${POD_NAMESPACE}.svc
+        - isthmus.${POD_NAMESPACE}.svc.cluster.local
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -20,21 +35,48 @@ spec:
   template:
     metadata: { labels: { app: isthmus } }
     spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: isthmus } }
       containers:
         - name: isthmus
           image: isthmus
+          env:
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
           ports: [{ name: http, containerPort: 8085 }]
-          livenessProbe: { httpGet: { path: /healthz, port: http } }
-          readinessProbe: { httpGet: { path: /readyz, port: http } }
-          volumeMounts: [{ name: config, mountPath: /etc/isthmus }]
-      volumes: [{ name: config, secret: { secretName: isthmus } }]
+          resources:
+            requests: { cpu: 500m, memory: 512Mi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          # The thread that replicates answers the probes too, so a busy process can need seconds.
+          livenessProbe: { httpGet: { path: /healthz, port: http }, timeoutSeconds: 10, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: http }, timeoutSeconds: 10 }
+          volumeMounts:
+            - { name: config, mountPath: /etc/isthmus, readOnly: true }
+            - { name: tokens, mountPath: /run/secrets/isthmus, readOnly: true }
+      volumes:
+        - { name: config, configMap: { name: isthmus } }
+        - { name: tokens, secret: { secretName: isthmus-tokens, optional: true } }
 ---
-# For the Prometheus Operator. The label is the name of the job, which the alerts and the dashboard expect.
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
+apiVersion: v1
+kind: Service
 metadata: { name: isthmus }
 spec:
-  jobLabel: app
-  selector: { matchLabels: { app: isthmus } }
-  # The metrics have the label namespace, that of the topic.
-  podMetricsEndpoints: [{ port: http, honorLabels: true }]
+  selector: { app: isthmus }
+  ports: [{ name: http, port: 8085, targetPort: http }]
+  # The status page is needed most while the program is not ready.
+  publishNotReadyAddresses: true

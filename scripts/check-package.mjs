@@ -75,7 +75,8 @@ function checkSize() {
   for (const file of loaded) {
     for (const [, from] of readFileSync(join(home, file), 'utf8').matchAll(/^(?:import|} from) ?"([^"]+)";$/gm)) {
       if (from.startsWith('./')) loaded.add(from.slice(2));
-      else if (from === 'yaml') throw new Error(`${name} loads ${from}, which only the command \`isthmus\` needs`);
+      else if (['yaml', 'zod'].includes(from))
+        throw new Error(`${name} loads ${from}, which only the command \`isthmus\` needs`);
     }
   }
 }
@@ -131,7 +132,11 @@ function compile(file, options) {
 
 function checkSame(offered) {
   const seen = new Map();
+  // Under these names, an earlier entry point offers a deprecated adapter of the present value.
+  const adapted =
+    'CredentialKeys isStrongSecret policyFromConfig covers observeReplication createRemoteSender sealRemote startFakeTarget simulate';
   for (const [key, value] of offered.flatMap(Object.entries)) {
+    if (adapted.split(' ').includes(key)) continue;
     if (seen.has(key) && seen.get(key) !== value)
       throw new Error(`two entry points export different values named ${key}`);
     seen.set(key, value);

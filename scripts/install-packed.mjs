@@ -20,6 +20,8 @@ const [{ filename }] = JSON.parse(
   npm(
     fileURLToPath(new URL('..', import.meta.url)),
     'pack',
+    // Do not build again, because other tests may be using `dist`.
+    '--ignore-scripts',
     '--json',
     '--loglevel=error',
     '--pack-destination',

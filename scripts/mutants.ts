@@ -1,7 +1,7 @@
 /**
  * `npm run mutants`: injects known bugs, one at a time, into a copy of the sources, and simulates until an invariant breaks.
  * Prints the invariant and the seed. `-- TEXT` selects bugs by description or file, `-- --write` writes the results into
- * docs/testing.md, and `-- --check` compares them with that page.
+ * docs/mutants.md, and `-- --check` compares them with that page.
  * For a bug in code that the simulator does not run, it runs a test file and prints the test that fails.
  */
 import { parseArgs } from 'node:util';
@@ -43,7 +43,7 @@ for (const mutant of chosen) {
     rows.push(row);
     console.log(`${failure.invariant.padEnd(12)} seed ${row[3].padEnd(10)} ${mutant.what}`);
     if (values.check && written.get(mutant.what)?.join() !== row.join()) {
-      complain(mutant.what, 'docs/testing.md has another result: npm run mutants -- --write');
+      complain(mutant.what, 'docs/mutants.md has another result: npm run mutants -- --write');
     }
   }
 }

@@ -3,7 +3,7 @@
  * 1: Java and Maven exist, but Pulsar's jars cannot be downloaded.
  */
 import { spawnSync } from 'node:child_process';
-import { javaTools } from './pulsar/java.js';
+import { javaTools, proxyPath } from './pulsar/java.js';
 
 const named = process.env.PULSAR_A !== undefined && process.env.PULSAR_B !== undefined;
 const maven = spawnSync('mvn', ['--version'], { stdio: 'ignore' });
@@ -12,7 +12,7 @@ if (!named && maven.error !== undefined) {
   process.exit(3);
 }
 try {
-  await javaTools();
+  await proxyPath(await javaTools());
 } catch (error) {
   const text = error instanceof Error ? error.message : String(error);
   const isMissing = / is missing/.test(text);

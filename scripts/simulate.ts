@@ -2,8 +2,11 @@
  * Runs simulations, one for each seed: `npm run simulate -- --seeds N --first S --clusters M`. `--hosts`, `--remotes`, `--steps`
  * and `--faults crash,cut` are the options of `simulate`. If a simulation breaks an invariant, prints a short schedule of events
  * that breaks it too. `--trace` prints each step of each simulation, after its virtual time in milliseconds.
+ * `--supervisor` simulates two supervisors with several topics instead; it takes `--seeds`, `--first`, `--steps` and `--trace`.
+ * `--health` takes the same options, and checks that the status and the list of problems tell the truth.
  */
 import { parseArgs } from 'node:util';
+import { simulateHealth } from '../src/simulator/health/index.js';
 import {
   describeFailure,
   type SimulateOptions,
@@ -11,6 +14,7 @@ import {
   type SimulationReport,
   simulate,
 } from '../src/simulator/index.js';
+import { simulateSupervisors } from '../src/simulator/supervision/index.js';
 
 const { values } = parseArgs({
   options: {
@@ -22,6 +26,8 @@ const { values } = parseArgs({
     remotes: { type: 'string', default: 'mixed' },
     faults: { type: 'string' },
     trace: { type: 'boolean', default: false },
+    health: { type: 'boolean', default: false },
+    supervisor: { type: 'boolean', default: false },
   },
 });
 const [seeds, firstSeed, clusters, steps] = [values.seeds, values.first, values.clusters, values.steps].map(Number) as [
@@ -30,6 +36,17 @@ const [seeds, firstSeed, clusters, steps] = [values.seeds, values.first, values.
   number,
   number,
 ];
+if (values.supervisor || values.health) {
+  const { counts, failure } = await (values.health ? simulateHealth : simulateSupervisors)({
+    seeds: Array.from({ length: seeds }, (_, i) => firstSeed + i),
+    steps,
+    ...(values.trace ? { onTrace: console.log } : {}),
+  });
+  printCounts('seen', counts);
+  console.log(failure === undefined ? `${seeds} seeds, no violation` : `seed ${failure.seed}: ${failure.message}`);
+  process.exit(failure === undefined ? 0 : 1);
+}
+
 const begun = performance.now();
 let shownAt = begun;
 

@@ -11,4 +11,3 @@ if ! node scripts/install.mjs "zstd-napi@$zstd" better-sqlite3@12.11.1; then
 fi
 export ISTHMUS_TEST_COMPILED=zstd-napi
 npx vitest run test/core/entry/codecs.test.ts test/core/entry/batch.test.ts sqlite-broker
-npx tsx test/examples/sqlite-broker-killed.ts

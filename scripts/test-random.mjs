@@ -1,13 +1,21 @@
 /**
- * `npm run test:random`: runs the tests with new random cases, and 300 new simulations. A failure prints the seed. `npm run
- * test:random -- SEED` runs the same cases again.
+ * `npm run test:random`: runs the tests with their full numbers of random cases, and 300 simulations. The seed comes from the content
+ * of `src`, so each change of the source gets new cases, and everybody who runs it on the same source gets the same ones.
+ * `npm run test:random -- SEED` takes another seed.
  */
 import { spawnSync } from 'node:child_process';
-import { randomInt } from 'node:crypto';
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
 
-const seed = process.argv[2] ?? String(randomInt(1, 2 ** 31));
-const run = (command, args) =>
-  spawnSync(command, args, { stdio: 'inherit', env: { ...process.env, ISTHMUS_SEED: seed } }).status === 0;
+const seed = process.argv[2] ?? String(seedOf(new URL('../src/', import.meta.url)));
+if (!/^[1-9]\d{0,9}$/.test(seed)) {
+  console.error(`the seed is "${seed}": it must be a positive integer of at most 10 digits`);
+  process.exit(2);
+}
+console.log(`seed ${seed}`);
+
+const env = { ...process.env, ISTHMUS_SEED: seed, ISTHMUS_CASES: 'all' };
+const run = (command, args) => spawnSync(command, args, { stdio: 'inherit', env }).status === 0;
 
 const isGood = [
   run('npx', ['vitest', 'run']),
@@ -15,3 +23,13 @@ const isGood = [
 ].every(Boolean);
 console.log(isGood ? `no violation with seed ${seed}` : `VIOLATION with seed ${seed}: npm run test:random -- ${seed}`);
 process.exitCode = isGood ? 0 : 1;
+
+/** A number from 1 to 2^30 that depends on the names and the content of the TypeScript files in a folder. */
+function seedOf(folder) {
+  const names = readdirSync(folder, { recursive: true }).map((name) => name.replaceAll('\\', '/'));
+  const hash = createHash('sha256');
+  for (const name of names.filter((one) => one.endsWith('.ts')).sort()) {
+    hash.update(name).update(readFileSync(new URL(name, folder)));
+  }
+  return 1 + (hash.digest().readUInt32BE() >>> 2);
+}

@@ -1,4 +1,4 @@
-/** Writes the decision table of topic creation as Markdown, for docs/topic-creation.md. */
+/** Writes the decision table of topic creation as Markdown, for docs/topic-creation-table.md. */
 import {
   CREATION_OUTCOMES,
   CREATION_PHASES,

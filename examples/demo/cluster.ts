@@ -1,21 +1,21 @@
-/** A cluster of the demo: a topic on disk, a layout controller, and an HTTP endpoint for the other clusters. */
+/** A cluster of the demo: a topic on disk, and an HTTP endpoint for the other clusters. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { createExchangeHandler, createLayoutController, type Layout, type LayoutController } from 'isthmus';
+import type { ExchangeHandler, Layout, PeerChannel, SupervisedCluster } from 'isthmus';
 import { createHttpExchangeHandler, createHttpPeerChannel, nodeListener } from 'isthmus/adapters/http';
 import { type LmdbTopic, openStore } from 'isthmus/adapters/lmdb';
 import { shapeOf } from 'isthmus/core';
 import { channelOver, Link } from './link.js';
 
-const TOPIC = 'public/default/flights';
-const CAPS = { maxSegments: 64, maxEntryBucketsPerSegment: 1024 };
+export const TOPIC = 'public/default/flights';
 
 export interface Cluster {
   readonly name: string;
   readonly topic: LmdbTopic;
-  readonly controller: LayoutController;
+  /** The cluster as the supervisor uses it. */
+  readonly ports: SupervisedCluster;
   stop(): Promise<void>;
 }
 
@@ -27,10 +27,14 @@ export interface Clusters {
 }
 
 /**
- * Opens the stores, starts the HTTP endpoints and creates the layout controllers. Each direction between two clusters has its own
- * token.
+ * Opens the stores and starts the HTTP endpoints, which pass layout requests to `handlerOf`. Each direction between two clusters
+ * has its own token.
  */
-export async function openClusters(folder: string, layouts: Readonly<Record<string, Layout>>): Promise<Clusters> {
+export async function openClusters(
+  folder: string,
+  layouts: Readonly<Record<string, Layout>>,
+  handlerOf: (cluster: string) => ExchangeHandler,
+): Promise<Clusters> {
   const names = Object.keys(layouts);
   const token = new Map(
     names.flatMap((from) => names.map((to) => [`${from} -> ${to}`, randomBytes(24).toString('hex')])),
@@ -43,13 +47,13 @@ export async function openClusters(folder: string, layouts: Readonly<Record<stri
     links.set(key, link);
     return link;
   };
-  const controllers = new Map<string, LayoutController>();
+  const channels = new Map<string, PeerChannel>();
   const servers = new Map<string, Server>();
   for (const cluster of names) {
     const others = names.filter((from) => from !== cluster);
     const handler = createHttpExchangeHandler({
       cluster,
-      handler: createExchangeHandler((topic) => (topic === TOPIC ? controllers.get(cluster) : undefined)),
+      handler: { exchange: (from, requests) => handlerOf(cluster).exchange(from, requests) },
       credentials: Object.fromEntries(others.map((from) => [from, tokenOf(from, cluster)])),
     });
     servers.set(cluster, await listen(createServer(nodeListener(handler))));
@@ -62,17 +66,24 @@ export async function openClusters(folder: string, layouts: Readonly<Record<stri
       .filter((peer) => peer !== name)
       .map((peer) => [peer, { url: urlOf(servers.get(peer)), token: tokenOf(name, peer) }]);
     const http = createHttpPeerChannel({ cluster: name, peers: Object.fromEntries(peers) });
-    const controller = createLayoutController(
-      { host: topic.layoutHost(), channel: channelOver(http, (peer) => linkOf(name, peer)) },
-      { cluster: name, topic: TOPIC, members: names, caps: CAPS, term: 1, retryMaxMs: 500 },
+    channels.set(
+      name,
+      channelOver(http, (peer) => linkOf(name, peer)),
     );
-    controllers.set(name, controller);
     list.push({
       name,
       topic,
-      controller,
+      ports: {
+        name,
+        channel: (from) => channels.get(from) as PeerChannel,
+        openTopic: () => ({
+          source: (to) => topic.source(to),
+          cursors: (to) => topic.cursors(to),
+          remote: (from) => linkOf(from, name).remote(topic.remote(from)),
+          layoutHost: () => topic.layoutHost(),
+        }),
+      },
       async stop() {
-        await controller.stop();
         servers.get(name)?.closeAllConnections();
         servers.get(name)?.close();
         await store.close();

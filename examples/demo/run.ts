@@ -6,10 +6,10 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLayout, createReplicator, defaultCodecs, type Replicator, SharedLimit } from 'isthmus';
+import { createLayout, createSupervisor, defaultCodecs, type LayoutController, type Supervisor } from 'isthmus';
 import { equalShapes, equalWidthSplits, parseEntry, readBatch, shapeOf } from 'isthmus/core';
 import { type Check, checkCluster, countCopies } from './checks.js';
-import { type Cluster, describe, openClusters } from './cluster.js';
+import { type Cluster, describe, openClusters, TOPIC } from './cluster.js';
 import { type FlightRecord, readFlights } from './flights.js';
 import { BatchingProducer } from './producer.js';
 import { Progress, printTable } from './screen.js';
@@ -33,11 +33,15 @@ progress.say(`reading ${RECORDS.toLocaleString('en')} flights`);
 const [records, codecs] = await Promise.all([readFlights(RECORDS), defaultCodecs()]);
 
 // The three clusters start with different numbers of segments and buckets.
-const { list: clusters, linkOf } = await openClusters(folder, {
-  a: createLayout({ segments: 1, buckets: 4, nowMs }),
-  b: createLayout({ segments: 2, buckets: 2, nowMs }),
-  c: createLayout({ segments: 3, buckets: 3, nowMs }),
-});
+const { list: clusters, linkOf } = await openClusters(
+  folder,
+  {
+    a: createLayout({ segments: 1, buckets: 4, nowMs }),
+    b: createLayout({ segments: 2, buckets: 2, nowMs }),
+    c: createLayout({ segments: 3, buckets: 3, nowMs }),
+  },
+  (cluster) => supervisor.exchangeHandler(cluster),
+);
 const [a, b, c] = clusters as [Cluster, Cluster, Cluster];
 const linksOfC = [linkOf('a', 'c'), linkOf('b', 'c')];
 
@@ -53,28 +57,26 @@ const producers = new Map(
   }),
 );
 
-const slowPath = new SharedLimit(BUDGET);
-const replicators: Replicator[] = clusters.flatMap((from) =>
-  clusters
-    .filter((to) => to !== from)
-    .map((to) =>
-      createReplicator(
-        {
-          source: from.topic.source(to.name),
-          remote: linkOf(from.name, to.name).remote(to.topic.remote(from.name)),
-          cursors: from.topic.cursors(to.name),
-          slowPath,
-        },
-        { codecs, cursorDelayMs: 100, retryMaxMs: 500 },
-      ),
-    ),
+// The layouts stay different during the first step.
+const supervisor: Supervisor = createSupervisor(
+  { clusters: clusters.map(({ ports }) => ports) },
+  {
+    topics: { [TOPIC]: { convergeLayouts: false } },
+    codecs,
+    budget: BUDGET,
+    replicator: { cursorDelayMs: 100, retryMaxMs: 500 },
+    controller: { retryMaxMs: 500 },
+  },
 );
 const begun = performance.now();
 const stageFile = join(folder, 'stage');
 const first = stage();
 // If the demo was restarted during the simulated outage, disconnect cluster `c` again.
 if (first === OUTAGE || first === OUTAGE + 1) for (const link of linksOfC) link.isCut = true;
-for (const replicator of replicators) replicator.start();
+supervisor.start();
+const directions = clusters.length * (clusters.length - 1);
+while ([...supervisor.replicators()].length < directions) await sleep(5);
+const replicators = Array.from(supervisor.replicators(), ({ replicator }) => replicator);
 
 /** The steps of the demo. If the process is killed during a step, the next process starts this step again. */
 const acts: readonly (readonly [what: string, act: (what: string) => Promise<void>])[] = [
@@ -90,7 +92,7 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
     'c is cut off, and b splits a segment',
     async (what) => {
       for (const link of linksOfC) link.isCut = true;
-      b.controller.operate({ type: 'split', segmentId: b.topic.layout.active[0]?.segmentId ?? 0 });
+      (await controllerOf(b)).operate({ type: 'split', segmentId: b.topic.layout.active[0]?.segmentId ?? 0 });
       await write(0.35, 0.6, what);
       await meet([a, b]);
     },
@@ -98,7 +100,7 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
   [
     'c is back, and its backlog is replayed at a limited rate',
     async (what) => {
-      slowPath.configure(REPLAY_BUDGET);
+      supervisor.slowPath.configure(REPLAY_BUDGET);
       for (const link of linksOfC) link.isCut = false;
       await write(0.6, 0.7, what);
       await meet(clusters);
@@ -108,7 +110,7 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
   [
     'c raises the buckets of a segment',
     async (what) => {
-      c.controller.operate({
+      (await controllerOf(c)).operate({
         type: 'rebucket',
         segmentId: c.topic.layout.active[1]?.segmentId ?? 0,
         splits: equalWidthSplits(24),
@@ -119,9 +121,9 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
     },
   ],
 ];
-const controllersFrom = 1;
+const convergesFrom = 1;
 for (const [i, [what, act]] of acts.entries()) {
-  if (i === Math.max(first, controllersFrom)) for (const { controller } of clusters) await controller.start();
+  if (i === convergesFrom) supervisor.change({ topics: { [TOPIC]: {} } });
   if (i >= first) {
     await act(`${what} (${describe(clusters)})`);
     // Write a new file and rename it, so that the change is atomic.
@@ -129,14 +131,13 @@ for (const [i, [what, act]] of acts.entries()) {
     renameSync(`${stageFile}.new`, stageFile);
   }
 }
-if (first >= acts.length) for (const { controller } of clusters) await controller.start();
 await drained('draining');
 const rebatchedBefore = sum('rebatchedEntries');
 const verbatimBefore = sum('verbatimEntries');
 await write(0.8, 1, `layouts are equal (${describe(clusters)})`);
 await drained('draining');
 const seconds = (performance.now() - begun) / 1000;
-for (const replicator of replicators) await replicator.stop();
+await supervisor.stop();
 
 progress.say('reading every cluster back');
 const checks: Check[] = clusters.flatMap(({ topic }) => checkCluster(topic, written, codecs));
@@ -218,6 +219,14 @@ async function write(from: number, to: number, what: string): Promise<void> {
     show(what, at / share);
   }
   for (const producer of producers.values()) await producer.flush();
+}
+
+/** Waits until the layout controller of a cluster has loaded the layout. */
+async function controllerOf({ name }: Cluster): Promise<LayoutController> {
+  for (; ; await sleep(5)) {
+    const controller = supervisor.topic(TOPIC)?.controller(name);
+    if (controller?.status() !== undefined) return controller;
+  }
 }
 
 /** Waits until these clusters have the same segments and buckets. */

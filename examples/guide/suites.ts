@@ -30,17 +30,26 @@ function remoteTopic(copies: CopyStore) {
 
 /** Registers the acceptance tests for the broker's adapters. Pass the `it` or `test` function of your test runner. */
 export function testBroker(test: RegisterTest): void {
-  testLayoutStore(() => ({ host: newTopic().layoutHost() }), test);
+  testLayoutStore(() => {
+    const topic = newTopic();
+    return { host: topic.layoutHost(), reopen: () => topic.layoutHost() };
+  }, test);
   testSegmentHost(() => ({ host: newTopic().layoutHost() }), test);
   testCursorStore(() => {
     const topic = newTopic();
-    return { store: topic.cursors('east'), reopen: () => topic.cursors('east') };
+    return {
+      store: topic.cursors('east'),
+      reopen: () => topic.cursors('east'),
+      otherRemote: () => topic.cursors('north'),
+    };
   }, test);
   testEntrySource(() => {
     const topic = newTopic();
     const entry = { head: new Uint8Array(2), payload: new Uint8Array(1) };
     return {
       source: topic.source('east'),
+      reopen: () => topic.source('east'),
+      otherRemote: () => topic.source('north'),
       append: (segmentId, count) => Array.from({ length: count }).forEach(() => void topic.append(segmentId, entry)),
       split: layoutChanges(topic.layoutHost()).split,
     };

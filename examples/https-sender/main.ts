@@ -19,7 +19,7 @@ const most = (kills + 1) * MOST_DUPLICATES;
 const checks: readonly (readonly [what: string, passed: boolean, detail: string])[] = [
   ['no record lost', lost === 0, `${records - lost} of ${records} records`],
   ['no unknown or changed message', strangers === 0, `${strangers} messages`],
-  ['each key in order', overtaken === 0, `${overtaken} overtaken`],
+  ['each key sent in order', overtaken === 0, `${overtaken} overtaken`],
   [`at most ${most} duplicates`, duplicates <= most, `${duplicates}`],
 ];
 for (const [what, passed, detail] of checks) console.log(`${passed ? 'ok    ' : 'FAILED'}  ${what}: ${detail}`);

@@ -1,6 +1,6 @@
 /**
  * Runs `program.ts` against a target server in this process. The server goes down for a while, and the program is killed with
- * SIGKILL again and again. At the end, the server must have every line, with each key in order.
+ * SIGKILL again and again. At the end, the server must have every line, and must have accepted each key in order.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -75,7 +75,7 @@ export async function runStory({ records, kills, folder, print }: StoryOptions):
     limit = Number.POSITIVE_INFINITY;
     await start(stored).ended;
     print(`the program has ended, and ${arrived()} messages have arrived`);
-    return compare(lines, target.stored('flights'));
+    return compare(lines, target.accepted('flights'));
   } finally {
     await target.down();
   }
@@ -89,7 +89,7 @@ async function flights(count: number): Promise<string[]> {
   });
 }
 
-/** One process that runs `program.ts`. */
+/** One process that runs an example program. */
 export class Life {
   /** The number of input lines that the sender process has reported as stored on disk. */
   stored = 0;
@@ -122,6 +122,12 @@ export class Life {
   /** Waits until the condition is true or the program has ended. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition() && this.code === undefined) await sleep(5);
+  }
+
+  /** Asks the program to stop. Rejects unless it ends by itself with exit code 0. */
+  async stop(): Promise<void> {
+    this.process.kill('SIGTERM');
+    await this.ended;
   }
 
   async kill(): Promise<void> {

@@ -1,4 +1,4 @@
-/** The configuration of a test broker: a standalone cluster on this machine, with some options. */
+/** The configuration of a test broker on this machine, with some options. */
 import type { Certificate } from './secrets.js';
 
 export interface BrokerOptions {
@@ -26,19 +26,20 @@ export interface BrokerOptions {
 export interface BrokerPorts {
   readonly service: number;
   readonly web: number;
-  readonly bookie: number;
   readonly serviceTls: number;
   readonly webTls: number;
 }
 
 export interface BrokerSecrets {
+  /** The folder of the keys and certificates. */
+  readonly folder: string;
   readonly certificate: Certificate;
   readonly tokenSecret: Buffer;
   /** Brokers call each other with this token. */
   readonly brokerToken: string;
 }
 
-type Settings = Record<string, string | number | boolean>;
+export type Settings = Record<string, string | number | boolean>;
 
 const SHORT_CHECKS: Settings = {
   messageExpiryCheckIntervalInMinutes: 1,
@@ -49,15 +50,35 @@ const SHORT_CHECKS: Settings = {
   scalableTopicAutoScaleIntervalSeconds: 5,
 };
 
-/** Returns the configuration file of a broker. `secrets` is defined only for a secure broker. */
+/** Returns the configuration file of a standalone broker. `secrets` is defined only for a secure broker. */
 export function formatSettings(
   cluster: string,
   ports: BrokerPorts,
   options: BrokerOptions,
   secrets: BrokerSecrets | undefined,
 ): string {
+  const { shortChecks = false, transactions = false } = options;
+  return formatProperties({
+    loadManagerClassName: 'org.apache.pulsar.broker.loadbalance.NoopLoadManager',
+    systemTopicEnabled: transactions,
+    topicLevelPoliciesEnabled: transactions,
+    functionsWorkerEnabled: false,
+    webSocketServiceEnabled: false,
+    // Do not let the broker delete idle topics, because most tests need theirs.
+    brokerDeleteInactiveTopicsEnabled: shortChecks,
+    ...brokerSettings(cluster, ports, options, secrets),
+  });
+}
+
+/** The settings that every broker on this machine needs, and those that the options ask for. */
+export function brokerSettings(
+  cluster: string,
+  ports: BrokerPorts,
+  options: BrokerOptions,
+  secrets: BrokerSecrets | undefined,
+): Settings {
   const { shortChecks = false, quickTakeOver = false, transactions = false, maxMessageBytes, settings } = options;
-  const all: Settings = {
+  return {
     clusterName: cluster,
     bindAddress: '127.0.0.1',
     advertisedAddress: '127.0.0.1',
@@ -67,26 +88,25 @@ export function formatSettings(
     managedLedgerDefaultEnsembleSize: 1,
     managedLedgerDefaultWriteQuorum: 1,
     managedLedgerDefaultAckQuorum: 1,
-    loadManagerClassName: 'org.apache.pulsar.broker.loadbalance.NoopLoadManager',
-    systemTopicEnabled: transactions,
-    topicLevelPoliciesEnabled: transactions,
     transactionCoordinatorEnabled: transactions,
-    functionsWorkerEnabled: false,
-    webSocketServiceEnabled: false,
-    // Do not let the broker delete idle topics, because most tests need theirs.
-    brokerDeleteInactiveTopicsEnabled: shortChecks,
     ...(shortChecks ? SHORT_CHECKS : {}),
     ...(quickTakeOver ? { keepAliveIntervalSeconds: 5 } : {}),
     ...(maxMessageBytes === undefined ? {} : { maxMessageSize: maxMessageBytes }),
     ...(secrets === undefined ? {} : secureSettings(ports, secrets)),
     ...settings,
   };
-  return Object.entries(all)
+}
+
+export function formatProperties(settings: Settings): string {
+  return Object.entries(settings)
     .map(([key, value]) => `${key}=${value}\n`)
     .join('');
 }
 
-function secureSettings(ports: BrokerPorts, { certificate, tokenSecret, brokerToken }: BrokerSecrets): Settings {
+export function secureSettings(
+  ports: Pick<BrokerPorts, 'serviceTls' | 'webTls'>,
+  { certificate, tokenSecret, brokerToken }: BrokerSecrets,
+): Settings {
   return {
     brokerServicePortTls: ports.serviceTls,
     webServicePortTls: ports.webTls,

@@ -2,26 +2,14 @@
  * Starts real Pulsar brokers for tests. Each one is a standalone cluster with its own ports and folder. A test can stop, kill,
  * pause and restart it with the same data. It ends with the process that has started it.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { randomBytes, randomInt } from 'node:crypto';
-import { once } from 'node:events';
-import {
-  closeSync,
-  copyFileSync,
-  existsSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { createServer } from 'node:net';
+import { randomBytes } from 'node:crypto';
+import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type BrokerOptions, type BrokerPorts, type BrokerSecrets, formatSettings } from './broker-settings.js';
 import { type JavaTools, javaTools } from './java.js';
+import { allStarted, answers, JavaServer, type Launch, type Server, START_MS } from './java-server.js';
+import { freePorts } from './ports.js';
 import { type Certificate, makeCertificate, makeClientCertificate, makeToken, type TokenOptions } from './secrets.js';
 
 export type { BrokerOptions } from './broker-settings.js';
@@ -51,22 +39,7 @@ export interface SecureAccess {
   readonly plainAdminUrl: string;
 }
 
-export interface Broker extends Cluster {
-  /** The process id of the broker; undefined while it does not run. */
-  readonly pid: number | undefined;
-  /** The log file, with the output of all runs. */
-  readonly logFile: string;
-  logTail(lines?: number): string;
-  /** Ends the process with SIGTERM, and waits for its end. */
-  stop(): Promise<void>;
-  /** Ends the process with SIGKILL. */
-  kill(): Promise<void>;
-  /** Suspends the process with SIGSTOP: its connections stay open, but get no answers. */
-  pause(): void;
-  resume(): void;
-  /** Stops the broker if it runs, and starts it with the same data and ports. Resolves when it is ready. */
-  restart(): Promise<void>;
-}
+export interface Broker extends Cluster, Server {}
 
 export interface Brokers {
   readonly all: readonly Broker[];
@@ -78,10 +51,6 @@ export interface Clusters {
   readonly all: readonly Cluster[];
   stop(): Promise<void>;
 }
-
-/** Timeouts for starting and stopping a broker, in milliseconds. They are long, because several brokers may share few cores. */
-const START_MS = 240_000;
-const STOP_MS = 20_000;
 
 /**
  * Uses running clusters if PULSAR_A, PULSAR_B and so on name them, each as `pulsar://host:port,http://host:port`. PULSAR_OPTIONS
@@ -112,7 +81,7 @@ export function startBrokers(
   return startNamed(clusterNames(count), typeof options === 'function' ? options : () => options);
 }
 
-function clusterNames(count: number): string[] {
+export function clusterNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => String.fromCharCode(97 + i));
 }
 
@@ -127,19 +96,20 @@ function runningCluster(name: string): Cluster | undefined {
   return { name, serviceUrl, adminUrl };
 }
 
-async function startNamed(names: readonly string[], optionsOf: (index: number) => BrokerOptions): Promise<Brokers> {
-  const tools = await javaTools();
-  if (!existsSync(tools.brokerArchive)) await makeArchive(tools);
+export async function startNamed(
+  names: readonly string[],
+  optionsOf: (index: number) => BrokerOptions,
+): Promise<Brokers> {
+  const tools = await brokerTools();
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-brokers-'));
-  const all: LocalBroker[] = [];
+  const all: ClusterServer[] = [];
   const stop = async () => {
     await Promise.all(all.map((broker) => broker.stop()));
     rmSync(folder, { recursive: true, force: true });
   };
   try {
-    for (const [i, name] of names.entries()) all.push(await LocalBroker.prepare(tools, name, folder, optionsOf(i)));
-    const starts = await Promise.allSettled(all.map((broker) => broker.start()));
-    for (const result of starts) if (result.status === 'rejected') throw result.reason;
+    for (const [i, name] of names.entries()) all.push(await prepareStandalone(tools, name, folder, optionsOf(i)));
+    await allStarted(all.map((broker) => broker.start()));
     return { all, stop };
   } catch (error) {
     await stop();
@@ -147,12 +117,19 @@ async function startNamed(names: readonly string[], optionsOf: (index: number) =
   }
 }
 
+/** Returns the Java tools, and makes their archive of classes if it is missing. */
+export async function brokerTools(): Promise<JavaTools> {
+  const tools = await javaTools();
+  if (!existsSync(tools.brokerArchive)) await makeArchive(tools);
+  return tools;
+}
+
 /** Starts a broker once and saves the Java classes that it has loaded, so that later brokers start faster. */
 async function makeArchive(tools: JavaTools): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-brokers-'));
   const file = join(folder, 'archive.jsa');
   try {
-    const broker = await LocalBroker.prepare(tools, 'a', folder, {}, [`-XX:ArchiveClassesAtExit=${file}`]);
+    const broker = await prepareStandalone(tools, 'a', folder, {}, [`-XX:ArchiveClassesAtExit=${file}`]);
     await broker.start();
     await broker.stop(START_MS);
     // Copy under another name first and then rename, so that other processes never see an incomplete file.
@@ -163,191 +140,75 @@ async function makeArchive(tools: JavaTools): Promise<void> {
   }
 }
 
-class LocalBroker implements Broker {
-  readonly logFile: string;
+/** The options of the JVM that make a process with the brokers' class path start fast. */
+export function speedOptions(tools: JavaTools, { optimised = false }: BrokerOptions = {}): readonly string[] {
+  return [
+    ...(optimised ? ['-Xmx2g', '-XX:MaxDirectMemorySize=3g'] : ['-XX:TieredStopAtLevel=1']),
+    ...[`-XX:SharedArchiveFile=${tools.brokerArchive}`, '-Xshare:auto', '-Xlog:cds=off'],
+  ];
+}
+
+/** A Java process through which clients reach a cluster: a broker or a proxy. */
+export class ClusterServer extends JavaServer implements Broker {
+  readonly name: string;
   readonly serviceUrl: string;
   readonly adminUrl: string;
   readonly secure?: SecureAccess;
-  readonly #args: readonly string[];
-  #process: ChildProcess | undefined;
 
-  private constructor(
-    private readonly tools: JavaTools,
-    readonly name: string,
-    private readonly folder: string,
-    private readonly ports: BrokerPorts,
-    private readonly secrets: BrokerSecrets | undefined,
-    jvmOptions: readonly string[],
-  ) {
-    this.logFile = join(folder, `${name}.log`);
-    const plainServiceUrl = `pulsar://127.0.0.1:${ports.service}`;
-    const plainAdminUrl = `http://127.0.0.1:${ports.web}`;
-    this.serviceUrl = secrets === undefined ? plainServiceUrl : `pulsar+ssl://127.0.0.1:${ports.serviceTls}`;
-    this.adminUrl = secrets === undefined ? plainAdminUrl : `https://127.0.0.1:${ports.webTls}`;
-    if (secrets !== undefined) {
-      const { certificate, tokenSecret } = secrets;
-      const token = (role: string, options?: TokenOptions) => makeToken(tokenSecret, role, options);
-      const { pem: ca, certificateFile: caFile } = certificate;
-      const clientCertificate = (role: string) => makeClientCertificate(folder, role, certificate);
-      this.secure = { ca, caFile, token, certificate: clientCertificate, plainServiceUrl, plainAdminUrl };
-    }
-    this.#args = [
-      // Limit the memory, because two brokers and the tests must run on a small machine.
-      ...['-Xmx1g', '-XX:MaxDirectMemorySize=1g', '-XX:+UseSerialGC', ...jvmOptions, ...tools.options],
-      `-Djava.io.tmpdir=${folder}`,
-      ...['-cp', tools.brokerPath, 'org.apache.pulsar.PulsarStandaloneStarter', '-nfw', '-nss'],
-      ...['--config', join(folder, `${name}.conf`), '--bookkeeper-port', String(ports.bookie)],
-      ...['--bookkeeper-dir', join(folder, `${name}-bookkeeper`), '--metadata-dir', join(folder, `${name}-metadata`)],
-    ];
-  }
-
-  static async prepare(
-    tools: JavaTools,
-    name: string,
-    folder: string,
-    options: BrokerOptions,
-    jvmOptions: readonly string[] = [
-      ...(options.optimised ? ['-Xmx2g', '-XX:MaxDirectMemorySize=3g'] : ['-XX:TieredStopAtLevel=1']),
-      ...[`-XX:SharedArchiveFile=${tools.brokerArchive}`, '-Xshare:auto', '-Xlog:cds=off'],
-    ],
-  ): Promise<LocalBroker> {
-    const ports = await freePorts();
-    const secrets = options.secure ? makeSecrets(join(folder, `${name}-secrets`)) : undefined;
-    writeFileSync(join(folder, `${name}.conf`), formatSettings(name, ports, options, secrets), { mode: 0o600 });
-    return new LocalBroker(tools, name, folder, ports, secrets, jvmOptions);
-  }
-
-  async start(): Promise<void> {
-    const log = openSync(this.logFile, 'a');
-    const child = spawn(this.tools.java, this.#args, { stdio: ['ignore', log, log] });
-    closeSync(log);
-    this.#process = child;
-    const ended = new Promise<void>((resolve) => {
-      child.once('exit', () => resolve());
-      child.once('error', () => resolve());
-    });
-    const watcher = child.pid === undefined ? undefined : watchOver(child.pid, this.folder);
-    void ended.then(() => {
-      watcher?.kill('SIGKILL');
-      if (this.#process === child) this.#process = undefined;
-    });
-    // Let a test process exit even if its brokers still run. A watchdog shell then kills them.
-    child.unref();
-    await this.#untilReady(child);
-  }
-
-  get pid(): number | undefined {
-    return this.#process?.pid;
-  }
-
-  logTail(lines = 40): string {
-    return readFileSync(this.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
-  }
-
-  async stop(limitMs = STOP_MS): Promise<void> {
-    const child = this.#process;
-    if (child === undefined) return;
-    const ended = once(child, 'exit').then(() => true);
-    child.ref();
-    child.kill('SIGTERM');
-    child.kill('SIGCONT');
-    const inTime = await Promise.race([ended, sleep(limitMs, false, { ref: false })]);
-    if (!inTime) await this.kill();
-  }
-
-  async kill(): Promise<void> {
-    const child = this.#process;
-    if (child === undefined) return;
-    const ended = once(child, 'exit');
-    child.ref();
-    child.kill('SIGKILL');
-    await ended;
-  }
-
-  pause(): void {
-    this.#process?.kill('SIGSTOP');
-  }
-
-  resume(): void {
-    this.#process?.kill('SIGCONT');
-  }
-
-  async restart(): Promise<void> {
-    await this.stop();
-    await this.start();
-  }
-
-  /** Waits until the broker is healthy and the namespace public/default exists, which is created a little later. */
-  async #untilReady(child: ChildProcess): Promise<void> {
-    const deadline = Date.now() + START_MS;
-    const paths = ['brokers/health', 'namespaces/public/default'];
-    while (paths.length > 0) {
-      if (this.#process !== child || Date.now() > deadline) {
-        const what = this.#process === child ? `is not ready after ${START_MS / 1000} s` : 'has ended';
-        const tail = this.logTail();
-        await this.kill();
-        throw new Error(`broker ${this.name} ${what}; the end of its log:\n${tail}`);
-      }
-      if (await this.#answers(paths[0] as string)) paths.shift();
-      else await sleep(250);
-    }
-  }
-
-  async #answers(path: string): Promise<boolean> {
-    const token = this.secrets?.brokerToken;
-    const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    const address = `http://127.0.0.1:${this.ports.web}/admin/v2/${path}`;
-    try {
-      const response = await fetch(address, { headers, signal: AbortSignal.timeout(10_000) });
-      await response.arrayBuffer();
-      return response.status === 200;
-    } catch {
-      return false;
-    }
+  constructor({ name, serviceUrl, adminUrl, secure }: Cluster, launch: Launch) {
+    super(launch);
+    this.name = name;
+    this.serviceUrl = serviceUrl;
+    this.adminUrl = adminUrl;
+    if (secure !== undefined) this.secure = secure;
   }
 }
 
-/** Starts a watchdog shell that kills a broker and deletes its folder when this process exits, which closes the shell's stdin. */
-function watchOver(pid: number, folder: string): ChildProcess {
-  const script = 'read _; kill -9 "$1"; sleep 1; rm -rf "$2"';
-  const watcher = spawn('sh', ['-c', script, 'watcher', String(pid), folder], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    // Start the shell in its own process group, so that ^C in the terminal does not end it.
-    detached: true,
-  });
-  watcher.unref();
-  (watcher.stdin as unknown as { unref(): void }).unref();
-  return watcher;
+async function prepareStandalone(
+  tools: JavaTools,
+  name: string,
+  folder: string,
+  options: BrokerOptions,
+  jvmOptions = speedOptions(tools, options),
+): Promise<ClusterServer> {
+  const ports = await freePorts('service', 'web', 'bookie', 'serviceTls', 'webTls');
+  const secrets = options.secure ? makeSecrets(join(folder, `${name}-secrets`)) : undefined;
+  writeFileSync(join(folder, `${name}.conf`), formatSettings(name, ports, options, secrets), { mode: 0o600 });
+  const args = [
+    // Limit the memory, because two brokers and the tests must run on a small machine.
+    ...['-Xmx1g', '-XX:MaxDirectMemorySize=1g', ...jvmOptions],
+    ...['-cp', tools.brokerPath, 'org.apache.pulsar.PulsarStandaloneStarter', '-nfw', '-nss'],
+    ...['--config', join(folder, `${name}.conf`), '--bookkeeper-port', String(ports.bookie)],
+    ...['--bookkeeper-dir', join(folder, `${name}-bookkeeper`), '--metadata-dir', join(folder, `${name}-metadata`)],
+  ];
+  const has = (path: string) => answers(ports.web, path, secrets?.brokerToken);
+  // The namespace public/default is created a little after the broker is healthy.
+  const isReady = async () => (await has('brokers/health')) && has('namespaces/public/default');
+  return new ClusterServer(clusterAt(name, ports, secrets), { tools, folder, label: `broker-${name}`, args, isReady });
 }
 
-function makeSecrets(folder: string): BrokerSecrets {
+/** Describes a cluster as clients reach it on some ports of this machine. With `secrets`, they use the TLS ports. */
+export function clusterAt(name: string, ports: BrokerPorts, secrets: BrokerSecrets | undefined): Cluster {
+  const plainServiceUrl = `pulsar://127.0.0.1:${ports.service}`;
+  const plainAdminUrl = `http://127.0.0.1:${ports.web}`;
+  if (secrets === undefined) return { name, serviceUrl: plainServiceUrl, adminUrl: plainAdminUrl };
+  const { folder, certificate, tokenSecret } = secrets;
+  return {
+    name,
+    serviceUrl: `pulsar+ssl://127.0.0.1:${ports.serviceTls}`,
+    adminUrl: `https://127.0.0.1:${ports.webTls}`,
+    secure: {
+      ca: certificate.pem,
+      caFile: certificate.certificateFile,
+      token: (role, options) => makeToken(tokenSecret, role, options),
+      certificate: (role) => makeClientCertificate(folder, role, certificate),
+      plainServiceUrl,
+      plainAdminUrl,
+    },
+  };
+}
+
+export function makeSecrets(folder: string): BrokerSecrets {
   const tokenSecret = randomBytes(32);
-  return { certificate: makeCertificate(folder), tokenSecret, brokerToken: makeToken(tokenSecret, 'broker') };
-}
-
-/** Ports that are reserved for a broker, even if it does not use them yet. */
-const given = new Set<number>();
-
-/**
- * Finds free ports below the range that the system uses for outgoing connections, so that they are still free when a broker
- * restarts.
- */
-async function freePorts(): Promise<BrokerPorts> {
-  const first = randomInt(20_000, 32_000);
-  const free: number[] = [];
-  for (let port = first; free.length < 5 && port < 32_700; port++) {
-    if (given.has(port) || !(await isFree(port))) continue;
-    given.add(port);
-    free.push(port);
-  }
-  const [service, web, bookie, serviceTls, webTls] = free as [number, number, number, number, number];
-  return { service, web, bookie, serviceTls, webTls };
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
+  return { folder, certificate: makeCertificate(folder), tokenSecret, brokerToken: makeToken(tokenSecret, 'broker') };
 }

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
 import type { Cluster } from './brokers.js';
-import { javaTools } from './java.js';
+import { CLIENT_STACK, javaTools } from './java.js';
 
 export type Compression = 'none' | 'lz4' | 'zlib' | 'zstd' | 'snappy';
 
@@ -209,7 +209,7 @@ export class JavaClients {
 
   static async start(): Promise<JavaClients> {
     const { java, clientPath, options } = await javaTools();
-    const memory = ['-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+    const memory = ['-Xmx1g', CLIENT_STACK, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
     return new JavaClients(spawn(java, [...memory, ...options, '-cp', clientPath, 'isthmus.pulsar.Main']));
   }
 
@@ -325,6 +325,11 @@ export class JavaCluster {
   /** A consumer that reads all segments at the same time, so it keeps no order across splits and merges. */
   queueConsumer(topic: string, subscription: string, settings: ConsumerSettings = {}): Promise<JavaConsumer> {
     return this.#consumer('queue', topic, subscription, settings);
+  }
+
+  /** A consumer without a durable subscription, alone or in a group. */
+  checkpointConsumer(topic: string, group = ''): Promise<JavaConsumer> {
+    return this.#consumer('checkpoint', topic, group, {});
   }
 
   async #consumer(kind: string, topic: string, subscription: string, settings: ConsumerSettings) {

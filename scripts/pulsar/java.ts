@@ -5,13 +5,20 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { findJava, MIN_JAVA } from './java-home.js';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/isthmus-pulsar', import.meta.url));
+const PROXY_CACHE = `${CACHE}-proxy`;
+
+/**
+ * The stack size of the Java clients' threads. The consumers of Pulsar 5.0.1 can recurse once for each message of a backlog. With
+ * the default size, they then drop a message or stop, and a test would take that for a fault of isthmus.
+ */
+export const CLIENT_STACK = '-Xss256m';
 
 /** What is needed to start brokers and Java clients: paths and JVM options. */
 export interface JavaTools {
@@ -63,6 +70,29 @@ export async function javaTools(onDownload: (files: number) => void = () => unde
   };
 }
 
+/** The jars of the brokers that the proxy needs too: telemetry, and the logging and JSON libraries that it uses. */
+const SHARED_WITH_PROXY = /^(pulsar-opentelemetry|opentelemetry|prometheus-metrics|slog|log4j-slf4j2|jackson-core)-/;
+
+/** Returns the class path of the Pulsar proxy. Downloads its jars the first time. */
+export async function proxyPath({ java }: JavaTools): Promise<string> {
+  const [lib, stampFile] = [join(PROXY_CACHE, 'lib'), join(PROXY_CACHE, 'stamp')];
+  const stamp = hashOf(['proxy/pom.xml']);
+  mkdirSync(PROXY_CACHE, { recursive: true });
+  await underLock(join(PROXY_CACHE, 'lock'), async () => {
+    if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return;
+    rmSync(lib, { recursive: true, force: true });
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+    await runMaven(dirname(dirname(java)), 'proxy/pom.xml', [
+      `-DoutputDirectory=${lib}`,
+      '-DincludeScope=runtime',
+      goal,
+    ]);
+    writeFileSync(stampFile, stamp);
+  });
+  const shared = readdirSync(join(CACHE, 'lib')).filter((name) => SHARED_WITH_PROXY.test(name));
+  return [...shared.map((name) => join(CACHE, 'lib', name)), join(lib, '*')].join(delimiter);
+}
+
 async function build(javaHome: string, onDownload: (files: number) => void): Promise<void> {
   const stampFile = join(CACHE, 'stamp');
   const stamps = [hashOf(['pom.xml']), hashOf(programFiles())] as const;
@@ -73,7 +103,7 @@ async function build(javaHome: string, onDownload: (files: number) => void): Pro
   // process may be using them.
   const old = lastPom === stamps[0] ? ['classes'] : readdirSync(CACHE).filter((name) => name !== 'lock');
   for (const name of old) rmSync(join(CACHE, name), { recursive: true, force: true });
-  await runMaven(javaHome, onDownload);
+  await runMaven(javaHome, 'pom.xml', [`-Dout=${CACHE}`, 'compile'], onDownload);
   writeFileSync(stampFile, stamps.join(' '));
 }
 
@@ -88,8 +118,13 @@ function hashOf(files: readonly string[]): string {
   return hash.digest('hex');
 }
 
-function runMaven(javaHome: string, onDownload: (files: number) => void): Promise<void> {
-  const args = ['-B', '-f', join(HERE, 'pom.xml'), `-Dout=${CACHE}`, 'compile'];
+function runMaven(
+  javaHome: string,
+  pom: string,
+  goals: readonly string[],
+  onDownload?: (files: number) => void,
+): Promise<void> {
+  const args = ['-B', '-f', join(HERE, pom), ...goals];
   const options = { env: { ...process.env, JAVA_HOME: javaHome }, maxBuffer: 64 * 1024 * 1024 };
   return new Promise((resolve, reject) => {
     const { stdout } = execFile('mvn', args, options, (error, stdout, stderr) => {
@@ -102,7 +137,7 @@ function runMaven(javaHome: string, onDownload: (files: number) => void): Promis
     let files = 0;
     stdout?.on('data', (text: string) => {
       files += text.split('Downloaded from').length - 1;
-      onDownload(files);
+      onDownload?.(files);
     });
   });
 }

@@ -44,6 +44,8 @@ export interface ReplicatorSettings {
   readonly topics?: readonly string[];
   readonly name?: string;
   readonly more?: Readonly<Record<string, unknown>>;
+  /** The folder in which the program is installed. Default: that of `installProgram`. */
+  readonly installed?: string;
 }
 
 export class ReplicatorProcess {
@@ -55,7 +57,7 @@ export class ReplicatorProcess {
   private exit: Promise<unknown> = Promise.resolve();
 
   private constructor(
-    settings: ReplicatorSettings,
+    private readonly settings: ReplicatorSettings,
     private readonly port: number,
   ) {
     const { clusters, topics = [], name = 'replicator', more = {} } = settings;
@@ -83,17 +85,18 @@ export class ReplicatorProcess {
   static async run(
     settings: ReplicatorSettings,
     command: 'check' | 'run',
+    ...flags: readonly string[]
   ): Promise<{ readonly code: number | null; readonly output: string }> {
     const replicator = new ReplicatorProcess(settings, await freePort());
-    replicator.spawn(command);
+    replicator.spawn(command, flags);
     await replicator.exit;
     rmSync(replicator.folder, { recursive: true, force: true });
     return { code: replicator.child?.exitCode ?? null, output: replicator.output };
   }
 
-  private spawn(command: 'check' | 'run'): void {
-    const program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js');
-    const child = spawn(process.execPath, [program, command, '--config', this.file], {
+  private spawn(command: 'check' | 'run', flags: readonly string[] = []): void {
+    const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const child = spawn(process.execPath, [program, command, ...flags, '--config', this.file], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [child.stdout, child.stderr]) {
@@ -107,7 +110,7 @@ export class ReplicatorProcess {
 
   /** Runs an `isthmus` subcommand with the configuration file of this replicator process. Returns its exit code and output. */
   async call(...args: readonly string[]): Promise<{ readonly code: number; readonly output: string }> {
-    const program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
     const limit = { timeout: 150_000, killSignal: 'SIGKILL' } as const;
     return new Promise((resolve, reject) => {
       execFile(process.execPath, [program, ...args, '--config', this.file], limit, (error, stdout, stderr) => {

@@ -1,16 +1,24 @@
 /** Calls to the admin REST API of a test cluster. */
 import type { Cluster } from './brokers.js';
 
-/** Calls the admin REST API; on a secure broker as a super-user. Rejects if the broker refuses the call. */
+/**
+ * Calls the admin REST API; on a secure broker as a super-user. `path` follows `/admin/v2/`, unless it begins with a slash.
+ * Rejects if the broker refuses the call.
+ */
 export async function rest(cluster: Cluster, method: string, path: string, body?: unknown): Promise<unknown> {
   const { adminUrl, secure } = cluster;
   const headers: Record<string, string> = { 'content-type': 'application/json' };
   if (secure !== undefined) headers.authorization = `Bearer ${secure.token('admin')}`;
-  const response = await fetch(`${secure?.plainAdminUrl ?? adminUrl}/admin/v2/${path}`, {
-    method,
-    headers,
-    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-  });
+  const request = { method, headers, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
+  // Follow redirects here, because fetch would drop the token on the way to another broker.
+  const send = async (url: string): Promise<Response> => {
+    const answer = await fetch(url, { ...request, redirect: 'manual' });
+    const location = answer.headers.get('location');
+    if (answer.status !== 307 || location === null) return answer;
+    await answer.arrayBuffer();
+    return send(location);
+  };
+  const response = await send(`${secure?.plainAdminUrl ?? adminUrl}${path.startsWith('/') ? '' : '/admin/v2/'}${path}`);
   const text = await response.text();
   if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text.slice(0, 400)}`);
   return text === '' ? undefined : JSON.parse(text);

@@ -11,7 +11,7 @@ export interface Certificate {
   readonly pem: string;
 }
 
-/** Creates a certificate for 127.0.0.1 and localhost, valid for two days. Needs openssl. */
+/** Creates a certificate for 127.0.0.1, localhost and *.pulsar.test, valid for two days. Needs openssl. */
 export function makeCertificate(folder: string): Certificate {
   mkdirSync(folder, { recursive: true });
   const [keyFile, certificateFile, settings] = ['key.pem', 'certificate.pem', 'openssl.cnf'].map((name) =>
@@ -22,7 +22,7 @@ export function makeCertificate(folder: string): Certificate {
   writeFileSync(
     settings,
     `[req]\ndistinguished_name=name\nx509_extensions=more\nprompt=no\n[name]\nCN=isthmus test\n[more]\n` +
-      'subjectAltName=IP:127.0.0.1,DNS:localhost\nbasicConstraints=critical,CA:true\n',
+      'subjectAltName=IP:127.0.0.1,DNS:localhost,DNS:*.pulsar.test\nbasicConstraints=critical,CA:true\n',
   );
   const args = ['req', '-x509', '-new', '-key', keyFile, '-days', '2', '-config', settings, '-out', certificateFile];
   execFileSync('openssl', args, { stdio: 'pipe' });

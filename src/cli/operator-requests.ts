@@ -2,7 +2,8 @@
  * Answers the requests that commands for operators send to running processes. The requests go through the state topic of a
  * cluster, so a command needs no connection to the process that answers.
  */
-import type { PausableMembers, StateTopic } from '../adapters/pulsar/index.js';
+import type { StateTopic } from '../adapters/pulsar/index.js';
+import { checkVersion, NewerVersionError, show } from '../core/errors.js';
 import { formatSourcePosition } from '../core/index.js';
 import type { LayoutController, Replicator } from '../runtime/index.js';
 import { packStatus, type StatusRequest } from './processes.js';
@@ -10,6 +11,12 @@ import type { StatusDocument } from './status/index.js';
 
 /** The longest time for which a command may stop replication, in milliseconds. */
 export const HALT_MS = 60_000;
+
+/**
+ * The format version of requests; one without a version has version 1. Processes without this check read every unknown `action`
+ * as `release`, and ignore unknown members. So a new kind of request needs a new member beside `direction`, not a new action.
+ */
+const VERSION = 1;
 
 /** An operator request about one direction of a topic, sent to one process through the destination cluster's state topic. */
 export interface DirectionRequest {
@@ -20,6 +27,24 @@ export interface DirectionRequest {
   readonly action: 'skip' | 'halt' | 'release';
   /** Restricts a `skip` request to the held entry of this segment. By default, the held entries of all segments are skipped. */
   readonly segmentId?: number;
+  /** Restricts a `skip` request to the entry at this position, `ledger:entry`. Earlier releases ignore it. */
+  readonly position?: string;
+}
+
+/** What an operator has done to a direction. */
+export interface CommandNotice {
+  readonly command: 'skip' | 'pause' | 'resume' | 'reset' | 'end';
+  readonly topic: string;
+  readonly from: string;
+  readonly to: string;
+  readonly segmentId?: number;
+  /** `user@host`, as the machine of the operator has stated it. */
+  readonly by: string;
+}
+
+/** Asks a process to log a command. */
+export interface NoticeRequest extends CommandNotice {
+  readonly process: string;
 }
 
 export interface SkippedEntry {
@@ -58,18 +83,34 @@ export function answerOperators(
   { name, state }: { readonly name: string; readonly state: Pick<StateTopic, 'process' | 'answer'> },
   topics: OperatedTopics,
   status: () => StatusDocument,
+  onCommand?: (notice: CommandNotice) => void,
 ): () => void {
   return state.answer((question) => {
     const {
       direction,
       merge,
+      notice,
       status: asked,
+      version,
     } = question as {
+      readonly version?: unknown;
       readonly direction?: DirectionRequest;
       readonly merge?: MergeRequest;
+      readonly notice?: NoticeRequest;
       readonly status?: StatusRequest;
     };
+    const answer = async (work: () => object | Promise<object>) => {
+      checkVersion(`the request to ${state.process}`, version, VERSION);
+      return work();
+    };
     if (asked?.process === state.process) return answer(() => packStatus(status()));
+    if (notice?.process === state.process) {
+      const { process: _, ...command } = notice;
+      return answer(() => {
+        onCommand?.(command);
+        return {};
+      });
+    }
     if (direction?.process === state.process) {
       const { topic, from } = direction;
       return answer(() => act(direction, topics.get(topic)?.direction(from, name)));
@@ -83,36 +124,22 @@ export function answerOperators(
   });
 }
 
-async function answer(work: () => object | Promise<object>): Promise<object> {
-  return work();
-}
-
-async function act({ action, segmentId }: DirectionRequest, direction: OperatedDirection | undefined): Promise<object> {
-  if (action === 'skip') return { skipped: skipHeld(direction?.replicator, segmentId) };
+async function act(request: DirectionRequest, direction: OperatedDirection | undefined): Promise<object> {
+  const { action } = request;
+  if (action === 'skip') return { skipped: skipHeld(direction?.replicator, request) };
   if (action === 'halt') await direction?.halt();
-  else direction?.release();
+  else if (action === 'release') direction?.release();
+  else throw new NewerVersionError(`the request has the unknown action ${show(action)}`);
   return {};
 }
 
-function skipHeld(replicator: OperatedDirection['replicator'], only?: number): readonly SkippedEntry[] {
+function skipHeld(replicator: OperatedDirection['replicator'], only: DirectionRequest): readonly SkippedEntry[] {
   const segments = replicator?.status().segments ?? [];
   return segments.flatMap(({ segmentId, held }) => {
-    if (held === undefined || (only !== undefined && only !== segmentId)) return [];
+    if (held === undefined || (only.segmentId ?? segmentId) !== segmentId) return [];
     const { ledgerId, entryId } = held.position;
     const entry = { segmentId, position: formatSourcePosition({ ledgerId, entryId }), message: held.message };
+    if ((only.position ?? entry.position) !== entry.position) return [];
     return replicator?.skip(segmentId, held.position) ? [entry] : [];
   });
-}
-
-/** Pauses and resumes segments of the replicator as operators have requested, until the returned function is called. */
-export function obeyPauses(replicator: Pick<Replicator, 'pause' | 'resume'>, members: PausableMembers): () => void {
-  let before: PausableMembers['paused'] = new Set();
-  const obey = () => {
-    const { paused } = members;
-    for (const segmentId of paused) if (!before.has(segmentId)) replicator.pause(segmentId);
-    for (const segmentId of before) if (!paused.has(segmentId)) replicator.resume(segmentId);
-    before = paused;
-  };
-  obey();
-  return members.onChange(obey);
 }

@@ -3,9 +3,13 @@
  * answer is compressed, because a broker refuses records above 5 MB.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { directionsTo, type InventoryCluster } from '../adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
-import { joinStatus, type StatusDocument, statusOf } from './status/index.js';
+import type { Call } from './arguments.js';
+import { matches } from './config/index.js';
+import { joinStatus, readableStatus, type StatusDocument, statusOf } from './status/index.js';
+import { namesPattern, otherTopics } from './targets.js';
 
 /** A request for the status of one process. It is sent through a state topic. */
 export interface StatusRequest {
@@ -21,7 +25,7 @@ export function packStatus(status: StatusDocument): object {
 
 function unpackStatus(answer: unknown): StatusDocument {
   const { gzip } = answer as { readonly gzip: string };
-  return JSON.parse(gunzipSync(Buffer.from(gzip, 'base64')).toString()) as StatusDocument;
+  return readableStatus(JSON.parse(gunzipSync(Buffer.from(gzip, 'base64')).toString()) as StatusDocument);
 }
 
 /** The running replication processes, by name. */
@@ -34,12 +38,15 @@ export function runningIn(
 }
 
 /** Requests the status of all other isthmus processes. Omits those that time out. */
-export async function askProcesses(states: readonly StateTopic[]): Promise<readonly StatusDocument[]> {
+export async function askProcesses(
+  states: readonly StateTopic[],
+  timeoutMs = ANSWER_MS,
+): Promise<readonly StatusDocument[]> {
   const answers = Array.from(runningIn(states).keys(), async (process) => {
     for (const state of states) {
       if (state.process === process || !state.members().some((member) => member.process === process)) continue;
       const request = { status: { process } satisfies StatusRequest };
-      const answer = await state.ask(request, AbortSignal.timeout(ANSWER_MS)).catch(() => undefined);
+      const answer = await state.ask(request, AbortSignal.timeout(timeoutMs)).catch(() => undefined);
       if (answer !== undefined) return unpackStatus(answer);
     }
     return [];
@@ -47,16 +54,16 @@ export async function askProcesses(states: readonly StateTopic[]): Promise<reado
   return (await Promise.all(answers)).flat();
 }
 
-/** Returns the status of all processes, or of one topic if it is given. If there is no status, returns the reason. */
+/** Returns the status of all processes, or of the topics that the call names. If there is no status, returns the reason. */
 export async function readStatus(
-  clusters: ReadonlyMap<string, { readonly state: StateTopic }>,
-  topic?: string,
+  clusters: ReadonlyMap<string, InventoryCluster>,
+  call: Call,
 ): Promise<StatusDocument | string> {
   const failures: string[] = [];
-  const states = Array.from(clusters, async ([name, { state }]) => {
+  const states = Array.from(clusters, async ([name, cluster]) => {
     try {
-      await state.membersOf();
-      return state;
+      await directionsTo(cluster);
+      return cluster.state;
     } catch (error) {
       failures.push(`cluster ${name} does not answer: ${messageOf(error)}`);
       return [];
@@ -67,10 +74,17 @@ export async function readStatus(
   if (first === undefined) {
     const names = [...runningIn(read).keys()];
     const reason = names.length === 0 ? 'no process replicates' : `${names.join(', ')} does not answer`;
-    return [...failures, ...(read.length === 0 ? [] : [`${reason}. To start one: isthmus run`])].join('\n');
+    return [...failures, ...(read.length === 0 ? [] : [`${reason}. To start one: ${call.suggest(['run'])}`])].join(
+      '\n',
+    );
   }
   const status = joinStatus(first, ...others);
-  if (topic === undefined) return status;
-  const names = status.topics.map((one) => one.topic).join(', ') || 'no topic yet';
-  return statusOf(topic, status) ?? `the program does not replicate ${topic}. It replicates ${names}.`;
+  const { topic, all } = call;
+  if (topic === undefined || all) return status;
+  const places = [...status.topics, ...(status.lags ?? []), ...(status.problems ?? []).map(({ place }) => place)];
+  const known = places.flatMap((place) => place.topic ?? []);
+  const isPattern = namesPattern(call, known);
+  const none = isPattern ? `no topic that matches ${topic}` : `no topic ${topic}`;
+  const found = statusOf(isPattern ? (name) => matches(topic, name) : topic, status);
+  return found ?? `the program replicates ${none}${otherTopics(topic, known)}`;
 }

@@ -1,44 +1,19 @@
 /** Dry run of topic creation: finds the topics that would be created, and the problems that would prevent their creation. */
 import { decideCreation, policyFromConfig, splitPartitionName } from '../core/index.js';
+import type { Finding } from '../ports/index.js';
 import { topicShape } from '../runtime/index.js';
+import { CREATION_RIGHTS, explainCreation, nameOf, scalableOnly } from '../runtime/supervisor/index.js';
+import type { PlacedFinding } from './check-findings.js';
 import type { Cluster } from './cluster.js';
-import { allSettings, type Config, settingsFor, watchedNamespaces } from './config/index.js';
-import type { Finding } from './finding.js';
-import { CREATION_RIGHTS, explainCreation, nameOf, scalableOnly } from './topic-creation.js';
-
-/** Finds the topics that match a pattern of the configuration, and that are missing on a destination. */
-export async function incompleteTopics(
-  config: Config,
-  clusters: ReadonlyMap<string, Cluster>,
-): Promise<readonly string[]> {
-  const found = new Set<string>();
-  const namespaces = [...clusters.keys()].flatMap((cluster) => watchedNamespaces(config, cluster));
-  for (const namespace of new Set(namespaces)) {
-    const lists = await Promise.all(
-      Array.from(clusters.values(), async ({ name, admin }) => {
-        const listed = await admin.scalableTopics(namespace);
-        return { name, topics: new Set(listed.type === 'ok' ? listed.value : []) };
-      }),
-    );
-    for (const { name, topics } of lists) {
-      for (const full of topics) {
-        const topic = full.replace(/^topic:\/\//, '');
-        const { directions } = settingsFor(config, topic);
-        const lacks = (cluster: string) => lists.some((one) => one.name === cluster && !one.topics.has(full));
-        if (directions.some(([from, to]) => from === name && lacks(to))) found.add(topic);
-      }
-    }
-  }
-  return [...found].sort();
-}
+import { allSettings, type Config, settingsFor } from './config/index.js';
 
 /** Reports destination clusters on which the configured Pulsar role lacks permission to create topics. */
 export async function creationRights(
   config: Config,
   clusters: ReadonlyMap<string, Cluster>,
   namespaces: Iterable<string>,
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+): Promise<readonly PlacedFinding[]> {
+  const findings: PlacedFinding[] = [];
   for (const { name, admin } of clusters.values()) {
     const isTarget = allSettings(config).some(
       ({ createTopics, directions }) => createTopics && directions.some(([, to]) => to === name),
@@ -52,7 +27,8 @@ export async function creationRights(
         `namespace ${namespace} on cluster ${name}`,
         `this role must not create topics: ${policies.reason}`,
       ];
-      findings.push({ severity: 'fault', where, what, remedy: CREATION_RIGHTS });
+      const place = { cluster: name, namespace };
+      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, what, remedy: CREATION_RIGHTS });
     }
   }
   return findings;
@@ -82,5 +58,6 @@ export async function creationFindings(
       decision: decideCreation({ local, remote, policy: policyFromConfig({}), phase: 'waiting' }),
     };
   });
-  return explainCreation(topic, (await Promise.all(looked)).flat());
+  const obstacles = explainCreation(topic, (await Promise.all(looked)).flat());
+  return obstacles.map(({ severity, where, what, remedy }) => ({ severity, where, what, remedy }));
 }

@@ -43,6 +43,25 @@ export class IsthmusError extends Error {
   }
 }
 
+/** Thrown for data that a later version of isthmus has written, in a format that this version cannot read. */
+export class NewerVersionError extends IsthmusError {
+  constructor(what: string, code: IsthmusErrorCode = 'invalidState') {
+    super(code, `${what}. A later version of isthmus wrote it: upgrade this process`);
+  }
+}
+
+/** Throws unless this process reads the format version of some data. Data without a version has version 1. */
+export function checkVersion(
+  what: string,
+  found: unknown,
+  known: number,
+  code: IsthmusErrorCode = 'invalidState',
+): void {
+  const version = checkInteger(`${what}: version`, found ?? 1, 1, undefined, code);
+  if (version > known)
+    throw new NewerVersionError(`${what} has version ${version}, and this process reads ${known}`, code);
+}
+
 /** Formats any value, even one that JSON cannot serialize, as one short line for an error message. */
 export function show(value: unknown): string {
   // JSON cannot express NaN and the infinities.

@@ -4,9 +4,77 @@
  *
  * @packageDocumentation
  */
-export * from './comparison/index.js';
-export * from './convergence/index.js';
-export * from './dedup/index.js';
+export {
+  type ComparedEntry,
+  Comparison,
+  type ComparisonCounts,
+  type ComparisonOptions,
+  type Difference,
+  type DifferingSpan,
+  Examination,
+  eachMessage,
+  type MovedCopy,
+} from './comparison/index.js';
+export {
+  answerRequests,
+  type BucketMarks,
+  type CapMismatch,
+  type Caps,
+  type ColdMarks,
+  type ControllerEffect,
+  type ControllerEvent,
+  type ControllerOptions,
+  type ControllerReport,
+  type ControllerStart,
+  type ControllerState,
+  type ControllerStatus,
+  type ControllerStep,
+  controllerStatus,
+  DEFAULT_BUCKET_LIMIT,
+  DEFAULT_THRESHOLDS,
+  EXCHANGE_ERRORS,
+  type ExchangeErrorCode,
+  type ExchangeRequest,
+  type ExchangeResult,
+  effectiveCaps,
+  isNewer,
+  type LocalPolicy,
+  type ManualOperation,
+  type NextShape,
+  type NextShapeInput,
+  NO_MARKS,
+  nextShape,
+  type PeerRecord,
+  type PeerState,
+  type PeerStatus,
+  type PolicyDecision,
+  type PolicyView,
+  PROTOCOL_VERSION,
+  parsePeerState,
+  type RefusedTopic,
+  type ResolvedControllerOptions,
+  readExchangeRequests,
+  readExchangeResults,
+  type SegmentLoad,
+  type ShapeDifference,
+  startController,
+  stepController,
+  type ThresholdSettings,
+  thresholdPolicy,
+} from './convergence/index.js';
+export {
+  type Acceptance,
+  comparePositions,
+  type DedupSnapshot,
+  DedupWindow,
+  inheritedWindow,
+  isSameEntry,
+  lowestPosition,
+  type Offer,
+  type OfferAnswer,
+  producerKey,
+  type SegmentIdentity,
+} from './dedup/index.js';
 export {
   type BatchMessage,
   type BrokerEntry,
@@ -42,10 +110,284 @@ export {
   type WriteEntryOptions,
   writeEntry,
 } from './entry/index.js';
-export * from './errors.js';
-export * from './layout/index.js';
-export * from './replication/index.js';
-export * from './ring/index.js';
-export * from './routing/index.js';
-export * from './subscriptions/index.js';
-export * from './topic-creation/index.js';
+export { IsthmusError, type IsthmusErrorCode } from './errors.js';
+export {
+  type ApplyShapeOptions,
+  applyShape,
+  type Cell,
+  type CreateLayoutOptions,
+  createLayout,
+  equalShapes,
+  executeOperation,
+  findActiveSegment,
+  formatLayout,
+  isAtLeastAsFine,
+  joinShapes,
+  type Layout,
+  type MergeOptions,
+  mergeSegments,
+  type Operation,
+  type OperationPlan,
+  type PlanOptions,
+  parseLayout,
+  parseShape,
+  planOperations,
+  pruneSegment,
+  rebucketSegment,
+  rolloverSegments,
+  type Segment,
+  type Shape,
+  type SplitOptions,
+  shapeOf,
+  siblingBoundaries,
+  splitSegment,
+  type Unreachable,
+} from './layout/index.js';
+export {
+  type Amount,
+  type Checkpoints,
+  type CursorRecord,
+  canPrune,
+  DEFAULT_SEGMENT_OPTIONS,
+  type Decoding,
+  type DiscardRule,
+  type DuplicateCause,
+  FAILURES,
+  type Failure,
+  type FailureAnswer,
+  type FailureClass,
+  type FailureRow,
+  type FoundCopy,
+  formatCursor,
+  type HoldReason,
+  type LaneReport,
+  type LaneStop,
+  type LossNotice,
+  laterSession,
+  type NameKey,
+  newCounters,
+  type PassReason,
+  type Plan,
+  type PlanInput,
+  type PlannedSend,
+  parseCursor,
+  pinPlaces,
+  RateLimit,
+  type RateLimitEffect,
+  type RateLimitReport,
+  type RateLimitSettings,
+  type Reasoned,
+  type Recovery,
+  type RemoteFailure,
+  type RemoteSupport,
+  type RemoteTopicLayout,
+  type ReplicatorCounters,
+  type ResolvedOptions,
+  readCopy,
+  type SchemaTranslation,
+  type SegmentEffect,
+  type SegmentEvent,
+  type SegmentNotice,
+  type SegmentOptions,
+  SegmentReplicator,
+  type SegmentReplicatorStart,
+  type SegmentReport,
+  SegmentTrace,
+  type SegmentWait,
+  type Send,
+  type SendResult,
+  type SourceGap,
+  type SourceLoss,
+  STOP_REASONS,
+  type StopReason,
+  type StoredEntry,
+  UNSENDABLE,
+  type Wording,
+} from './replication/index.js';
+export {
+  bucketHash,
+  bucketIndex,
+  bucketRange,
+  classicPartition,
+  contains,
+  covers,
+  cutRange,
+  equalRanges,
+  equalWidthSplits,
+  FULL_RANGE,
+  formatRange,
+  type HashRange,
+  hashBytes,
+  hashKey,
+  keyBytes,
+  midpoint,
+  overlaps,
+  parseRange,
+  RING_END,
+  type SegmentHash,
+  segmentHash,
+} from './ring/index.js';
+export {
+  choosePath,
+  inspectBatch,
+  isDone,
+  type MissingDirection,
+  missingDirections,
+  type Part,
+  type PartOptions,
+  type Path,
+  type PathOptions,
+  type RebatchOptions,
+  type Rectangle,
+  type RemoteLayout,
+  type Routes,
+  rebatch,
+  type SkipReason,
+  type SourceSegment,
+  skipReason,
+  writeEntries,
+} from './routing/index.js';
+export {
+  type Acknowledgement,
+  type Arrivals,
+  type Cut,
+  Cuts,
+  type DeliveredEntry,
+  type Needed,
+  type Omission,
+  type SegmentBacklog,
+  type SegmentBacklogs,
+  type SegmentContent,
+  type SegmentCount,
+  type SegmentCounts,
+  SegmentProgress,
+  Unacknowledged,
+} from './subscriptions/index.js';
+export {
+  CREATION_OUTCOMES,
+  CREATION_PHASES,
+  CREATION_REASONS,
+  CREATION_TABLE,
+  type Creation,
+  type CreationCell,
+  type CreationChange,
+  type CreationCounters,
+  type CreationDecision,
+  type CreationEffect,
+  type CreationEvent,
+  type CreationInput,
+  type CreationOptions,
+  type CreationOutcome,
+  type CreationPhase,
+  type CreationPolicy,
+  type CreationReason,
+  type CreationRule,
+  type CreationState,
+  type CreationStep,
+  cellOf,
+  type Drawn,
+  decideCreation,
+  describeShape,
+  type LocalKind,
+  type LookedUpSegment,
+  type LookUp,
+  type LookUpFailure,
+  MAX_INITIAL_SEGMENTS,
+  nearestSegmentCount,
+  ON_PARTITION_MISMATCH,
+  type OnPartitionMismatch,
+  partitionsOf,
+  policyFromConfig,
+  REMOTE_KINDS,
+  type Reasoning,
+  type RemoteKind,
+  type ReplicationScope,
+  ruleOf,
+  shapeFromAnswers,
+  splitPartitionName,
+  startCreation,
+  stepCreation,
+  type TopicAnswers,
+  type TopicShape,
+} from './topic-creation/index.js';
+
+// Helpers that a release exported by accident. They stay for programs that use them, and are left out of the reference.
+
+export {
+  /** @deprecated An internal helper. @hidden */
+  compareRanges,
+  /** @deprecated An internal helper. @hidden */
+  heardStates,
+  /** @deprecated An internal helper. @hidden */
+  isExchangeErrorCode,
+  /** @deprecated An internal helper. @hidden */
+  joinedBase,
+  /** @deprecated An internal helper. @hidden */
+  statedShape,
+} from './convergence/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  checkInteger,
+  /** @deprecated An internal helper. @hidden */
+  isRecord,
+  /** @deprecated An internal helper. @hidden */
+  messageOf,
+  /** @deprecated An internal helper. @hidden */
+  show,
+} from './errors.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  boundariesOf,
+  /** @deprecated An internal helper. @hidden */
+  equalCells,
+  /** @deprecated An internal helper. @hidden */
+  equalWidthCount,
+  /** @deprecated An internal helper. @hidden */
+  goalShape,
+  /** @deprecated An internal helper. @hidden */
+  hasShape,
+  /** @deprecated An internal helper. @hidden */
+  isEqualWidth,
+  /** @deprecated An internal helper. @hidden */
+  isLegacy,
+  /** @deprecated An internal helper. @hidden */
+  shapeText,
+} from './layout/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  checkpointOf,
+  /** @deprecated An internal helper. @hidden */
+  Fifo,
+  /** @deprecated An internal helper. @hidden */
+  firstEntries,
+  /** @deprecated An internal helper. @hidden */
+  isReplaced,
+  /** @deprecated An internal helper. @hidden */
+  newRecord,
+  /** @deprecated An internal helper. @hidden */
+  planSends,
+  /** @deprecated An internal helper. @hidden */
+  recordOf,
+  /** @deprecated An internal helper. @hidden */
+  sourceOf,
+} from './replication/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  coverTogether,
+  /** @deprecated An internal helper. @hidden */
+  equalBoundaries,
+  /** @deprecated An internal helper. @hidden */
+  isRingHash,
+  /** @deprecated An internal helper. @hidden */
+  parseBoundaries,
+  /** @deprecated An internal helper. @hidden */
+  unionBoundaries,
+} from './ring/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  routesOf,
+} from './routing/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  appliesTo,
+} from './topic-creation/index.js';

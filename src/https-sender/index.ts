@@ -1,7 +1,8 @@
 /**
- * Copies the records of a topic to a broker that accepts batches over HTTPS, such as Narad. Each record arrives at least once,
- * and the order of each key is kept. Start with `createHttpsSender`, or with `createRemoteSender` if your application stores the
- * topics itself.
+ * Copies the records of a topic to a broker that accepts batches over HTTPS, such as Narad. Each record arrives at least once.
+ * The records of a key are sent in order, but Narad does not promise to keep that order. The sender is tested against a fake
+ * server, not against a released Narad 3. Start with `createHttpsSender`, or with `createRemoteSender` if your application stores
+ * the topics itself.
  *
  * @packageDocumentation
  */
@@ -48,6 +49,8 @@ export {
   type PartitionLogEntry,
   type PartitionName,
   type PartitionReport,
+  type RefusalDecision,
+  type RefusedRecord,
   type RemoteReport,
   SENDER_STATES,
   type SenderLog,
@@ -59,6 +62,71 @@ export {
   type StalledState,
   type UnshippedCount,
 } from './machine/index.js';
-export type * from './ports/index.js';
-export * from './runtime/index.js';
-export * from './store/index.js';
+export type {
+  ClusterMembers,
+  LinkCursors,
+  LinkWrite,
+  LinkWriteAnswer,
+  MemberAnswers,
+  MemberQuestion,
+  MemberRelease,
+  ParentTopic,
+  ParentTopics,
+  PartitionBacklog,
+  Posture,
+  RecordPlace,
+  RemoteRegistry,
+  SecuritySettings,
+  StartMode,
+  StoredLimits,
+  StoredLink,
+  StoredRemote,
+} from './ports/index.js';
+export {
+  type AttachRequest,
+  type Backlogs,
+  createHttpsSender,
+  createRemoteSender,
+  type DialCounts,
+  type HttpsRemote,
+  type HttpsSender,
+  type HttpsSenderOptions,
+  type HttpsSenderStatus,
+  type LinkAnswer,
+  type LinkRefusal,
+  type LinkStatus,
+  type MetricHistogram,
+  observeRemoteSender,
+  type PartitionStatus,
+  REMOTE_ENTRY_TYPE,
+  type RefusalHandler,
+  type RemoteChange,
+  type RemoteDraft,
+  type RemoteSender,
+  type RemoteSenderEvent,
+  type RemoteSenderOptions,
+  type RemoteSenderPorts,
+  type RemoteSenderStatus,
+  type RemoteStatus,
+  type RequestWatch,
+  type RuleClass,
+  type RuntimeEvent,
+  type SealedDraft,
+  type SealOptions,
+  type SenderLogger,
+  type SenderMeter,
+  type SenderReplicationOptions,
+  type SenderReplicationPorts,
+  type ShownReport,
+  sealRemote,
+  type TestRequest,
+  type UnshippedAnswer,
+  type UnshippedRequest,
+} from './runtime/index.js';
+export {
+  openSenderStore,
+  SenderStore,
+  type StoredRegistry,
+  type StoredTopics,
+  type TopicRecord,
+} from './store/index.js';

@@ -27,3 +27,8 @@ export const systemClock: Clock = {
       signal?.addEventListener('abort', onAbort, { once: true });
     }),
 };
+
+/** The time in milliseconds since the epoch. A clock without `timeOfDay` gives it with `now`. */
+export function timeOfDay(clock: Clock): number {
+  return clock.timeOfDay?.() ?? clock.now();
+}

@@ -1,5 +1,5 @@
 /**
- * The four compression codecs of Pulsar, in exactly the forms that Pulsar writes (E6, codecs): a raw LZ4 block, a zlib stream
+ * The four compression codecs of Pulsar, in exactly the forms that Pulsar writes: a raw LZ4 block, a zlib stream
  * that ends with a sync flush, a zstd frame, a raw snappy block. An application may replace each of them.
  */
 import zlib from 'node:zlib';

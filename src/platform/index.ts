@@ -1,15 +1,19 @@
-/** Shared wrappers around Node and third-party packages: clock, timers, codecs, event streams and meters. */
+/** Shared wrappers around Node and third-party packages: clock, timers, backoff, concurrency, codecs, events and meters. */
 export * from './clock.js';
 export * from './codecs.js';
+export * from './concurrency.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';
+export * from './lmdb-folder.js';
 export * from './meter.js';
 export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';
 export * from './parse-url.js';
 export * from './promises.js';
+export * from './split-hosts.js';
 export * from './tasks.js';
 export * from './timer.js';
+export * from './waiting.js';
 export * from './with-signals.js';
 export { zstdCodec } from './zstd.js';

@@ -11,8 +11,9 @@ export function deferred<T>(): { readonly promise: Promise<T>; readonly resolve:
 export function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
-    if (signal.aborted) return onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) onAbort();
+    else signal.addEventListener('abort', onAbort, { once: true });
+    // Also after an abort: a later rejection of `work` would otherwise be unhandled, and end the process.
     void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
   });
 }

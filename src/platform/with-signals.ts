@@ -18,7 +18,7 @@ export async function withSignals<T>(
   signals: readonly AbortSignal[],
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const ending = new AbortController();
+  const ending = sharedAbortController();
   const stops = signals.map((signal) => {
     const stop = () => ending.abort(signal.reason);
     if (signal.aborted) stop();

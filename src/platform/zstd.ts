@@ -1,6 +1,6 @@
 /**
  * Wraps the zstd implementations of Node, zstd-napi and a WebAssembly package. They differ in which frames they reject, so this
- * module validates each frame before decoding it. See E6 (codecs).
+ * module validates each frame before decoding it.
  */
 import zlib from 'node:zlib';
 import { type Codec, refuse } from '../core/entry/index.js';

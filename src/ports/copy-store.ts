@@ -19,7 +19,16 @@ export interface CopyStore {
   segment(segmentId: number): Promise<CopySegment | undefined>;
   /**
    * Atomically appends entries to a segment and replaces the segment's dedup state with `window`. If the call rejects, the source
-   * cluster resends the entries. Never called concurrently for the same segment.
+   * cluster resends the entries. One process never calls it concurrently for the same segment.
    */
   store(segmentId: number, entries: readonly Uint8Array[], window: DedupSnapshot): Promise<'stored' | 'sealed'>;
+  /**
+   * Needed if several processes receive entries for one topic; it is then called instead of `store`. In one transaction: locks the
+   * segment, gives its stored dedup state to `decide`, and stores the result as `store` does. Returns `sealed` without calling
+   * `decide` if the segment is sealed or does not exist. A store without locks may call `decide` again after a conflict.
+   */
+  update?(
+    segmentId: number,
+    decide: (window: DedupSnapshot) => { readonly entries: readonly Uint8Array[]; readonly window: DedupSnapshot },
+  ): Promise<'stored' | 'sealed'>;
 }

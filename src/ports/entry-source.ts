@@ -1,12 +1,18 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { StoredEntry } from '../core/replication/index.js';
+import type { DiscardRule, SourceGap, StoredEntry } from '../core/replication/index.js';
+import type { SegmentHash } from '../core/ring/index.js';
 
 /** The result of a read: entries in position order. */
 export interface EntryRead {
   readonly entries: readonly StoredEntry[];
   /** True if the segment is sealed and has no entries after the returned ones. */
   readonly ended: boolean;
+  /**
+   * For a source that can delete unacknowledged entries without showing it in `acknowledged`: the range after the start of the
+   * read in which it has no entries any more. A result with a gap has no entries. Only with the option `reportsGaps`.
+   */
+  readonly gap?: SourceGap;
 }
 
 /** How much one read returns at most. It always returns at least one entry, of any size. */
@@ -32,6 +38,8 @@ export interface SegmentClaim {
 export interface EntrySource {
   /** The name of the source cluster, which is written into every copied entry. */
   readonly cluster: string;
+  /** Needed if the broker does not choose the segment of a key with `hashKey`. */
+  readonly segmentHash?: SegmentHash | undefined;
   /**
    * A text that identifies this topic uniquely, independently of the name of its cluster. The replicator stops if source and
    * remote have the same identity, because it would copy the topic to itself. If this method is absent or returns undefined, the
@@ -62,22 +70,37 @@ export interface EntrySource {
    * they expired.
    */
   acknowledged(segmentId: number): Promise<SourcePosition | undefined>;
+  /** For a source with markers: true if `read` would return no entry after `after` and up to `upTo`, and none was deleted there. */
+  hasOnlyMarkers?(
+    segmentId: number,
+    after: SourcePosition | undefined,
+    upTo: SourcePosition,
+    signal: AbortSignal,
+  ): Promise<boolean>;
+  /** The reasons for which the source may have deleted unacknowledged entries. If one applies, a possible loss is an alarm. */
+  discardRules?(): Promise<readonly DiscardRule[]>;
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */
   backlog(segmentId: number): Promise<number>;
   /**
+   * For a source with markers: entries that `read` never returns, and that the source acknowledges itself when no other entry
+   * follows them. Until the signal aborts, the source leaves that to the replicator, and calls `onMarkers` with the position of
+   * the last one. The replicator stores its cursor first, so that its successor does not mistake the markers for lost entries.
+   */
+  watchMarkers?(segmentId: number, onMarkers: (position: SourcePosition) => void, signal: AbortSignal): void;
+  /**
    * Waits while the subscription is known to have no backlog, and nothing is written to the topic. May resolve early, and rejects
    * when the signal aborts. Meanwhile, the replicator does not poll `backlog`. So a host can watch all its idle topics together.
+   * The status trusts this method, so it must resolve within two minutes after a backlog has appeared.
    */
   whileIdle?(signal: AbortSignal): Promise<void>;
   /**
-   * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the segment
-   * is sealed and has no more. Rejects when the signal aborts. Also rejects if the segment does not exist, or the topic was
+   * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the segment is sealed and has no more, or a gap is reported. Rejects when the signal aborts. Also rejects if the segment does not exist, or the topic was
    * recreated after `layouts` last yielded.
    */
   read(
     segmentId: number,
     after: SourcePosition | undefined,
-    options: ReadLimits & { readonly signal: AbortSignal },
+    options: ReadLimits & { readonly signal: AbortSignal; readonly reportsGaps?: boolean },
   ): Promise<EntryRead>;
   /**
    * Allows the source to delete all entries up to `position`. A crash of the source may undo this. Rejects if the topic was

@@ -9,11 +9,19 @@ export type {
   SendResult,
   StoredEntry,
 } from '../core/replication/index.js';
-export type { Acknowledgement, DeliveredEntry } from '../core/subscriptions/index.js';
+export type {
+  Acknowledgement,
+  DeliveredEntry,
+  ObservedSegment,
+  ObservedSegments,
+} from '../core/subscriptions/index.js';
+export type * from './audited-topic.js';
+export type * from './broker-storage.js';
 export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';
 export type * from './entry-source.js';
+export type * from './finding.js';
 export type * from './layout-store.js';
 export type * from './load-source.js';
 export type * from './locked-subscription.js';
@@ -22,4 +30,6 @@ export type * from './random.js';
 export type * from './remote-topic.js';
 export type * from './schema-translator.js';
 export type * from './segment-host.js';
+export type * from './subscription-cluster.js';
+export type * from './supervised-cluster.js';
 export type * from './topic-admin.js';

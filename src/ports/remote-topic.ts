@@ -25,7 +25,7 @@ export type OpenResult =
   | Reasoned<'sealed'>
   | RemoteFailure;
 
-/** Writes one source segment's entries to one remote segment. Producer names are exclusive, see R14 (one producer). */
+/** Writes one source segment's entries to one remote segment. Producer names are exclusive. */
 export interface RemoteProducer {
   /**
    * Sends an entry without waiting for the result. Results must arrive in send order. With `supports.failStop`, once a send
@@ -37,7 +37,7 @@ export interface RemoteProducer {
   /**
    * Writes an entry that consumers never see, called a barrier, and returns its position. After that, the remote must not store
    * any entry that an earlier producer of the same name has sent. Rejects if that is not certain. Only for remotes with `dedup:
-   * 'readBack'`, see R15 (read-back).
+   * 'readBack'`.
    */
   barrier(): Promise<SourcePosition>;
   /** Closes the producer and frees its name. Sends that are still in flight get no result. */
@@ -54,7 +54,7 @@ export type WatermarkResult =
 
 /**
  * A subscription on the remote topic that belongs to the replicator. The remote keeps all entries that this subscription has not
- * acknowledged, so that the replicator can read them after a restart, see R15 (read-back).
+ * acknowledged, so that the replicator can read them after a restart.
  */
 export interface RemotePin {
   /** The position up to which the subscription has acknowledged all entries of a segment; undefined if there is none. */
@@ -68,6 +68,17 @@ export interface RemotePin {
    * last yielded a layout, because a stale position could acknowledge entries of the new topic.
    */
   move(segmentId: number, position: SourcePosition): Promise<void>;
+  /**
+   * True if the remote has deleted no entry after `position`. The replicator asks this if the pin has passed a checkpoint, and then
+   * continues instead of stopping with `pinLost`.
+   */
+  retains?(segmentId: number, position: SourcePosition): Promise<boolean>;
+  /**
+   * Removes the subscription until `open`, `position` or `move` needs it again; it then starts at the end of each segment. Does so
+   * only if `isUnused` resolves to true, and this process has no producer from before that call until the removal. Returns true if
+   * the subscription is gone. A pin with this method needs `retains` too.
+   */
+  release?(isUnused: () => Promise<boolean>): Promise<boolean>;
   /** Removes the subscription, because replication has ended. Does nothing if it does not exist. */
   remove(): Promise<void>;
 }

@@ -5,6 +5,9 @@ import type { SchemaTranslation } from '../core/replication/index.js';
  * Registers the schema on the remote if necessary.
  */
 export interface SchemaTranslator {
-  /** Translates a source entry's schema version to the remote's. The replicator caches all results except `unknown`. */
+  /**
+   * Translates a source entry's schema version to the remote's. The replicator caches the result. It asks again for each new
+   * producer and every 30 seconds, because a deleted schema's version can be given to a new schema.
+   */
   translate(version: Uint8Array): Promise<SchemaTranslation>;
 }

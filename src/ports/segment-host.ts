@@ -26,7 +26,7 @@ export type OperationResult =
   /** The host refused the layout operation, or its outcome is unknown. isthmus then reloads the layout. */
   | { readonly type: 'failed'; readonly reason: string };
 
-/** A host that manages the layout itself: isthmus can only request one split or merge at a time. See C22 (operations only). */
+/** A host that manages the layout itself: isthmus can only request one split or merge at a time. */
 export interface PlanningSegmentHost {
   /** `maxBuckets` is the most buckets per segment that the host accepts, 1..65536. */
   readonly supports: { readonly atomicLayoutChange: false; readonly maxBuckets: number };

@@ -59,8 +59,8 @@ export type CreationResult =
   | { readonly type: 'refused'; readonly reason: string }
   /** The outcome is unknown, because the cluster's response was missing or inconclusive. */
   | { readonly type: 'failed'; readonly reason: string }
-  /** The topic was created, but lacks some of the requested attributes. `reason` names the missing ones. */
-  | { readonly type: 'incomplete'; readonly reason: string };
+  /** The topic was created, but lacks some of the requested attributes. `reason` names them, and `missing` contains them. */
+  | { readonly type: 'incomplete'; readonly reason: string; readonly missing?: TopicAttributes };
 
 export interface TopicAdmin {
   readonly lookUps: TopicLookUps;
@@ -73,5 +73,15 @@ export interface TopicAdmin {
     creation: Creation,
     signal: AbortSignal,
     attributes?: TopicAttributes,
+  ): Promise<CreationResult>;
+  /**
+   * Gives a topic the attributes that `create` has reported as `missing`, or all of them if its outcome is unknown. The topic
+   * creator calls it until the result is `done`. Without this method, they stay missing.
+   */
+  addAttributes?(
+    topic: TopicName,
+    kind: TopicKind,
+    attributes: TopicAttributes,
+    signal: AbortSignal,
   ): Promise<CreationResult>;
 }

@@ -3,8 +3,8 @@
  * After each claim, the process reads the stored cursor again, because another process may have moved it.
  */
 import type { Segment } from '../core/layout/index.js';
-import { newRecord, recordOf } from '../core/replication/index.js';
-import { orAborted, withSignals } from '../platform/index.js';
+import { recordAfter, recordOf } from '../core/replication/index.js';
+import { Backoff, orAborted, withSignals } from '../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../ports/index.js';
 import type { SegmentDriver } from './segment.js';
 import { storeClaim } from './session.js';
@@ -16,12 +16,19 @@ export interface ClaimHost {
   readonly random: Random;
   /** Returns the segment as the current layout describes it. It may have been sealed while this process waited for its claim. */
   latest(segment: Segment): Segment;
+  /** Adds to a record what the replicator has to read back, see `resumedRecord`. */
+  resume(
+    segment: Segment,
+    record: CursorRecord,
+    records: ReadonlyMap<number, CursorRecord>,
+    isTrusted: boolean,
+  ): CursorRecord;
   /** Starts replicating a segment that this process has just claimed. */
   begin(segment: Segment, record: CursorRecord): SegmentDriver;
   /** Is called after this process has released the segment. */
   end(segment: Segment): void;
   /** Repeats a task until it succeeds or the signal aborts, and reports why it fails. */
-  again<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T>;
+  retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T>;
 }
 
 const RETRY_MS = 1_000;
@@ -31,13 +38,13 @@ const MAX_RETRY_MS = 10_000;
 export async function shareSegment(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<void> {
   const { source, clock } = host;
   for (;;) {
-    const claim = await host.again('the claims', signal, async () => source.claim?.(segment.segmentId, signal));
+    const claim = await host.retry('the claims', signal, async () => source.claim?.(segment.segmentId, signal));
     if (claim === undefined) return;
     try {
       if (await replicateClaimed(segment, claim, host, signal)) return;
     } finally {
       // Retry until the claim is released, because it keeps other processes from replicating the segment.
-      await host.again('the claims', signal, () => claim.release()).catch(() => undefined);
+      await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);
     }
     host.end(segment);
     await clock.sleep(RETRY_MS, signal);
@@ -66,9 +73,9 @@ async function replicateClaimed(
   const end = await driver.ended;
   if (end === 'failed') return true;
   if (end === 'drained') {
-    await withSignals(whileClaimed, (either) => untilAcknowledged(driver, host.clock, either));
+    await withSignals(whileClaimed, (either) => untilAcknowledged(driver, host, either));
     signal.throwIfAborted();
-    if (driver.isAcknowledged) return true;
+    if (driver.backlog.isAcknowledged) return true;
   }
   // If the segment waits for an operator, keep the claim, so that this process's status keeps showing the problem. Exception: a
   // process that was fenced releases the claim.
@@ -82,33 +89,46 @@ async function replicateClaimed(
  * Retries the final acknowledgement of a drained segment until its backlog is 0, because a lost acknowledgement would keep the
  * source from deleting the segment. Stops when the signal aborts, because the topic may be recreated after that.
  */
-async function untilAcknowledged(driver: SegmentDriver, clock: Clock, signal: AbortSignal): Promise<void> {
-  for (let waitMs = RETRY_MS; !signal.aborted; waitMs = Math.min(MAX_RETRY_MS, waitMs * 2)) {
-    await driver.refreshBacklog();
-    if (driver.isAcknowledged) return;
-    await clock.sleep(waitMs, signal).catch(() => undefined);
+async function untilAcknowledged(
+  driver: SegmentDriver,
+  { clock, random }: ClaimHost,
+  signal: AbortSignal,
+): Promise<void> {
+  const backoff = new Backoff(clock, { initialMs: RETRY_MS, maxMs: MAX_RETRY_MS }, random);
+  while (!signal.aborted) {
+    await driver.backlog.refresh();
+    if (driver.backlog.isAcknowledged) return;
+    await backoff.wait(signal);
   }
 }
 
 /** Reads the stored cursor of a segment, and gives it a new session number, which is higher than all stored ones. */
 function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<CursorRecord> {
-  return host.again('the cursors', signal, async () => {
-    const { cursors, source, random } = host;
-    const session = await storeClaim(segment.segmentId, cursors, random);
+  return host.retry('the cursors', signal, async () => {
+    const { cursors, random } = host;
+    const { session, isTrusted } = await storeClaim(segment.segmentId, cursors, random);
     const records = await cursors.load();
     const stored = recordOf(host.latest(segment), records);
-    const record = { ...(stored ?? (await firstRecord(segment, source))), session };
+    const record = { ...(stored ?? (await firstRecord(segment, records, host))), session };
     // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
     if (record.drained) await cursors.write(new Map([[segment.segmentId, record]]));
-    return record;
+    return host.resume(host.latest(segment), record, records, isTrusted);
   });
 }
 
 /**
  * Creates a segment's initial cursor at the position that the source subscription has acknowledged. Such a position exists if
  * replication was started at the end of the topic, or if the broker kept the subscription of a deleted segment with the same id.
+ * A segment that has replaced others since the cursors began starts at its first entry, so that a moved subscription is a loss.
  */
-async function firstRecord(segment: Segment, source: EntrySource): Promise<CursorRecord> {
-  const settled = await source.acknowledged(segment.segmentId);
-  return { ...newRecord(segment, 0), ...(settled === undefined ? {} : { settled }) };
+async function firstRecord(
+  segment: Segment,
+  records: ReadonlyMap<number, CursorRecord>,
+  host: ClaimHost,
+): Promise<CursorRecord> {
+  const { segmentId, createdAtEpoch } = segment;
+  const whole = recordAfter(segment, undefined);
+  const { firstNewSegmentId = Number.POSITIVE_INFINITY } = host.resume(segment, whole, records, false);
+  if (createdAtEpoch > 0 && segmentId >= firstNewSegmentId) return whole;
+  return recordAfter(segment, await host.source.acknowledged(segmentId));
 }

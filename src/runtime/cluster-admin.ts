@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../core/errors.js';
 import { type LookUp, type LookUpFailure, shapeFromAnswers, type TopicShape } from '../core/topic-creation/index.js';
-import { systemClock, withSignals } from '../platform/index.js';
+import { ConcurrencyLimit, systemClock, withSignals } from '../platform/index.js';
 import type { Clock, CreationResult, TopicAdmin, TopicLookUps, TopicName } from '../ports/index.js';
 
 /** Connects to a cluster. If connecting throws, rejects or hangs, the next admin call tries again. */
@@ -106,11 +106,10 @@ async function askShape(lookUps: TopicLookUps, topic: TopicName, signal: AbortSi
   ]);
   if (segments.type !== 'found') return shapeFromAnswers({ name, namespace, partitions, names, scalable: segments });
   const listed = segments.value;
-  const existing: LookUp<true>[] = [];
-  for (let i = 0; i < listed.length; i += SEGMENTS_AT_ONCE) {
-    const some = listed.slice(i, i + SEGMENTS_AT_ONCE);
-    existing.push(...(await Promise.all(some.map((segment) => lookUps.segment(topic, segment, signal)))));
-  }
+  const limit = new ConcurrencyLimit(SEGMENTS_AT_ONCE);
+  const existing = await Promise.all(
+    listed.map((segment) => limit.run(() => lookUps.segment(topic, segment, signal), signal)),
+  );
   const failed = existing.find((answer) => answer.type === 'failed');
   const value = listed.map((segment, i) => ({ ...segment, exists: existing[i]?.type === 'found' }));
   return shapeFromAnswers({ name, namespace, partitions, names, scalable: failed ?? { type: 'found', value } });

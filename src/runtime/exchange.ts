@@ -1,7 +1,7 @@
 /** Connects the layout controllers of this process with those of other clusters. One request can contain several topics. */
 import type { ExchangeRequest, ExchangeResult } from '../core/convergence/index.js';
 import { after, callHost, orAborted, systemClock } from '../platform/index.js';
-import type { ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
+import type { Clock, ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
 import type { LayoutController } from './layout-controller.js';
 
 /** Handles layout exchange requests from other clusters by calling each topic's controller. Topics fail independently. */
@@ -30,10 +30,10 @@ interface Waiting {
  */
 export function batchExchanges(
   channel: PeerChannel,
-  options: { readonly maxTopics?: number; readonly lingerMs?: number } = {},
+  options: { readonly maxTopics?: number; readonly lingerMs?: number; readonly clock?: Clock } = {},
 ): PeerChannel {
-  const { maxTopics = 100, lingerMs } = options;
-  const later = lingerMs === undefined ? queueMicrotask : (run: () => void) => after(systemClock, lingerMs, run);
+  const { maxTopics = 100, lingerMs, clock = systemClock } = options;
+  const later = lingerMs === undefined ? queueMicrotask : (run: () => void) => after(clock, lingerMs, run);
   const queues = new Map<string, Waiting[]>();
 
   async function call(peer: string, batch: readonly Waiting[]): Promise<void> {

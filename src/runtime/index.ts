@@ -1,8 +1,9 @@
 /**
  * Runs the state machines of `core` and connects them with the ports that the application provides: `createReplicator` for the
- * entries of a topic, `createLayoutController` for its layout, and the status and metrics of both.
+ * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
+ * `createSupervisor` for many topics.
  */
-export { type ConnectAdmin, topicShape } from './cluster-admin.js';
+export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
 export * from './exchange.js';
 export * from './layout-controller.js';
 export * from './metrics.js';
@@ -10,6 +11,8 @@ export * from './replicator.js';
 export * from './replicator-run.js';
 export type { SegmentStatus } from './segment.js';
 export * from './shared-limit.js';
-export * from './subscription-transfer.js';
+export * from './subscriptions/index.js';
+export { createSupervisor } from './supervisor/index.js';
+export type * from './supervisor/types.js';
 export * from './topic-creator.js';
 export * from './topic-status.js';

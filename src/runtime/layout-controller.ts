@@ -91,11 +91,18 @@ export interface LayoutController extends AsyncIterable<LayoutControllerEvent> {
   evaluatePolicy(): Promise<void>;
 }
 
-/** Creates the layout controller of one topic. It does nothing until it is started. */
+/** Creates the layout controller of one topic. It does nothing until it is started. Throws `invalidArgument`. */
 export function createLayoutController(
   ports: LayoutControllerPorts,
   options: LayoutControllerOptions,
 ): LayoutController {
+  for (const name of ['antiEntropyMs', 'retryInitialMs', 'retryMaxMs', 'retryDelayMs', 'peerSilenceGraceMs'] as const) {
+    const value = options[name];
+    if (value === undefined || (typeof value === 'number' && (name === 'antiEntropyMs' ? value > 0 : value >= 0)))
+      continue;
+    const rule = name === 'antiEntropyMs' ? 'above 0' : 'of 0 or more';
+    throw new IsthmusError('invalidArgument', `${name} is ${show(value)}: must be a number of milliseconds ${rule}`);
+  }
   return new TopicController(ports, options);
 }
 
@@ -212,11 +219,15 @@ class TopicController implements LayoutController {
     if (this.state === undefined) {
       throw new IsthmusError('invalidOperation', `the controller of ${show(this.topic)} has not been started`);
     }
+    if (this.tasks.signal.aborted) {
+      throw new IsthmusError('invalidOperation', `the controller of ${show(this.topic)} has been stopped`);
+    }
     this.dispatch({ type: 'manual', operation, nowMs: this.clock.now() });
   }
 
   changeMembers(members: readonly string[]): void {
     this.members = members;
+    if (this.tasks.signal.aborted) return;
     this.dispatch({ type: 'members', members: this.otherMembers(), nowMs: this.clock.now() });
   }
 
@@ -232,6 +243,7 @@ class TopicController implements LayoutController {
     const { policy } = this.ports;
     if (policy === undefined || this.state === undefined) return;
     const { loads, consumers } = await policy.loads.read();
+    if (this.tasks.signal.aborted) return;
     const { state } = this;
     const nowMs = this.clock.now();
     const { lastSplitAtMs, lastMergeAtMs, lastRebucketAtMs } = state;

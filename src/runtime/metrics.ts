@@ -3,7 +3,9 @@
  * from `@opentelemetry/api`, or has the same methods. As in Pulsar, the attribute `cluster` names the cluster from which entries
  * are copied or whose layout is controlled, and `remote_cluster` names the other one.
  */
+import type { Health } from '../core/health/index.js';
 import { callHost, type MetricMeter, type MetricTable, observeMetrics } from '../platform/index.js';
+import { HEALTH_METRICS, observeHealth } from './health-metrics.js';
 import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SharedLimit } from './shared-limit.js';
@@ -25,6 +27,8 @@ export interface ObservedReplication {
     readonly topic: string;
     readonly creator: { status(): Pick<TopicCreatorStatus, 'remote' | 'creation'> };
   }>;
+  /** Returns the problems, the lags and the audits. A supervisor has them. */
+  health?(): Health;
   readonly slowPath?: Pick<SharedLimit, 'report'>;
   /** The send rate limits for which metrics are reported, keyed by remote cluster name. */
   readonly rates?: ReadonlyMap<string, Pick<SharedLimit, 'report'>>;
@@ -32,6 +36,7 @@ export interface ObservedReplication {
 
 /** Kind, unit and description of every metric. The names get the prefix `isthmus.`. */
 const METRICS = {
+  ...HEALTH_METRICS,
   'replication.entries': ['counter', '{entry}', 'Source entries stored on the remote, by path: verbatim or rebatched.'],
   'replication.parts': ['counter', '{entry}', 'Entries that were sent for re-batched source entries.'],
   'replication.bytes': ['counter', 'By', 'Bytes stored on the remote, by path.'],
@@ -53,6 +58,11 @@ const METRICS = {
     'counter',
     '{event}',
     'Times that the source had deleted entries before they were replicated.',
+  ],
+  'replication.possibly_lost_at_source': [
+    'counter',
+    '{event}',
+    'Times that the source had deleted a ledger or a segment that may have had such entries.',
   ],
   'replication.backlog': ['gauge', '{entry}', 'Entries of a source segment that are not settled on the remote.'],
   'replication.lag': ['gauge', 's', 'The age of the oldest entry of a source segment that is not on the remote.'],
@@ -114,17 +124,20 @@ export function observeReplication(meter: MetricMeter, observed: ObservedReplica
 }
 
 function collect(observed: ObservedReplication, observe: Observe): void {
-  const { replicators, controllers, topicCreators, slowPath, rates } = observed;
+  const { slowPath, rates } = observed;
+  callHost('the metrics of problems', () => {
+    if (observed.health) observeHealth(observed.health(), observe);
+  });
   callHost('the metrics of replicators', () => {
-    for (const { cluster, topic, replicator } of replicators()) {
+    for (const { cluster, topic, replicator } of observed.replicators()) {
       observeReplicator({ cluster, topic }, replicator.status(), observe);
     }
   });
   callHost('the metrics of controllers', () => {
-    for (const controller of controllers?.() ?? []) observeController(controller, observe);
+    for (const controller of observed.controllers?.() ?? []) observeController(controller, observe);
   });
   callHost('the metrics of topic creators', () => {
-    for (const { cluster, topic, creator } of topicCreators?.() ?? []) {
+    for (const { cluster, topic, creator } of observed.topicCreators?.() ?? []) {
       observeTopicCreator({ cluster, topic }, creator.status(), observe);
     }
   });
@@ -153,6 +166,7 @@ function observeReplicator(
   observe('replication.found_stored', counters.foundStored, at);
   observe('replication.chunks_given_up', counters.chunksGivenUp, at);
   observe('replication.lost_at_source', counters.lostAtSource, at);
+  observe('replication.possibly_lost_at_source', counters.possiblyLostAtSource ?? 0, at);
   observe('slow_path.throttled_time', counters.throttledMs / 1000, at);
   for (const [reason, times] of Object.entries(counters.skipped))
     observe('replication.skipped', times, { ...at, reason });
@@ -168,7 +182,9 @@ function observeReplicator(
     const reason = error === undefined ? wait : 'failed';
     waiting.set(reason, (waiting.get(reason) ?? 0) + 1);
     observe('replication.unsettled', unsettledEntries, { ...at, segment: segmentId });
-    if (backlog !== undefined) observe('replication.backlog', backlog, { ...at, segment: segmentId });
+    // Only the process that has a segment reports its backlog, so that a sum over processes counts it once.
+    if (backlog !== undefined && wait !== 'claim')
+      observe('replication.backlog', backlog, { ...at, segment: segmentId });
     if (lagMs !== undefined) observe('replication.lag', lagMs / 1000, { ...at, segment: segmentId });
   }
   for (const [reason, number] of waiting) observe('replication.waiting', number, { ...at, reason });

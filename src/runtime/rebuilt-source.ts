@@ -31,7 +31,7 @@ export async function isRebuilt(
   return settledAtMs !== undefined && parseEntry(found.bytes).metadata.publishTimeMs !== settledAtMs;
 }
 
-function positionBefore({ ledgerId, entryId }: SourcePosition): SourcePosition | undefined {
+export function positionBefore({ ledgerId, entryId }: SourcePosition): SourcePosition | undefined {
   if (entryId > 0n) return { ledgerId, entryId: entryId - 1n };
   return ledgerId > 0n ? { ledgerId: ledgerId - 1n, entryId: LAST_ENTRY_ID } : undefined;
 }

@@ -3,11 +3,14 @@
  * clusters and to the cursor store, and gives their results back as events.
  */
 
-import { comparePositions, type SegmentIdentity } from '../core/dedup/index.js';
-import { countMessages, parseEntry, type SourcePosition } from '../core/entry/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../core/dedup/index.js';
+import { countMessages, type SourcePosition } from '../core/entry/index.js';
 import { messageOf } from '../core/errors.js';
 import {
   type Amount,
+  type FollowedSegment,
+  type FoundCopy,
+  hasReached,
   type Recovery,
   type ReplicatorCounters,
   type SegmentEffect,
@@ -20,7 +23,7 @@ import {
   SegmentTrace,
 } from '../core/replication/index.js';
 import type { SourceSegment } from '../core/routing/index.js';
-import { after, callHost, deferred, orUndefined, Timer } from '../platform/index.js';
+import { after, callHost, deferred, sharedAbortController, Timer } from '../platform/index.js';
 import type {
   Clock,
   CursorRecord,
@@ -31,11 +34,14 @@ import type {
   RemoteTopic,
   RemoteTopicLayout,
   SchemaTranslator,
-  SendResult,
   StoredEntry,
 } from '../ports/index.js';
-import { readBackSegment } from './read-back.js';
+import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './read-back.js';
 import { isRebuilt } from './rebuilt-source.js';
+import { EarlySearches } from './replicator/early-searches.js';
+import { lossIn } from './replicator/losses.js';
+import { type BacklogStatus, BacklogWatch, publishedAtMs } from './segment-backlog.js';
+import { SegmentProducers } from './segment-producers.js';
 import type { SharedLimit } from './shared-limit.js';
 
 export interface SegmentContext {
@@ -51,6 +57,8 @@ export interface SegmentContext {
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   happened(): void;
+  /** Returns the highest session above `session` that has taken over a segment; undefined if there is none. */
+  laterSession(segmentId: number, session: number): Promise<number | undefined>;
   /** The last known layout of the remote. */
   remoteLayout(): RemoteTopicLayout | undefined;
   notice(segmentId: number, notice: SegmentNotice): void;
@@ -60,31 +68,19 @@ export interface SegmentContext {
   written(segmentId: number, record: CursorRecord): void;
 }
 
-export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'> {
-  /**
-   * Age of the oldest entry that is not on the remote, in milliseconds; 0 if all entries are. Absent if unknown. If the source
-   * does not deliver that entry, this is the time since the entry appeared in the backlog.
-   */
-  readonly lagMs?: number;
+export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, BacklogStatus {
   /** Read-back progress: the remote segment being scanned for existing copies, and the number of entries scanned so far. */
   readonly readingBack?: { readonly segmentId: number; readonly entries: number };
-  /** The backlog of the replicator's subscription on this source segment, in entries. Absent if unknown. */
-  readonly backlog?: number;
+  /** Why the cursor cannot be written, or the source not be acknowledged. The call is being repeated. */
+  readonly failure?: string;
   /** The error that has ended replication of the segment. It is a defect of an adapter or of isthmus. */
   readonly error?: unknown;
 }
 
-const CLOSE_ATTEMPTS = 5;
-const CLOSE_RETRY_MS = 200;
-
-interface OpenProducer {
-  readonly producer: RemoteProducer;
-  /** The number of sends that have no result yet. */
-  unanswered: number;
-  /** An error that the producer has thrown. After that, the producer is not used any more. */
-  error?: string;
-}
-
+/** The default of the option `permitBytes`. */
+const PERMIT_BYTES = 64 * 1024;
+/** The default of the option `restMs`. Opening again costs a barrier and a cursor write, so short pauses must not close a lane. */
+const REST_MS = 5 * 60_000;
 /**
  * Maximum timer delay of a segment's state machine, in milliseconds. If the system clock jumps forward, entries can exceed their
  * TTL before the timer fires. This cap limits how late such entries are noticed.
@@ -101,46 +97,68 @@ export class SegmentDriver {
   private readonly events: SegmentEvent[] = [];
   private isStepping = false;
   private readonly timer: Timer;
-  private readonly producers = new Map<number, OpenProducer | undefined>();
-  private readonly closing = new Set<Promise<void>>();
-  private readonly ending = new AbortController();
+  private readonly producers: SegmentProducers;
+  readonly backlog: BacklogWatch;
+  private readonly ending = sharedAbortController();
   private readAbort: AbortController | undefined;
   private cancelGrant = () => {};
   /** The oldest source entry that is being delayed by the send rate limit. */
   private rateLimited: StoredEntry | undefined;
   private readingBack: SegmentStatus['readingBack'];
+  /** The remote segments whose checkpoints every later process is known to load. */
+  private readonly confirmed = new Set<number>();
+  private readonly early = new EarlySearches();
+  private readonly restMs: number | undefined;
   private error: unknown;
-  /** Names of the calls to the source, the remote or the cursor store that are being retried. */
-  private readonly failing = new Set<string>();
-  private backlog: number | undefined;
-  /** The sequence number of the latest backlog query, used to discard stale answers. */
-  private backlogQuestion = 0;
-  /** True if the segment is fully replicated, and the source does not keep any of its entries for this replicator. */
-  isAcknowledged = false;
-  private unacknowledged: SourcePosition | undefined;
-  /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
-  private settledBefore: SourcePosition | undefined;
-  /** Since when the source has reported a backlog without delivering any of it. */
-  private undeliveredSinceMs: number | undefined;
+  /** The errors of the calls to the source, the remote or the cursor store that are being retried, by the name of the call. */
+  private readonly failing = new Map<string, string>();
   private readonly end = deferred<SegmentEnd>();
   /** Resolves when replication of the segment has ended and all its producers are closed. */
   readonly ended = this.end.promise;
+  private knownIdentity: SegmentIdentity | undefined;
+  /** The cursor record that was stored last, or the one with which this driver began. */
+  latestRecord: CursorRecord;
 
   constructor(
     private readonly segment: SourceSegment,
     private readonly record: CursorRecord,
     private readonly context: SegmentContext,
   ) {
-    const { source, remote, options, counters, clock, schemas } = context;
+    const { source, remote, options, counters, clock, schemas, slowPath } = context;
+    this.latestRecord = record;
+    this.producers = new SegmentProducers(remote, this.identity, clock, (laneId, result) =>
+      this.dispatch({ type: 'result', laneId, result }),
+    );
+    this.backlog = new BacklogWatch(source, clock, {
+      segmentId: segment.segmentId,
+      ending: this.ending.signal,
+      report: () => this.machine.report(),
+      passedEntries: () => this.machine.passedEntries,
+      isIdle: () => this.isIdle,
+      onAcknowledged: (failure) =>
+        failure === undefined ? this.failing.delete('acknowledge') : this.failed('acknowledge', failure.error),
+      onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
+    });
+    const permitBytes = options.permitBytes ?? (slowPath && Math.min(PERMIT_BYTES, slowPath.share.bytes));
+    this.restMs = remote.pin?.release && (options.restMs ?? REST_MS);
     this.timer = new Timer(clock, () => this.dispatch({ type: 'wake' }));
     const start: SegmentReplicatorStart = {
-      source: segment,
+      source: source.segmentHash === undefined ? segment : { ...segment, segmentHash: source.segmentHash },
       sourceCluster: source.cluster,
       remoteCluster: remote.cluster,
-      maxEntryBytes: remote.maxEntryBytes,
+      // The limit of the remote can change, and a held entry is tried again with the new one.
+      get maxEntryBytes() {
+        return remote.maxEntryBytes;
+      },
       supports: remote.supports,
-      options: { ...options, translateSchemas: schemas !== undefined },
+      options: {
+        ...options,
+        permitBytes,
+        restMs: this.restMs,
+        translateSchemas: schemas !== undefined && options.translateSchemas !== false,
+      },
       record,
+      notesCatchUp: source.discardRules !== undefined,
       counters,
     };
     this.machine = new SegmentReplicator(start);
@@ -148,9 +166,11 @@ export class SegmentDriver {
     if (trace !== undefined) {
       this.trace = new SegmentTrace(start, (line) => callHost('trace', () => trace(segment.segmentId, line)));
     }
+    // The cursor of a legacy segment never moves onto a marker, so the source has to acknowledge these itself.
+    if (!segment.legacy) source.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
     if (!this.machine.isDrained) return;
     // Resend the drained segment's final acknowledgement, in case the source never received it.
-    if (record.settled !== undefined) void this.acknowledge(record.settled);
+    if (record.settled !== undefined) void this.backlog.acknowledge(record.settled);
     this.finish('drained');
   }
 
@@ -158,11 +178,14 @@ export class SegmentDriver {
     return this.machine.isDrained;
   }
 
-  /** True if all entries are settled and acknowledged, and none was settled since the previous backlog poll. */
-  get isAtRest(): boolean {
-    if (this.machine.isDrained) return this.isAcknowledged;
-    const isStill = this.machine.report().settled === this.settledBefore;
-    return this.isIdle && this.backlog === 0 && this.unacknowledged === undefined && isStill;
+  /** The position of the last entry that was read, unless all such entries are settled. */
+  get lastUnsettled(): SourcePosition | undefined {
+    return this.machine.lastUnsettled;
+  }
+
+  private passMarkers(position: SourcePosition): void {
+    const hasEntries = this.machine.report().unsettledEntries > 0 || this.rateLimited !== undefined;
+    if (!hasEntries) this.dispatch({ type: 'acknowledged', position });
   }
 
   private get isIdle(): boolean {
@@ -172,18 +195,13 @@ export class SegmentDriver {
 
   status(): SegmentStatus {
     const { unsettledSinceMs, ...report } = this.machine.report();
-    const { clock } = this.context;
     const limited = report.waitingFor.for === 'entries' ? this.rateLimited : undefined;
-    const isAtEnd = limited === undefined && report.unsettledEntries === 0 && report.waitingFor.for === 'entries';
-    const nowMs = clock.timeOfDay?.() ?? clock.now();
-    const undeliveredMs = this.undeliveredSinceMs === undefined ? 0 : clock.now() - this.undeliveredSinceMs;
-    const sinceMs = unsettledSinceMs ?? (isAtEnd ? nowMs - undeliveredMs : limited && publishedAtMs(limited));
-    const lagMs = sinceMs === undefined ? undefined : Math.max(0, nowMs - sinceMs);
+    const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
     return {
       ...report,
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
-      ...(this.backlog === undefined ? {} : { backlog: this.backlog }),
-      ...(lagMs === undefined ? {} : { lagMs }),
+      ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),
+      ...(failure === undefined ? {} : { failure }),
       ...(this.readingBack === undefined ? {} : { readingBack: this.readingBack }),
       ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
     };
@@ -210,7 +228,10 @@ export class SegmentDriver {
     try {
       const acknowledged = await source.acknowledged(segmentId);
       const isNew = legacy && (await isRebuilt(source, segmentId, this.record, acknowledged, signal));
-      this.dispatch({ type: 'start', acknowledged, isRebuilt: isNew });
+      const from = this.record.emptyUpTo ?? this.record.settled;
+      const hasMoved = !isNew && acknowledged !== undefined && !hasReached(from, acknowledged);
+      const onlyMarkers = hasMoved && (await source.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) === true;
+      this.dispatch({ type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers });
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -219,20 +240,7 @@ export class SegmentDriver {
   /** Reports the first failure of an adapter call. Failed retries are not reported. */
   private failed(call: string, error: unknown): void {
     if (!this.failing.has(call)) this.context.failed(this.segment.segmentId, error);
-    this.failing.add(call);
-  }
-
-  private async acknowledge(position: SourcePosition): Promise<void> {
-    this.unacknowledged = position;
-    try {
-      await this.context.source.acknowledge(this.segment.segmentId, position);
-      this.failing.delete('acknowledge');
-      if (this.unacknowledged === position) this.unacknowledged = undefined;
-    } catch (error) {
-      return this.failed('acknowledge', error);
-    }
-    const isCaughtUp = this.unacknowledged === undefined && this.machine.report().unsettledEntries === 0;
-    if (isCaughtUp && this.backlog !== undefined && this.backlog > 0) await this.countBacklog();
+    this.failing.set(call, `${call} has failed: ${messageOf(error)}`);
   }
 
   /**
@@ -240,60 +248,44 @@ export class SegmentDriver {
    * segment would hold back the pin, and the remote could not delete those entries.
    */
   async followEnds(record: CursorRecord | undefined, endOf: RemotePin['end']): Promise<void> {
-    const { source } = this.context;
-    for (const { segmentId, state } of this.machine.report().lanes) {
-      const at = state === 'open' && !this.ending.signal.aborted ? await endOf(segmentId) : undefined;
-      const checkpoint = record?.checkpoints.get(segmentId);
-      if (at === undefined || (checkpoint !== undefined && comparePositions(at, checkpoint) <= 0)) continue;
-      this.dispatch({ type: 'end', segmentId, at, until: await source.lastPosition(this.segment.segmentId) });
+    for (const followed of this.machine.followed()) {
+      const { segmentId, mustSearch } = followed;
+      const at = this.ending.signal.aborted ? undefined : await endOf(segmentId);
+      if (at === undefined || hasReached(record?.checkpoints.get(segmentId), at)) continue;
+      if (mustSearch) await this.searchEarly(followed, at);
+      else if (this.restMs !== undefined) this.dispatch({ type: 'end', segmentId, at });
+      else
+        this.dispatch({
+          type: 'end',
+          segmentId,
+          at,
+          until: await this.context.source.lastPosition(this.segment.segmentId),
+        });
     }
   }
 
-  private async countBacklog(): Promise<void> {
-    const question = ++this.backlogQuestion;
-    const backlog = await orUndefined(() => this.context.source.backlog(this.segment.segmentId));
-    if (question === this.backlogQuestion) this.backlog = backlog;
-    if (this.backlog === 0) this.undeliveredSinceMs = undefined;
-  }
-
-  /** Asks the source for the backlog. If that fails, the backlog is unknown. */
-  async refreshBacklog(): Promise<void> {
-    // Skip the backlog query if replication of the segment has stopped. The query can make the source acknowledge markers beyond
-    // the stored cursor, and the next replicator process would report that gap as lost entries.
-    if (this.isAcknowledged || (this.ending.signal.aborted && !this.machine.isDrained)) return;
-    // Read `isDrained` before querying the backlog: a backlog of 0 can grow again unless the segment was already drained.
-    const isFinal = this.machine.isDrained;
-    if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
-    await this.countBacklog();
-    this.isAcknowledged = isFinal && this.backlog === 0;
-    await this.followSubscription();
-  }
-
-  /**
-   * Detects when something other than the replicator has advanced the source subscription. An operator or a TTL may have skipped
-   * an entry that blocks replication. On an idle segment, the broker may have acknowledged markers itself.
-   */
-  private async followSubscription(): Promise<void> {
-    const { settled, unsettledEntries } = this.machine.report();
-    const isUnmoved = settled === this.settledBefore;
-    const isBlocked = unsettledEntries > 0 && isUnmoved;
-    this.settledBefore = settled;
-    if (!(isBlocked || this.isIdle) || this.ending.signal.aborted) return;
-    const position = await orUndefined(() => this.context.source.acknowledged(this.segment.segmentId));
-    const isNew = position !== undefined && (settled === undefined || comparePositions(position, settled) > 0);
-    const isStill = isBlocked ? this.machine.report().unsettledEntries > 0 : this.isIdle;
-    if (isNew && isStill) this.dispatch({ type: 'acknowledged', position });
-    // If all entries that were read are acknowledged, a backlog consists of entries that the source has not delivered.
-    const isAcknowledged =
-      settled === undefined || (position !== undefined && comparePositions(position, settled) === 0);
-    if (isUnmoved && isAcknowledged && this.isIdle && this.backlog)
-      this.undeliveredSinceMs ??= this.context.clock.now();
+  /** Searches a remote segment up to its current end, without a producer. A failure shows when the lane opens. */
+  private async searchEarly({ segmentId, checkpoint }: FollowedSegment, end: SourcePosition): Promise<void> {
+    if (hasReached(checkpoint, end)) return this.dispatch({ type: 'end', segmentId, at: end, isSearched: true });
+    let search = this.early.of(segmentId, checkpoint, this.machine.report().settled);
+    if (search === undefined || !hasReached(search.through, end)) {
+      const copies = [...(search?.copies ?? [])];
+      const result = await this.search(segmentId, {
+        checkpoint: search?.through ?? checkpoint,
+        knowsCopies: false,
+        producer: { barrier: async () => end },
+        onPiece: (found) => copies.push(...found),
+      });
+      if (result === undefined || 'failure' in result) return;
+      search = this.early.set(segmentId, end, copies);
+    }
+    this.dispatch({ type: 'end', segmentId, at: search.through, until: search.until, isSearched: true });
   }
 
   dispatch(event: SegmentEvent): void {
     if (this.ending.signal.aborted) return;
     this.events.push(event);
-    this.context.happened();
+    if (event.type !== 'wake') this.context.happened();
     if (!this.isStepping) this.step();
   }
 
@@ -336,16 +328,15 @@ export class SegmentDriver {
     const { context, segment } = this;
     switch (effect.type) {
       case 'send':
-        return this.send(effect);
+        return this.producers.send(effect.laneId, effect.send);
       case 'read':
         void this.read(effect);
         return;
       case 'open':
-        this.producers.set(effect.laneId, undefined);
         void this.open(effect);
         return;
       case 'close':
-        return this.close(effect.laneId);
+        return this.producers.close(effect.laneId);
       case 'recover':
         void this.recover(effect).then((recovery) =>
           this.dispatch({ type: 'recovered', segmentId: effect.segmentId, recovery }),
@@ -371,7 +362,7 @@ export class SegmentDriver {
         void this.write(effect.record);
         return;
       case 'acknowledge':
-        void this.acknowledge(effect.position);
+        void this.backlog.acknowledge(effect.position);
         return;
       case 'translate':
         void this.translate(effect.version, effect.bytes);
@@ -386,37 +377,22 @@ export class SegmentDriver {
     }
   }
 
-  /** Sends an entry. If the producer throws an error, it is unknown whether the remote has stored the unanswered entries. */
-  private send({ laneId, send }: Extract<SegmentEffect, { type: 'send' }>): void {
-    const open = this.producers.get(laneId);
-    if (open === undefined) return;
-    open.unanswered++;
-    try {
-      if (open.error === undefined) open.producer.send(send);
-    } catch (error) {
-      open.error = messageOf(error);
-    }
-    if (open.error === undefined) return;
-    const result: SendResult = { type: 'ambiguous', reason: `the producer threw an error: ${open.error}` };
-    for (; open.unanswered > 0; open.unanswered--) this.dispatch({ type: 'result', laneId, result });
-  }
-
   private get identity(): SegmentIdentity {
-    return { segmentId: this.segment.segmentId, createdAtMs: this.record.createdAtMs ?? 0 };
+    // Always the same object, because a host may use it as the key of a map.
+    this.knownIdentity ??= segmentIdentity(this.segment.segmentId, this.record.createdAtMs ?? 0);
+    return this.knownIdentity;
   }
 
   private finish(end: SegmentEnd): void {
     if (this.ending.signal.aborted) return;
     this.ending.abort();
-    this.backlogQuestion++;
-    this.backlog = undefined;
+    this.backlog.forget();
     this.timer.clear();
     this.readAbort?.abort();
     const { slowPath, rate } = this.context;
     slowPath?.release(this);
     rate?.release(this);
-    for (const laneId of [...this.producers.keys()]) this.close(laneId);
-    void Promise.all(this.closing).then(() => this.end.resolve(end));
+    void this.producers.closeAll().then(() => this.end.resolve(end));
   }
 
   private async read({ readId, after, maxEntries, maxBytes }: Extract<SegmentEffect, { type: 'read' }>): Promise<void> {
@@ -432,17 +408,20 @@ export class SegmentDriver {
       maxEntries: Math.min(maxEntries, share.messages),
       maxBytes: Math.min(maxBytes, share.bytes),
       signal,
+      reportsGaps: true,
     };
     try {
-      const { entries, ended } = await source.read(this.segment.segmentId, after, limits);
+      const { segmentId } = this.segment;
+      const { entries, ended, gap } = await source.read(segmentId, after, limits);
+      const loss = gap && (await lossIn(this.context, gap, after, { segmentId, record: this.latestRecord }));
       if (signal.aborted) return;
       this.failing.delete('read');
-      if (entries.length > 0) this.undeliveredSinceMs = undefined;
+      this.backlog.delivered(entries);
       const arrived = () => {
         this.rateLimited = undefined;
         this.readAbort = undefined;
         rate?.release(this);
-        this.dispatch({ type: 'read', readId, entries, ended });
+        this.dispatch({ type: 'read', readId, entries, ended, gap: gap && { upTo: gap.upTo, loss } });
       };
       [this.rateLimited] = entries;
       if (rate === undefined || this.rateLimited === undefined) return arrived();
@@ -455,110 +434,125 @@ export class SegmentDriver {
     }
   }
 
-  private async open({ laneId, segmentId, checkpoint }: Extract<SegmentEffect, { type: 'open' }>): Promise<void> {
+  private async open(effect: Extract<SegmentEffect, { type: 'open' }>): Promise<void> {
+    const { laneId, segmentId } = effect;
     const { source, remote } = this.context;
-    const onResult = (result: SendResult) => {
-      const open = this.producers.get(laneId);
-      if (open === undefined || open.error !== undefined) return;
-      open.unanswered--;
-      this.dispatch({ type: 'result', laneId, result });
-    };
     try {
-      const result = await remote.open(this.identity, segmentId, onResult);
-      if (result.type !== 'opened') {
-        this.producers.delete(laneId);
-        return this.dispatch({ type: 'openFailed', laneId, failure: result });
+      const result = await this.producers.open(laneId, segmentId, effect.unlessEmpty);
+      if (result === 'empty') {
+        this.failing.delete('open');
+        return this.dispatch({ type: 'empty', laneId });
       }
-      if (!this.producers.has(laneId)) return this.closeProducer(result.producer);
-      this.producers.set(laneId, { producer: result.producer, unanswered: 0 });
+      if (result === undefined) return;
+      if (result.type !== 'opened') return this.dispatch({ type: 'openFailed', laneId, failure: result });
       if (remote.supports.dedup === 'window') {
         const lastPosition = await source.lastPosition(this.segment.segmentId);
         this.failing.delete('open');
         return this.dispatch({ type: 'opened', laneId, watermark: result.watermark, lastPosition });
       }
-      const found = await this.readBack(segmentId, checkpoint, result.producer);
-      const lastPosition = await source.lastPosition(this.segment.segmentId);
+      const found = await this.readBack(effect, result.producer);
+      if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
       if ('failure' in found) {
-        this.close(laneId);
+        this.producers.close(laneId);
         return this.dispatch({ type: 'openFailed', laneId, failure: found.failure });
       }
       this.failing.delete('open');
-      this.dispatch({ type: 'opened', laneId, lastPosition, ...found });
+      this.dispatch({ type: 'opened', laneId, ...found });
     } catch (error) {
-      this.close(laneId);
+      this.producers.close(laneId);
       this.failed('open', error);
       this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
     }
   }
 
-  private readBack(segmentId: number, checkpoint: SourcePosition | undefined, producer: RemoteProducer | undefined) {
-    const { remote, cursors, source } = this.context;
-    const { session } = this.record;
-    const ports = { remote, cursors, sourceCluster: source.cluster, sourceSegmentId: this.segment.segmentId, session };
-    const range = { segmentId, checkpoint, producer, layout: this.context.remoteLayout() };
-    const onProgress = (entries: number) => {
+  /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
+  private async readBack(
+    effect: Extract<SegmentEffect, { type: 'open' | 'recover' }>,
+    producer: RemoteProducer | undefined,
+    chunks?: FoundCopy[],
+  ): Promise<ReadBackResult | undefined> {
+    const { segmentId, checkpoint, knowsCopies = false } = effect;
+    const laneId = effect.type === 'open' ? effect.laneId : undefined;
+    const onPiece = (found: readonly FoundCopy[], lastPosition: SourcePosition, entries: number) => {
       this.readingBack = { segmentId, entries };
+      for (const copy of found) if (copy.chunk !== undefined) chunks?.push(copy);
+      const copies = chunks === undefined ? found : found.filter(({ chunk }) => chunk === undefined);
+      if (copies.length > 0) this.dispatch({ type: 'found', segmentId, laneId, copies, lastPosition });
     };
-    return readBackSegment(ports, range, this.ending.signal, onProgress).finally(() => {
-      this.readingBack = undefined;
-    });
+    const early = knowsCopies ? undefined : this.early.of(segmentId, checkpoint, this.machine.report().settled);
+    if (early?.until !== undefined) onPiece(early.copies, early.until, 0);
+    return this.search(segmentId, { checkpoint: early?.through ?? checkpoint, knowsCopies, producer, onPiece }).finally(
+      () => {
+        this.readingBack = undefined;
+      },
+    );
   }
 
-  private async recover({ segmentId, checkpoint }: Extract<SegmentEffect, { type: 'recover' }>): Promise<Recovery> {
-    const { remote, source } = this.context;
+  private async search(
+    segmentId: number,
+    request: Omit<ReadBackRequest, 'segment' | 'settled' | 'signal'>,
+  ): Promise<ReadBackResult | undefined> {
+    const { remote, cursors, source } = this.context;
+    const segment = this.context.remoteLayout()?.segments.get(segmentId);
+    if (segment === undefined) return undefined;
+    const { session } = this.record;
+    const sourceSegmentId = this.segment.segmentId;
+    const laterSession = () => this.context.laterSession(sourceSegmentId, session);
+    const { settled } = this.machine.report();
+    return readBackSegment(
+      { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
+      { ...request, segment, settled, signal: this.ending.signal },
+    );
+  }
+
+  private async recover(effect: Extract<SegmentEffect, { type: 'recover' }>): Promise<Recovery> {
+    const { remote } = this.context;
+    const { segmentId } = effect;
     try {
       if (remote.supports.dedup === 'window') {
         const known = await remote.watermark(this.identity, segmentId);
         if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
-      const found = await this.readBack(segmentId, checkpoint, undefined);
-      if ('failure' in found) return found.failure;
-      if (found.copies === undefined) return { type: 'pruned' };
-      const lastPosition = await source.lastPosition(this.segment.segmentId);
-      return { type: 'copies', copies: found.copies, end: found.end, lastPosition };
+      const chunks: FoundCopy[] = [];
+      const found = await this.readBack(effect, undefined, chunks);
+      if (found === undefined) return { type: 'pruned' };
+      return 'failure' in found ? found.failure : { type: 'copies', copies: chunks, ...found };
     } catch (error) {
       return { type: 'failed', reason: messageOf(error) };
     }
   }
 
-  private close(laneId: number): void {
-    const open = this.producers.get(laneId);
-    this.producers.delete(laneId);
-    if (open !== undefined) this.closeProducer(open.producer);
-  }
-
-  private closeProducer(producer: RemoteProducer): void {
-    const closed = this.tryToClose(producer).then(() => {
-      this.closing.delete(closed);
-    });
-    this.closing.add(closed);
-  }
-
-  /** Closes a producer, with retries, because a producer that stays open blocks its name for successors. */
-  private async tryToClose(producer: RemoteProducer): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await producer.close();
-      } catch {
-        if (attempt === CLOSE_ATTEMPTS) return;
-      }
-      await this.context.clock.sleep(CLOSE_RETRY_MS, new AbortController().signal);
-    }
-  }
-
   private async write(record: CursorRecord): Promise<void> {
     const { segmentId } = this.segment;
+    // A successor that loads such a record ignores its checkpoints, so the next ones are new to it.
+    if (record.readBack === 'nothing') this.confirmed.clear();
     try {
       const result = await this.context.cursors.write(new Map([[segmentId, record]]));
       if (result.type === 'fenced') return this.dispatch({ type: 'writeFenced', session: result.session });
+      const later = await this.confirmCheckpoints(record);
+      if (later !== undefined) return this.dispatch({ type: 'writeFenced', session: later });
       this.failing.delete('write');
+      this.latestRecord = record;
       this.context.written(segmentId, record);
       this.dispatch({ type: 'written' });
     } catch (error) {
       this.failed('write', error);
       this.dispatch({ type: 'writeFailed', reason: messageOf(error) });
     }
+  }
+
+  /**
+   * Makes sure that every later process loads the new checkpoints of a stored record, because it searches only segments with a
+   * checkpoint. A later process stores its session and then loads the cursor; this process does it in the opposite order. So
+   * either that process sees the checkpoints, or this method returns its session.
+   */
+  private async confirmCheckpoints({ readBack, checkpoints, session }: CursorRecord): Promise<number | undefined> {
+    const isReliedOn = readBack === undefined ? this.restMs !== undefined : readBack === 'checkpoints';
+    if (!isReliedOn || [...checkpoints.keys()].every((id) => this.confirmed.has(id))) return undefined;
+    const later = await this.context.laterSession(this.segment.segmentId, session);
+    if (later === undefined) for (const id of checkpoints.keys()) this.confirmed.add(id);
+    return later;
   }
 
   private async translate(version: string, bytes: Uint8Array): Promise<void> {
@@ -569,15 +563,6 @@ export class SegmentDriver {
     } catch (error) {
       this.dispatch({ type: 'translated', version, translation: { type: 'unknown', reason: messageOf(error) } });
     }
-  }
-}
-
-/** An entry's publish time in milliseconds since the epoch; undefined if the entry is corrupt. */
-function publishedAtMs({ bytes }: StoredEntry): number | undefined {
-  try {
-    return parseEntry(bytes).publishedAtMs;
-  } catch {
-    return undefined;
   }
 }
 

@@ -24,12 +24,39 @@ export function claimIdOf(segmentId: number): number {
   return TOPIC - 1 - segmentId;
 }
 
-/** Chooses and stores the session number for a claimed segment. Call this before you read the segment's cursor. */
-export async function storeClaim(segmentId: number, cursors: CursorStore, random: Random): Promise<number> {
+/** Returns the session of a process that has taken over a segment from the process with `session`; undefined if there is none. */
+export async function laterSessionOf(
+  store: CursorStore,
+  segmentId: number,
+  session: number,
+): Promise<number | undefined> {
+  const records = await store.load();
+  const latest = Math.max(...[segmentId, claimIdOf(segmentId), TOPIC].map((id) => records.get(id)?.session ?? 0));
+  return latest > session ? latest : undefined;
+}
+
+export interface Claim {
+  readonly session: number;
+  /** True if every earlier owner that can still write the cursor confirms its new checkpoints. Earlier releases do not. */
+  readonly isTrusted: boolean;
+}
+
+/**
+ * Chooses and stores the session number for a claimed segment. Call this before you read the segment's cursor. In the record of a
+ * claim, `readBack` stands for `isTrusted`.
+ */
+export async function storeClaim(segmentId: number, cursors: CursorStore, random: Random): Promise<Claim> {
   for (;;) {
-    const session = nextSession((await cursors.load()).values(), random);
-    const { type } = await cursors.write(new Map([[claimIdOf(segmentId), sessionRecord(session)]]));
-    if (type === 'written') return session;
+    const records = await cursors.load();
+    const session = nextSession(records.values(), random);
+    const before = records.get(claimIdOf(segmentId));
+    const cursor = records.get(segmentId);
+    // An owner that has written the cursor has fenced all owners before it.
+    const last = before !== undefined && cursor !== undefined && cursor.session >= before.session ? cursor : before;
+    const isTrusted = last === undefined || last.readBack !== undefined;
+    const record: CursorRecord = { ...sessionRecord(session), ...(isTrusted ? { readBack: 'checkpoints' } : {}) };
+    const { type } = await cursors.write(new Map([[claimIdOf(segmentId), record]]));
+    if (type === 'written') return { session, isTrusted };
   }
 }
 

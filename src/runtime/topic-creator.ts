@@ -20,8 +20,16 @@ import {
   startCreation,
   stepCreation,
 } from '../core/topic-creation/index.js';
-import { EventStream, Notifier, systemClock, Tasks, Timer } from '../platform/index.js';
-import type { Clock, Random, TopicAdmin, TopicAttributes, TopicKind, TopicName } from '../ports/index.js';
+import { Backoff, EventStream, Notifier, systemClock, Tasks, Timer } from '../platform/index.js';
+import type {
+  Clock,
+  CreationResult,
+  Random,
+  TopicAdmin,
+  TopicAttributes,
+  TopicKind,
+  TopicName,
+} from '../ports/index.js';
 import { answerOf, ClusterAdmin, type ConnectAdmin } from './cluster-admin.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { ProducerPermit, ReplicatorRun } from './replicator-run.js';
@@ -62,6 +70,8 @@ export interface TopicCreatorStatus extends ReplicatorStatus {
     readonly decision?: CreationDecision;
     /** The remote's response to the latest topic creation request. To learn whether the topic exists, see `decision`. */
     readonly answer?: string;
+    /** Which attributes the created topic still lacks, and why. The topic creator keeps trying to add them. */
+    readonly missingAttributes?: string;
     /** Advice for the operator while the topic is not replicated. */
     readonly remedy?: string;
     readonly counters: CreationCounters;
@@ -91,6 +101,13 @@ export function createTopicCreator(ports: TopicCreatorPorts, options: TopicCreat
   return new RunningTopicCreator(ports, options);
 }
 
+/** The attributes that a created topic lacks or may lack. `attributes` is undefined if the remote has not said which. */
+interface OwedAttributes {
+  readonly creation: Creation;
+  readonly attributes: TopicAttributes | undefined;
+  readonly reason: string;
+}
+
 const NEW_TOPICS: { readonly [type in Creation['type']]?: TopicKind } = {
   createPlain: 'plain',
   createPartitioned: 'partitioned',
@@ -112,6 +129,8 @@ class RunningTopicCreator implements TopicCreator {
   private isStepping = false;
   private isStarted = false;
   private answer: string | undefined;
+  private owed: OwedAttributes | undefined;
+  private isAdding = false;
   private current: ReplicatorRun | undefined;
   /** The running replicator. If none runs, the last one that did. */
   private replicator: ReturnType<TopicCreatorPorts['replicator']> | undefined;
@@ -158,6 +177,7 @@ class RunningTopicCreator implements TopicCreator {
     const creation = {
       ...(decision === undefined ? {} : { decision }),
       ...(this.answer === undefined ? {} : { answer: this.answer }),
+      ...(this.owed === undefined || replicator.type !== 'running' ? {} : { missingAttributes: this.owed.reason }),
       counters,
     };
     if (replicator.type === 'running') return { ...last, creation: { state: 'running', ...creation } };
@@ -225,7 +245,6 @@ class RunningTopicCreator implements TopicCreator {
   }
 
   private async create(creation: Creation): Promise<void> {
-    const { topic } = this.options;
     const answer = await this.inTurn(async () => {
       const attributes = await this.attributesFor(creation);
       // Do not create the remote topic if the source's properties and policies are unreadable: they are copied only at creation.
@@ -234,13 +253,72 @@ class RunningTopicCreator implements TopicCreator {
         return `failed: its attributes on the source are unknown: ${attributes.reason}`;
       return this.remote.use(
         this.tasks.signal,
-        async (admin, signal) => answerOf(await admin.create(topic, creation, signal, attributes?.value)),
+        async (admin, signal) => answerOf(await this.createOn(admin, creation, attributes?.value, signal)),
         ({ failure, reason }) => `${failure}: ${reason}`,
       );
     });
     this.answer = answer;
     this.events.emit({ type: 'created', creation, answer });
     this.dispatch({ type: 'created' });
+  }
+
+  /** Creates the topic, and notes which of its attributes it may lack. The result may arrive after the time limit of the call. */
+  private async createOn(
+    admin: TopicAdmin,
+    creation: Creation,
+    attributes: TopicAttributes | undefined,
+    signal: AbortSignal,
+  ): Promise<CreationResult> {
+    const before = this.owed;
+    // If no answer arrives, the topic may exist without them.
+    if (attributes !== undefined && admin.addAttributes !== undefined) {
+      this.owe({ creation, attributes, reason: 'the request that created it was not answered' });
+    }
+    const result = await admin.create(this.options.topic, creation, signal, attributes);
+    if (result.type === 'incomplete') this.owe({ creation, attributes: result.missing, reason: result.reason });
+    else if (result.type === 'done' && attributes !== undefined) this.owe(undefined);
+    else if (result.type !== 'failed') this.owe(before);
+    return result;
+  }
+
+  private owe(owed: OwedAttributes | undefined): void {
+    this.owed = owed;
+    if (owed?.attributes === undefined || this.isAdding) return;
+    this.isAdding = true;
+    this.run(this.addOwed());
+  }
+
+  /** Adds the attributes that the created topic lacks, with a backoff, until it has all of them. */
+  private async addOwed(): Promise<void> {
+    const { topic, retryInitialMs: initialMs = 1_000, retryMaxMs: maxMs = 60_000 } = this.options;
+    const { signal } = this.tasks;
+    const backoff = new Backoff(this.clock, { initialMs, maxMs }, this.random);
+    for (;;) {
+      // Wait until the topic is known to exist, because a request for a subscription could create it.
+      while (this.owed !== undefined && this.state.replicator.type !== 'running') await this.decided.changed(signal);
+      const { owed } = this;
+      const kind = owed && NEW_TOPICS[owed.creation.type];
+      if (owed?.attributes === undefined || kind === undefined) break;
+      const { creation, attributes } = owed;
+      const result = await this.inTurn(() =>
+        this.remote.use<CreationResult | undefined>(
+          signal,
+          async (admin, limited) => admin.addAttributes?.(topic, kind, attributes, limited),
+          () => undefined,
+        ),
+      );
+      if (result?.type === 'done') {
+        this.owed = undefined;
+        this.answer = 'done';
+        this.events.emit({ type: 'created', creation, answer: this.answer });
+        break;
+      }
+      if (result?.type === 'incomplete' && this.owed === owed) {
+        this.owed = { creation, attributes: result.missing ?? attributes, reason: result.reason };
+      }
+      await this.clock.sleep(backoff.nextMs(), signal);
+    }
+    this.isAdding = false;
   }
 
   /** Reads the properties, policies and subscriptions to copy to a new topic; undefined if none are copied. */

@@ -5,7 +5,8 @@
 
 import type { ControllerStatus } from '../core/convergence/index.js';
 import { entryKey } from '../core/entry/index.js';
-import { type SegmentWait, STOP_REASONS } from '../core/replication/index.js';
+import { waitText } from '../core/health/index.js';
+import { STOP_REASONS } from '../core/replication/index.js';
 import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SegmentStatus } from './segment.js';
@@ -36,6 +37,8 @@ export interface SegmentLine {
   readonly backlog?: number;
   /** The age of the oldest entry that is not on the remote, in milliseconds. */
   readonly lagMs?: number;
+  /** The entries that the source stored before this time are replicated, in milliseconds since the epoch. */
+  readonly completeBeforeMs?: number;
   readonly unsettledEntries: number;
   readonly held?: { readonly position: string; readonly reason: string; readonly message: string };
   readonly lanes: SegmentStatus['lanes'];
@@ -66,49 +69,20 @@ function remoteStatus({ segments, ...status }: ReplicatorStatus): RemoteStatus {
 }
 
 function segmentLine(status: SegmentStatus): SegmentLine {
-  const { segmentId, state, waitingFor, settled, backlog, lagMs, unsettledEntries, held, lanes } = status;
+  const { segmentId, state, waitingFor, settled, backlog, lagMs, completeBeforeMs, unsettledEntries, held, lanes } =
+    status;
   return {
     segmentId,
     state,
     waitingFor:
-      status.error === undefined ? inWords(waitingFor) : `nothing: the segment failed with ${String(status.error)}`,
+      status.error === undefined ? waitText(waitingFor) : `nothing: the segment failed with ${String(status.error)}`,
     ...(waitingFor.for === 'operator' ? { remedy: STOP_REASONS[waitingFor.reason] } : {}),
     ...(settled === undefined ? {} : { settled: entryKey(settled) }),
     ...(backlog === undefined ? {} : { backlog }),
     ...(lagMs === undefined ? {} : { lagMs }),
+    ...(completeBeforeMs === undefined ? {} : { completeBeforeMs }),
     unsettledEntries,
     ...(held === undefined ? {} : { held: { ...held, position: entryKey(held.position) } }),
     lanes,
   };
-}
-
-function inWords(wait: SegmentWait): string {
-  switch (wait.for) {
-    case 'claim':
-      return 'the claim: another process may have the segment';
-    case 'parents':
-      return 'its parents to drain';
-    case 'layout':
-      return "the remote's layout";
-    case 'entries':
-      return 'new entries';
-    case 'results':
-      return 'results from the remote';
-    case 'remoteSegment':
-      return `remote segment ${wait.segmentId}: ${wait.reason}`;
-    case 'budget':
-      return 'the slow-path budget';
-    case 'rateLimit':
-      return 'the rate limit';
-    case 'schema':
-      return `a schema: ${wait.reason}`;
-    case 'cursor':
-      return 'the cursor to be written';
-    case 'source':
-      return `the source: ${wait.reason}`;
-    case 'operator':
-      return `an operator: ${wait.reason}: ${wait.message}`;
-    case 'nothing':
-      return 'nothing';
-  }
 }

@@ -23,6 +23,12 @@ export interface ConnectionHost {
   count(what: string): void;
 }
 
+/** The callbacks of the process that has opened a producer. */
+export interface Sender {
+  onResult(result: SendResult): void;
+  onClose(): void;
+}
+
 const CUT: SendResult = { type: 'ambiguous', reason: 'the connection is cut' };
 
 export class Connection implements NameHolder, RemoteProducer {
@@ -39,13 +45,13 @@ export class Connection implements NameHolder, RemoteProducer {
   private hasFailed = false;
 
   constructor(
-    private readonly host: ConnectionHost,
+    readonly host: ConnectionHost,
     private readonly process: Process,
     readonly log: SegmentLog,
     readonly sourceSegmentId: number,
     private readonly name: string,
     private readonly barrierBytes: Uint8Array,
-    private readonly onResult: (result: SendResult) => void,
+    private readonly sender: Sender,
   ) {
     log.names.set(name, this);
     process.onDeath.push(() => this.abandon());
@@ -88,6 +94,7 @@ export class Connection implements NameHolder, RemoteProducer {
   close(): Promise<void> {
     return new Promise((resolve) => {
       if (!this.process.begins('close')) return;
+      if (this.state !== 'closed') this.sender.onClose();
       this.state = 'closed';
       this.toServer(() => this.end());
       this.fromServer(resolve);
@@ -166,7 +173,7 @@ export class Connection implements NameHolder, RemoteProducer {
 
   private tell(result: SendResult): void {
     this.unanswered--;
-    if (this.process.isAlive) this.onResult(result);
+    if (this.process.isAlive) this.sender.onResult(result);
   }
 
   private toServer(arrive: () => void): void {

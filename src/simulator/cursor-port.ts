@@ -28,6 +28,7 @@ export function cursorPort(link: Direction, process: ReplicatorProcess): CursorS
           if (record === undefined) records.delete(segmentId);
           else records.set(segmentId, record);
         }
+        link.checks.written();
         if (link.fails('writeFailsAfter')) throw new Outage('the store of cursors did not answer');
         return { type: 'written' } as const;
       });

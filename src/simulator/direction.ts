@@ -1,7 +1,8 @@
 /** Types shared by the simulated source, remote and cursor store of one replication direction. */
 import type { Codecs, SourcePosition } from '../core/entry/index.js';
-import type { SegmentNotice, SegmentOptions } from '../core/replication/index.js';
+import type { SegmentNotice, SegmentOptions, SourceLoss } from '../core/replication/index.js';
 import type { CursorRecord, Send } from '../ports/index.js';
+import type { Replicator } from '../runtime/index.js';
 import type { VirtualClock } from '../testing/index.js';
 import type { Claims } from './claims.js';
 import type { Connection, ConnectionHost } from './connection.js';
@@ -26,6 +27,7 @@ export type OnceFault =
 
 export interface ReplicatorProcess extends Process {
   readonly name: string;
+  readonly replicator: Pick<Replicator, 'hasDrained'>;
   /** The session number in the last cursor that the process wrote; undefined before the first write. */
   session: number | undefined;
   /** True if the source or remote topic was deleted and created again after the process started. */
@@ -39,6 +41,8 @@ type NoticeOf<Type extends SegmentNotice['type']> = { readonly segmentId: number
   { type: Type }
 >;
 
+export type LossReport = Omit<SourceLoss, 'atMs'> & { readonly segmentId: number };
+
 export interface DirectionChecks {
   sending(process: ReplicatorProcess, connection: Connection, send: Send): void;
   writing(process: ReplicatorProcess, segmentId: number, record: CursorRecord): void;
@@ -46,6 +50,11 @@ export interface DirectionChecks {
   stopped(process: ReplicatorProcess, notice: NoticeOf<'stoppedBy'>): void;
   givenUp(process: ReplicatorProcess, notice: NoticeOf<'chunksGivenUp'>): void;
   accepted(log: SegmentLog, send: Send): void;
+  opened(log: SegmentLog, sourceSegmentId: number): void;
+  written(): void;
+  /** Called when a process removes the pin, after it has read the cursors at some time since `sinceMs`. */
+  releasing(process: ReplicatorProcess, sinceMs: number): void;
+  readingBack(process: ReplicatorProcess, log: SegmentLog, after: SourcePosition | undefined): void;
 }
 
 export interface World {
@@ -71,8 +80,13 @@ export interface Direction extends ProcessHost, ConnectionHost {
   /** True if several processes share the segments. Then each process must claim a segment before it replicates it. */
   readonly isShared: boolean;
   readonly claims: Claims;
+  readonly quota: { refuses(log: SegmentLog): boolean };
   readonly isPaused: boolean;
   readonly checks: DirectionChecks;
+  readonly losses: {
+    readonly hasDiscarded: boolean;
+    reported(process: ReplicatorProcess, report: LossReport): void;
+  };
   /** True if the given one-shot fault is pending, so that the simulated call must fail. */
   fails(fault: OnceFault): boolean;
   written(process: ReplicatorProcess, records: ReadonlyMap<number, CursorRecord | undefined>): void;

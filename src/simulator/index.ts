@@ -4,9 +4,9 @@
  *
  * @packageDocumentation
  */
-export * from './broken-invariant.js';
-export type * from './schedule.js';
-export * from './simulate.js';
+export { BrokenInvariant } from './broken-invariant.js';
+export type { SimulationHappening, SimulationSchedule, SimulationSettings } from './schedule.js';
+export { type SimulateOptions, type SimulationReport, simulate } from './simulate.js';
 export { describeFailure, type SimulationFailure } from './simulation-failure.js';
 export {
   arbSimulationSchedule,

@@ -138,7 +138,7 @@ export class Leader extends Process {
 
   /**
    * Called before the controller stores a layout. Call the returned function after the write: it checks that the new layout
-   * removes no boundary that some cluster still needs. See C9 (merge rule).
+   * removes no boundary that some cluster still needs.
    */
   committing(): (before: Layout, after: Layout) => void {
     const { decisions } = this;
@@ -151,7 +151,7 @@ export class Leader extends Process {
 
   /**
    * Called before the controller asks the host for a split, merge or bucket change. Checks that the layout that the controller is
-   * working towards keeps every boundary that some cluster needs. See C22 (operation plans).
+   * working towards keeps every boundary that some cluster needs.
    */
   performing(): void {
     const { last, state: after } = this;

@@ -2,10 +2,11 @@
 import { comparePositions, isSameEntry } from '../core/dedup/index.js';
 import { formatSourcePosition, parseEntry, type SourcePosition } from '../core/entry/index.js';
 import type { CursorRecord, Send } from '../ports/index.js';
-import type { Connection } from './connection.js';
+import { Connection } from './connection.js';
 import type { Direction, DirectionChecks, ReplicatorProcess } from './direction.js';
 import type { SegmentLog } from './log.js';
 import { Naming } from './naming.js';
+import { ReadBackChecks } from './read-back-checks.js';
 import { isRecordOf } from './topic.js';
 import type { Repeat, SourceEntry, Truth } from './truth.js';
 
@@ -30,7 +31,9 @@ export interface Incidents {
 
 export class LinkChecks implements DirectionChecks {
   private readonly naming: Naming;
+  private readonly readBacks: ReadBackChecks;
   private checkedTo = new Map<number, number>();
+  private neededSinceMs: number | undefined;
 
   constructor(
     private readonly link: Direction,
@@ -39,12 +42,57 @@ export class LinkChecks implements DirectionChecks {
     private readonly isPresent: (process: ReplicatorProcess) => boolean,
   ) {
     this.naming = new Naming(truth, link.source, link.remote, (entry) => this.mayBePassed(entry));
+    this.readBacks = new ReadBackChecks(link);
   }
 
   /** Called when the source or remote topic was deleted and created again. */
   recreated(): void {
     this.checkedTo = new Map();
     this.naming.recreated();
+    this.readBacks.recreated();
+  }
+
+  opened(log: SegmentLog, sourceSegmentId: number): void {
+    this.readBacks.opened(log, sourceSegmentId);
+  }
+
+  written(): void {
+    this.readBacks.written();
+    if (this.isPinNeeded) this.neededSinceMs ??= this.link.clock.nowMs;
+    else this.neededSinceMs = undefined;
+  }
+
+  /** True if a stored cursor lets its segment send, or lets a successor search for copies. */
+  private get isPinNeeded(): boolean {
+    const { source, remote } = this.link;
+    const { records } = source.toward(remote.cluster);
+    return [...source.layout.segments.values()].some((segment) => {
+      const record = records.get(segment.segmentId);
+      return record?.readBack === 'checkpoints' && !record.drained && isRecordOf(segment, record);
+    });
+  }
+
+  releasing(process: ReplicatorProcess, sinceMs: number): void {
+    const { link, incidents, neededSinceMs } = this;
+    link.count('pinReleased');
+    if (neededSinceMs !== undefined && neededSinceMs < sinceMs && this.isPinNeeded && !process.isOutdated) {
+      link.broken(`checkpoint: ${process.name} releases the pin, although a cursor needs it`);
+    }
+    // Another process may begin to send in the same moment. It has no pin until its next move.
+    const hasProducer = [...link.remote.logs.values()].some(({ names }) =>
+      [...names.values()].some((one) => one instanceof Connection && one.host === link && one.isOpen),
+    );
+    incidents.hasLostPin ||= hasProducer || this.isPinNeeded;
+  }
+
+  readingBack(process: ReplicatorProcess, log: SegmentLog, after: SourcePosition | undefined): void {
+    const { link, incidents } = this;
+    // A process that was replaced has old checkpoints, and an operator's reset removes them.
+    const mayBeReplaced = link.isShared ? incidents.hasLostClaim : !this.isPresent(process) || incidents.hasOldWritten;
+    if (mayBeReplaced || process.isOutdated || incidents.hasLostCheckpoints) return;
+    link.count('readBackChecked');
+    const complaint = this.readBacks.forbids(process, log, after);
+    if (complaint !== undefined) link.broken(`reading: ${process.name} reads back ${complaint}`);
   }
 
   sending(process: ReplicatorProcess, connection: Connection, send: Send): void {
@@ -113,7 +161,7 @@ export class LinkChecks implements DirectionChecks {
     if (link.supports.dedup === 'readBack') this.checkCheckpoints(process, segmentId, settled, checkpoints);
   }
 
-  /** Checks that a checkpoint is before all copies that may have to be read back. See R15 (read-back). */
+  /** Checks that a checkpoint is before all copies that may have to be read back. */
   private checkCheckpoints(
     process: ReplicatorProcess,
     sourceSegmentId: number,
@@ -165,19 +213,28 @@ export class LinkChecks implements DirectionChecks {
     return undefined;
   }
 
+  /** True if the remote lacks a message of an entry for no other reason than that the source has discarded it. */
+  lacks(entry: SourceEntry): boolean {
+    const remote = this.link.remote.cluster;
+    const isForRemote = entry.remotes?.includes(remote) ?? true;
+    // The chunks of a message are given up together, and the replicator reports that in another way.
+    if (!isForRemote || entry.chunk !== undefined || entry.excused.get(remote) !== 'evicted') return false;
+    return !this.mayBeExpired(entry) && entry.messages.some(({ stored }) => !stored.has(remote));
+  }
+
   /** Returns why a duplicate on the remote breaks an invariant; undefined if the duplicate is allowed. */
   forbidsRepeat(repeat: Repeat): string | undefined {
     const { incidents, link } = this;
     const { entry, before, segmentId } = repeat;
     // Duplicates are allowed if a remote segment was sealed in the middle of a chunked message, because the replicator then
-    // resends from the first chunk. See R6 (chunks).
+    // resends from the first chunk.
     const isAfterChunk = link.supports.dedup === 'window' && this.naming.allows(repeat);
     if (!incidents.isDisturbed && !isAfterChunk) return 'no process has crashed, and every answer came';
     const isReadBack = link.supports.dedup === 'readBack';
     // Duplicates are allowed if checkpoints or the pin were lost, because read-back can then miss existing copies.
     if (isReadBack && (incidents.hasLostCheckpoints || incidents.hasLostPin)) return undefined;
     // Messages of a batch may be duplicated in a legacy segment, because replicators do not read such segments back to find
-    // existing copies. See R15 (read-back).
+    // existing copies.
     const isInPartition = isReadBack && before.some((id) => link.remote.partitions.has(id));
     if (isInPartition && parseEntry(entry.bytes).metadata.numMessagesInBatch !== undefined) return undefined;
     if (before.includes(segmentId)) return 'it is in this segment already';

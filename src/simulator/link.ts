@@ -1,7 +1,7 @@
 /** Simulates the replication of one topic to one remote: the processes that do it, and their faults. */
 import { comparePositions } from '../core/dedup/index.js';
 import { formatSourcePosition, parseEntry, type SourcePosition } from '../core/entry/index.js';
-import type { SegmentOptions, StopReason } from '../core/replication/index.js';
+import type { SegmentOptions, SegmentReport, StopReason } from '../core/replication/index.js';
 import type { CursorRecord, RemoteSupport, Send, SendResult, StoredEntry } from '../ports/index.js';
 import type { VirtualClock } from '../testing/index.js';
 import { Claims } from './claims.js';
@@ -10,7 +10,9 @@ import { Countdown } from './countdown.js';
 import type { Direction, OnceFault, ReplicatorProcess, World } from './direction.js';
 import { type Incidents, LinkChecks } from './link-checks.js';
 import type { SegmentLog } from './log.js';
+import { LossChecks } from './loss-checks.js';
 import type { Process } from './process.js';
+import { Quota } from './quota.js';
 import type { Topic } from './topic.js';
 import type { Refusal, SourceEntry } from './truth.js';
 import { Worker } from './worker.js';
@@ -26,7 +28,10 @@ const OPTIONS = {
   chunkExpiryMs: 1_500,
 };
 
-export class Link implements Direction {
+/** How long lanes stay open without entries. With undefined, the pin cannot be released, and lanes never close. */
+const REST_MS = [undefined, 20, 150, 20, 1_000];
+
+export class SimulatedDirection implements Direction {
   /** The running replicator processes, newest first. */
   workers: Worker[] = [];
   /** Queue of errors to inject as the remote's results for the next sends. */
@@ -48,8 +53,12 @@ export class Link implements Direction {
     clocks: [{ sinceMs: 0, aheadMs: 0 }],
   };
   readonly claims = new Claims();
+  readonly quota: Quota = new Quota(this);
   readonly errors = new Countdown(() => this.count('replicatorPortThrew'));
   readonly checks: LinkChecks;
+  readonly losses: LossChecks = new LossChecks(this, (process) =>
+    this.isShared ? this.incidents.hasLostClaim : process !== this.present || this.incidents.hasOldWritten,
+  );
   readonly supports: RemoteSupport;
   readonly options: SegmentOptions;
 
@@ -58,9 +67,11 @@ export class Link implements Direction {
     readonly source: Topic,
     readonly remote: Topic,
   ) {
-    const { remotes, failStop, ttlMs } = world.schedule;
+    const { remotes, failStop, ttlMs, seed } = world.schedule;
     this.supports = { dedup: remotes, failStop };
-    this.options = { ...OPTIONS, ttlMs, codecs: world.codecs };
+    const restMs = remotes === 'readBack' ? REST_MS[Math.abs(seed) % REST_MS.length] : undefined;
+    this.options = { ...OPTIONS, ttlMs, restMs, codecs: world.codecs };
+    if (restMs !== undefined) remote.released.add(source.cluster);
     this.checks = new LinkChecks(this, world.truth, this.incidents, (process) => process === this.present);
   }
 
@@ -205,14 +216,16 @@ export class Link implements Direction {
   skipHeld(): void {
     for (const worker of this.workers) {
       for (const { segmentId, held } of worker.replicator.status().segments) {
-        if (held !== undefined) this.skip(worker, segmentId, held.position);
+        if (held !== undefined) this.skip(worker, segmentId, held);
       }
     }
   }
 
-  private skip(worker: Worker, segmentId: number, position: SourcePosition): void {
+  private skip(worker: Worker, segmentId: number, { position, reason }: NonNullable<SegmentReport['held']>): void {
     const entry = this.world.truth.at(this.source.cluster, position);
     if (entry === undefined) return;
+    // A refusal that was lifted must not need an operator.
+    if (reason === 'rejected' && !entry.refusedBy.has(this.remote.cluster)) return this.count('refusalLifted');
     if (!entry.excused.has(this.remote.cluster)) this.count('skipped');
     entry.excused.set(this.remote.cluster, 'skipped');
     if (worker.replicator.skip(segmentId, position)) return;
@@ -238,7 +251,10 @@ export class Link implements Direction {
     if (reason === 'pinLost') {
       const { records } = this.source.toward(this.remote.cluster);
       const record = records.get(segmentId);
-      if (record !== undefined) records.set(segmentId, { ...record, checkpoints: new Map() });
+      if (record !== undefined) {
+        const { readBack: _, ...rest } = record;
+        records.set(segmentId, { ...rest, checkpoints: new Map() });
+      }
       this.incidents.hasLostCheckpoints = true;
     }
     this.count(`mended ${reason}`);

@@ -21,6 +21,8 @@ export class SegmentLog {
   readonly waiting = new Set<() => void>();
   /** The number of entries that were deleted from the start of the segment. */
   trimmed = 0;
+  /** The oldest ledger that exists, if the source deletes whole ledgers. */
+  firstLedgerId: bigint;
   private ledgerId: bigint;
   private entryId = 0n;
 
@@ -31,13 +33,18 @@ export class SegmentLog {
     private readonly nextLedger: () => bigint,
   ) {
     this.ledgerId = nextLedger();
+    this.firstLedgerId = this.ledgerId;
+  }
+
+  /** Begins a new ledger, and returns its id. */
+  roll(): bigint {
+    this.ledgerId = this.nextLedger();
+    this.entryId = 0n;
+    return this.ledgerId;
   }
 
   append(bytes: Uint8Array, rollsLedger: boolean): SourcePosition {
-    if (rollsLedger) {
-      this.ledgerId = this.nextLedger();
-      this.entryId = 0n;
-    }
+    if (rollsLedger) this.roll();
     const position = { ledgerId: this.ledgerId, entryId: this.entryId++ };
     this.entries.push({ position, bytes });
     this.wake();

@@ -1,5 +1,5 @@
 /**
- * Checks the field `completeTo` of sends; see R6 (chunks). While a chunked message is incomplete on a remote segment, this field
+ * Checks the field `completeTo` of sends. While a chunked message is incomplete on a remote segment, this field
  * holds the source position before its first chunk. If the remote segment is sealed then, the whole message is resent to the
  * child segments. The children inherit the dedup state only up to `completeTo`, so that they do not drop the resent chunks as
  * duplicates. As an accepted side effect, other entries after `completeTo` can be stored twice.

@@ -1,10 +1,11 @@
 /** Simulates the remote topic for a process that replicates to it. */
-import { comparePositions, producerKey, type SegmentIdentity } from '../core/dedup/index.js';
-import { encodeMessage, formatSourcePosition, joinBuffers, type SourcePosition } from '../core/entry/index.js';
-import type { OpenResult, RemoteTopic, SendResult, StoredEntry } from '../ports/index.js';
-import { Connection } from './connection.js';
+import { producerKey, type SegmentIdentity } from '../core/dedup/index.js';
+import { encodeMessage, joinBuffers, type SourcePosition } from '../core/entry/index.js';
+import type { OpenResult, RemoteTopic, StoredEntry } from '../ports/index.js';
+import { Connection, type Sender } from './connection.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
 import { followLayout, KnownTopic } from './layout-stream.js';
+import { createPin, pinPort } from './pin-port.js';
 import { Outage } from './process.js';
 
 const BARRIER = joinBuffers(
@@ -20,14 +21,23 @@ const PIECE = 5;
 
 export function remotePort(link: Direction, process: ReplicatorProcess): RemoteTopic {
   const { source, remote, supports } = link;
-  const pins = remote.pin(source.cluster);
   const known = new KnownTopic(remote);
+  const { pin, hold } = pinPort(link, process, known);
   return {
     cluster: remote.cluster,
     maxEntryBytes: MAX_ENTRY_BYTES,
     supports,
     layouts: (signal) => followLayout(process, remote, () => known.seen().remoteLayout(), signal),
-    open: (from, segmentId, onResult) => open(link, process, known, from, segmentId, onResult),
+    async open(from, segmentId, onResult) {
+      const onClose = await hold();
+      let result: OpenResult | undefined;
+      try {
+        result = await open(link, process, known, from, segmentId, { onResult, onClose });
+        return result;
+      } finally {
+        if (result?.type !== 'opened') onClose();
+      }
+    },
     watermark: (from, segmentId) =>
       process.call('watermark', () => {
         if (link.fails('recoverFails')) return { type: 'unavailable', reason: 'no answer' } as const;
@@ -36,29 +46,12 @@ export function remotePort(link: Direction, process: ReplicatorProcess): RemoteT
         const watermark = log.window.handedOn(producerKey(source.cluster, from));
         return { type: 'known', ...(watermark === undefined ? {} : { watermark }) } as const;
       }),
-    readBack: (segmentId, { after, through }) => readBack(link, process, segmentId, after, through),
-    ...(supports.dedup === 'window'
-      ? {}
-      : {
-          pin: {
-            position: (segmentId) => process.call('pinPosition', () => pins.get(segmentId)),
-            end: (segmentId) => process.call('pinEnd', () => remote.logs.get(segmentId)?.lastPosition),
-            move: (segmentId, position) => {
-              const isSameTopic = known.request();
-              return process.call('movePin', () => {
-                if (!isSameTopic()) throw new Outage('the topic was deleted');
-                if (!remote.logs.has(segmentId)) throw new Outage(`segment ${segmentId} does not exist`);
-                // The pin is a subscription, so it can only move forward.
-                const before = pins.get(segmentId);
-                if (before !== undefined && comparePositions(position, before) <= 0) return;
-                pins.set(segmentId, position);
-                link.trace(() => `${process.name} moves the pin of ${segmentId} to ${formatSourcePosition(position)}`);
-                link.count('pinMoved');
-              });
-            },
-            remove: () => process.call('removePin', () => pins.clear()),
-          },
-        }),
+    readBack: (segmentId, { after, through }, signal) => {
+      const log = remote.logs.get(segmentId);
+      if (log !== undefined && process.isAlive && !signal.aborted) link.checks.readingBack(process, log, after);
+      return readBack(link, process, segmentId, after, through);
+    },
+    ...(supports.dedup === 'window' ? {} : { pin }),
   };
 }
 
@@ -68,7 +61,7 @@ async function open(
   known: KnownTopic,
   from: SegmentIdentity,
   segmentId: number,
-  onResult: (result: SendResult) => void,
+  sender: Sender,
 ): Promise<OpenResult> {
   const { source, remote } = link;
   return process.call('open', (): OpenResult => {
@@ -82,11 +75,14 @@ async function open(
       return { type: 'unavailable', reason: `segment ${segmentId} belongs to a new topic` };
     }
     if (log === undefined || log.sealed) return { type: 'sealed', reason: 'the segment takes no more writes' };
+    createPin(link);
+    if (link.quota.refuses(log)) return { type: 'throttled', reason: 'the backlog exceeds the quota' };
     if (log.names.has(name)) {
       link.count('fenced');
       return { type: 'fenced', reason: `a producer ${name} is open` };
     }
-    const connection = new Connection(link, process, log, from.segmentId, name, BARRIER, onResult);
+    link.checks.opened(log, from.segmentId);
+    const connection = new Connection(link, process, log, from.segmentId, name, BARRIER, sender);
     if (!process.isAlive || link.fails('openAnswerLost')) {
       connection.abandon();
       throw new Outage('the remote did not answer');

@@ -2,8 +2,10 @@
 import { mergeSegments, rebucketSegment, rolloverSegments, type Segment, splitSegment } from '../core/layout/index.js';
 import { equalWidthSplits } from '../core/ring/index.js';
 import type { OnceFault } from './direction.js';
-import type { Link } from './link.js';
-import { cut, evict, forgetAcknowledgements, losePin, sealInFlight, stall, tear } from './link-faults.js';
+import { dropBacklog } from './drop-backlog.js';
+import { hasLedgers } from './ledgers.js';
+import type { SimulatedDirection } from './link.js';
+import { cut, evict, exceedQuota, forgetAcknowledgements, losePin, sealInFlight, stall, tear } from './link-faults.js';
 import type { EntryKind } from './producers.js';
 import type { ReplicationWorld } from './replication-world.js';
 
@@ -31,7 +33,7 @@ export const WRITES: { readonly [kind in EntryKind]: number } = {
 
 interface Event {
   readonly world: ReplicationWorld;
-  readonly link: Link;
+  readonly link: SimulatedDirection;
   /** Selects the affected cluster: an index modulo the number of clusters. */
   readonly at: number;
   /** A random number that selects the segment or entry that the event affects. */
@@ -113,9 +115,11 @@ export const FAULTS = {
     sealInFlight(link, pick, (id) => replaceSegment(world, link, id, pick)),
   ),
   tear: kind(7, ({ world, link }) => tear(link, () => world.coarsen(world.topics.indexOf(link.remote)))),
-  // Kills all replicator processes, and changes the remote's layout before their replacements start.
-  outage: kind(4, ({ world, link }) => {
+  // Kills all replicator processes, and changes the remote's layout before their replacements start. A source with ledgers
+  // may drop its backlog meanwhile.
+  outage: kind(4, ({ world, link, pick }) => {
     link.replaceAll();
+    if (hasLedgers(world.schedule) && pick % 3 !== 0) dropBacklog(world, link, pick);
     world.mergeAndPrune(world.topics.indexOf(link.remote));
   }),
   refuse: kind(4, ({ link, pick }) => link.refusals.push({ type: picked(REFUSALS, pick), reason: 'refused' })),
@@ -126,8 +130,12 @@ export const FAULTS = {
   pause: kind(1, ({ link }) => link.setPaused(true)),
   resume: kind(2, ({ link }) => link.setPaused(false)),
   reject: kind(1, ({ link, pick }) => link.poison(pick, pick % 3 === 0 ? 'tooLarge' : 'rejected')),
+  lift: kind(1, ({ link }) => link.cure()),
+  quota: kind(3, ({ link, pick }) => exceedQuota(link, pick)),
   skip: kind(1, ({ link }) => link.skipHeld()),
-  evict: kind(1, ({ world, link, pick }) => evict(link, world.truth, pick)),
+  evict: kind(1, ({ world, link, pick }) =>
+    hasLedgers(world.schedule) && pick % 4 !== 1 ? dropBacklog(world, link, pick) : evict(link, world.truth, pick),
+  ),
   clock: kind(1, ({ link, pick }) => link.jump(clockStep(pick))),
   forgetAcks: kind(1, ({ link, pick }) => forgetAcknowledgements(link, pick)),
   losePin: kind(1, ({ link, pick }) => losePin(link, pick)),
@@ -154,7 +162,12 @@ export function happen(
 }
 
 /** Seals an active segment of the remote by a split, a merge, or a new segment with the same range. */
-function replaceSegment(world: ReplicationWorld, { remote }: Link, segmentId: number, pick: number): void {
+function replaceSegment(
+  world: ReplicationWorld,
+  { remote }: SimulatedDirection,
+  segmentId: number,
+  pick: number,
+): void {
   world.change(world.topics.indexOf(remote), 'sealInFlight', (layout, nowMs) => {
     if (layout.segments.get(segmentId)?.state !== 'active') return layout;
     if (layout.active.length <= MAX_SEGMENTS && pick % 3 === 0) return splitSegment(layout, segmentId, { nowMs });

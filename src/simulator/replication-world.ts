@@ -19,7 +19,8 @@ import { seededRandom } from '../testing/index.js';
 import { BrokenInvariant } from './broken-invariant.js';
 import { isClassic, legacyLayout, migratedLayout } from './classic-layouts.js';
 import type { World } from './direction.js';
-import { Link } from './link.js';
+import { endLedger, hasLedgers } from './ledgers.js';
+import { SimulatedDirection } from './link.js';
 import { type EntryKind, LocalProducers } from './producers.js';
 import type { SimulationSchedule, SimulationSettings } from './schedule.js';
 import { Timeline } from './timeline.js';
@@ -39,7 +40,7 @@ export abstract class ReplicationWorld implements World {
   readonly codecs: Codecs;
   readonly timeline: Timeline;
   readonly topics: readonly Topic[];
-  readonly links: readonly Link[];
+  readonly links: readonly SimulatedDirection[];
   readonly truth: Truth;
   readonly counts = new Map<string, number>();
   private readonly producers: readonly LocalProducers[];
@@ -68,7 +69,9 @@ export abstract class ReplicationWorld implements World {
       return new Topic(NAMES[i] as string, i === classic ? legacyLayout(count, nowMs) : createLayout(options));
     });
     const sources = directions === 'all' ? this.topics : this.topics.slice(0, 1);
-    this.links = sources.flatMap((source) => this.othersOf(source).map((remote) => new Link(this, source, remote)));
+    this.links = sources.flatMap((source) =>
+      this.othersOf(source).map((remote) => new SimulatedDirection(this, source, remote)),
+    );
     this.producers = this.topics.map((topic) => {
       const remotes = this.othersOf(topic).map(({ cluster }) => cluster);
       return new LocalProducers(this, topic, remotes);
@@ -172,7 +175,12 @@ export abstract class ReplicationWorld implements World {
   /** Deletes the entries that no replicator has to read any more. */
   trim(cluster: number): void {
     const topic = this.topicAt(cluster);
+    const [link] = this.outgoing(topic);
     for (const log of topic.logs.values()) {
+      if (link !== undefined && hasLedgers(this.schedule)) {
+        if (!log.sealed) endLedger(this, link, log);
+        continue;
+      }
       const places = [
         ...this.outgoing(topic).map(({ remote }) => topic.toward(remote.cluster).acknowledged.get(log.segmentId)),
         ...this.pinned(topic).map(({ source }) => topic.pin(source.cluster).get(log.segmentId)),
@@ -248,12 +256,15 @@ export abstract class ReplicationWorld implements World {
       const nowMs = this.createdAtMs - (isRebuilt && this.random() < 0.5 ? HOUR_MS : 0);
       topic.recreate(createLayout({ segments, nowMs }), isRebuilt);
     }
-    for (const link of links) link.checks.recreated();
+    for (const { checks, losses } of links) {
+      checks.recreated();
+      losses.recreated();
+    }
     for (const cluster of clusters) this.producers[cluster % this.producers.length]?.recreated();
   }
 
   /** Checks that all entries of a segment have arrived on the remote, except for those that the remote does not need. */
-  checkDelivered(link: Link, segmentId: number): void {
+  checkDelivered(link: SimulatedDirection, segmentId: number): void {
     for (const entry of this.truth.inSegment(link.source.cluster, segmentId)) {
       const owed = link.checks.owes(entry);
       if (owed !== undefined) throw new BrokenInvariant(`loss: segment ${segmentId} of ${link.name}: ${owed}`);
@@ -271,12 +282,14 @@ export abstract class ReplicationWorld implements World {
     return this.topics.filter((other) => other !== topic);
   }
 
-  private outgoing(topic: Topic): Link[] {
+  private outgoing(topic: Topic): SimulatedDirection[] {
     return this.links.filter(({ source }) => source === topic);
   }
 
-  private pinned(topic: Topic): Link[] {
-    return this.links.filter(({ remote, supports }) => remote === topic && supports.dedup === 'readBack');
+  private pinned(topic: Topic): SimulatedDirection[] {
+    return this.links.filter(({ source, remote, supports }) => {
+      return remote === topic && supports.dedup === 'readBack' && !topic.released.has(source.cluster);
+    });
   }
 
   topicAt(cluster: number): Topic {
@@ -287,7 +300,7 @@ export abstract class ReplicationWorld implements World {
     return this.topics.find((topic) => topic.cluster === cluster);
   }
 
-  private linkOf({ entry, remote }: Repeat): Link {
+  private linkOf({ entry, remote }: Repeat): SimulatedDirection {
     const link = this.links.find((one) => one.source.cluster === entry.cluster && one.remote.cluster === remote);
     if (link === undefined) throw new Error(`no link from ${entry.cluster} to ${remote}`);
     return link;

@@ -1,7 +1,7 @@
 /** Ends a simulation of replicators: waits until everything is replicated, and checks the final state. */
 import { equalShapes, shapeOf } from '../core/layout/index.js';
 import { BrokenInvariant } from './broken-invariant.js';
-import type { Link } from './link.js';
+import type { SimulatedDirection } from './link.js';
 import type { ReplicationWorld } from './replication-world.js';
 import { isRecordOf, type Topic } from './topic.js';
 
@@ -36,6 +36,14 @@ export async function settle(world: ReplicationWorld): Promise<void> {
 export function checkComplete(world: ReplicationWorld): void {
   for (const link of world.links) {
     for (const { segmentId } of link.source.layout.segments.values()) world.checkDelivered(link, segmentId);
+  }
+}
+
+/** Checks that each message which the source has discarded, and which the remote lacks, was reported as lost. */
+export function checkReported({ links }: ReplicationWorld): void {
+  for (const link of links) {
+    const lost = link.losses.unreported((entry) => link.checks.lacks(entry));
+    if (lost !== undefined) throw new BrokenInvariant(`reports: ${link.name} has lost ${lost} without a report`);
   }
 }
 
@@ -82,7 +90,7 @@ export async function collectGarbage(world: ReplicationWorld): Promise<void> {
  * True if the remote has caught up with the source. The optional map `lengths` limits the check to the first n entries of each
  * segment; sealed segments then need not be drained.
  */
-export function isSettled({ source, remote }: Link, lengths?: ReadonlyMap<number, number>): boolean {
+export function isSettled({ source, remote }: SimulatedDirection, lengths?: ReadonlyMap<number, number>): boolean {
   const { records } = source.toward(remote.cluster);
   for (const segment of source.layout.segments.values()) {
     const { segmentId, state } = segment;
@@ -99,7 +107,7 @@ export function isSettled({ source, remote }: Link, lengths?: ReadonlyMap<number
   return true;
 }
 
-function describe({ name, workers }: Link): string {
+function describe({ name, workers }: SimulatedDirection): string {
   const waits = workers.flatMap((worker) => {
     const { failure = '', segments } = worker.replicator.status();
     const open = segments.filter(({ state }) => state !== 'drained');
@@ -115,8 +123,8 @@ function firstSealed({ cluster, layout }: Topic): string | undefined {
   return sealed === undefined ? undefined : `sealed segment ${sealed.segmentId} of ${cluster}`;
 }
 
-function firstPinned({ source, remote, supports }: Link): string | undefined {
-  if (supports.dedup === 'window') return undefined;
+function firstPinned({ source, remote, supports }: SimulatedDirection): string | undefined {
+  if (supports.dedup === 'window' || remote.released.has(source.cluster)) return undefined;
   const pins = remote.pin(source.cluster);
   const log = [...remote.logs.values()].find((one) => one.indexAfter(pins.get(one.segmentId)) < one.entries.length);
   return log && `the last entry of segment ${log.segmentId} of ${remote.cluster}, pinned by ${source.cluster},`;

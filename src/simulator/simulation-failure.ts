@@ -9,7 +9,7 @@ export interface SimulationFailure {
   readonly seed: number;
   /**
    * The invariant that was broken: `loss`, `order`, `affinity`, `loops`, `duplicates`, `verbatim`, `cursor`, `drained`,
-   * `checkpoint`, `budget`, `progress`, `garbage`, `convergence`, `theorem` or `ids`; `error` if production code has thrown.
+   * `checkpoint`, `reading`, `budget`, `progress`, `garbage`, `convergence`, `theorem` or `ids`; `error` if production code has thrown.
    */
   readonly invariant: string;
   readonly message: string;

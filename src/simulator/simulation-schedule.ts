@@ -11,7 +11,8 @@ import {
 import { FreeWorld } from './free-world.js';
 import { CHANGES, FAULTS, type HappeningType, happen, WRITES } from './replication-happenings.js';
 import type { SimulationHappening, SimulationSchedule, SimulationSettings } from './schedule.js';
-import { checkVerbatim, collectGarbage } from './settling.js';
+import { checkReported, checkVerbatim, collectGarbage } from './settling.js';
+import { simulateSwitches } from './switching/index.js';
 
 /** Relative frequencies of the changes to a topic that bypass its layout controller. */
 const OUTSIDE_CHANGES = { split: 1, merge: 1, rebucket: 1, rollover: 1, sealEarly: 2, coarsen: 1, prune: 3, trim: 2 };
@@ -128,6 +129,8 @@ export async function runSimulation(
   await collectGarbage(world);
   // Pruning has changed the layouts, so wait for convergence again and repeat the final checks.
   await world.settle();
+  checkReported(world);
+  if (Math.abs(schedule.seed) % 16 === 2) await simulateSwitches(schedule.seed, (what) => world.count(what));
   return { counts: world.counts, steps: world.clock.steps };
 }
 

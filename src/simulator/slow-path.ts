@@ -14,7 +14,8 @@ const OPENINGS = 2;
 
 export class CheckedSlowPath extends SharedLimit {
   private readonly held = new Set<unknown>();
-  private openingsLeft = 0;
+  /** The bytes that the process may still decode under its present grants. */
+  private bytesLeft = 0;
   /** The remaining re-batching budget in bytes. Negative after an operation has overdrawn it. */
   private level = 0;
   private settledMs: number;
@@ -36,7 +37,7 @@ export class CheckedSlowPath extends SharedLimit {
 
   override release(key: unknown): void {
     this.held.delete(key);
-    if (this.held.size === 0) this.openingsLeft = 0;
+    if (this.held.size === 0) this.bytesLeft = 0;
     super.release(key);
   }
 
@@ -48,7 +49,7 @@ export class CheckedSlowPath extends SharedLimit {
         provider: codec.provider,
         compress: (input: Uint8Array) => codec.compress(input),
         decompress: (input: Uint8Array, size: number | undefined, limit: number) => {
-          this.opened();
+          this.opened(input.length);
           return codec.decompress(input, size, limit);
         },
       },
@@ -56,15 +57,16 @@ export class CheckedSlowPath extends SharedLimit {
     return Object.fromEntries(watched) as Codecs;
   }
 
-  private opened(): void {
-    if (this.openingsLeft-- <= 0) this.host.broken('budget: a payload is opened without a grant');
+  private opened(bytes: number): void {
+    this.bytesLeft -= bytes;
+    if (this.bytesLeft < 0) this.host.broken('budget: a payload is opened without a grant');
   }
 
   private charge(key: unknown, bytes: number): void {
     const { bytesPerSecond, slots } = BUDGET;
     const nowMs = this.steady.now();
     this.host.count('opened');
-    this.openingsLeft += OPENINGS;
+    this.bytesLeft += OPENINGS * bytes;
     this.level = this.level + ((nowMs - this.settledMs) * bytesPerSecond) / 1_000;
     this.settledMs = nowMs;
     this.level = Math.min(this.level, (bytesPerSecond * SAVED_MS) / 1_000);

@@ -4,8 +4,11 @@ import { firstEntries } from '../core/replication/index.js';
 import type { EntryRead, EntrySource, SegmentClaim } from '../ports/index.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
 import { followLayout, KnownTopic } from './layout-stream.js';
+import { gapAfter, hasLedgers, shownPosition } from './ledgers.js';
 import type { SegmentLog } from './log.js';
 import { never, Outage } from './process.js';
+
+const DISCARDING = { cause: 'the source discards backlogs', beforeMs: Number.POSITIVE_INFINITY };
 
 export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySource {
   const { source, remote } = link;
@@ -21,7 +24,10 @@ export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySo
     layouts: (signal) => followLayout(process, source, () => known.seen().layout, signal),
     ...(link.isShared ? { claim: (segmentId, signal) => claim(link, process, segmentId, signal) } : {}),
     lastPosition: (segmentId) => process.call('lastPosition', () => logOf(segmentId).lastPosition),
-    acknowledged: (segmentId) => process.call('acknowledged', () => acknowledged.get(segmentId)),
+    acknowledged: (segmentId) => process.call('acknowledged', () => shownPosition(acknowledged.get(segmentId))),
+    ...(hasLedgers(link.world.schedule) && {
+      discardRules: () => process.call('discardRules', () => (link.losses.hasDiscarded ? [DISCARDING] : [])),
+    }),
     backlog: (segmentId) =>
       process.call('backlog', () => {
         const log = logOf(segmentId);
@@ -62,7 +68,7 @@ function read(
   known: KnownTopic,
   segmentId: number,
   after: SourcePosition | undefined,
-  { signal, ...limits }: Parameters<EntrySource['read']>[2],
+  { signal, reportsGaps, ...limits }: Parameters<EntrySource['read']>[2],
 ): Promise<EntryRead> {
   if (!process.begins('read')) return never();
   const isSameTopic = known.request();
@@ -72,6 +78,8 @@ function read(
       if (!process.isAlive || signal.aborted) return reject(signal.reason);
       const log = link.source.logs.get(segmentId);
       if (log === undefined || !isSameTopic() || link.fails('readFails')) return fail();
+      const gap = reportsGaps && hasLedgers(link.world.schedule) ? gapAfter(log, after) : undefined;
+      if (gap !== undefined) return process.later(() => resolve({ entries: [], ended: false, gap }));
       const from = Math.max(log.indexAfter(after), log.trimmed);
       if (from >= log.entries.length && !log.sealed) return log.waiting.add(() => process.later(serve));
       const entries = firstEntries(log.entries.slice(from, from + limits.maxEntries), limits);

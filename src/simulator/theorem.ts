@@ -87,7 +87,7 @@ function union(lists: readonly (readonly number[])[]): number[] {
 
 /**
  * Gives each segment the smallest number of equal-width buckets that preserves all its bucket boundaries, because a Pulsar broker
- * supports only equal-width buckets. See C22 (operation plans).
+ * supports only equal-width buckets.
  */
 function rounded(shape: Shape): Shape {
   return {

@@ -31,6 +31,8 @@ export class Topic {
   readonly remotes = new Map<string, RemoteState>();
   /** The position of each pin, by source cluster and segment. */
   readonly pins = new Map<string, Map<number, SourcePosition>>();
+  /** The source clusters whose pins do not exist at the moment. */
+  readonly released = new Set<string>();
   /** One-shot callbacks that run at the next layout change. */
   readonly watchers = new Set<() => void>();
   /** The number of times that the topic was deleted and recreated. */

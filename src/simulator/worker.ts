@@ -35,6 +35,8 @@ export class Worker extends Process implements ReplicatorProcess {
     super(link, id);
     const slowPath = new CheckedSlowPath(this.clock, link);
     const pinDelayMs = 1 + Math.floor(seededRandom(link.world.schedule.seed + id)() * MAX_PIN_DELAY_MS);
+    // A read-back opens the parts that it finds outside the budget, to match them with their originals.
+    const codecs = link.supports.dedup === 'window' ? slowPath.watch(link.options.codecs) : link.options.codecs;
     this.replicator = createReplicator(
       {
         source: sourcePort(link, this),
@@ -44,7 +46,7 @@ export class Worker extends Process implements ReplicatorProcess {
         clock: this.clock,
         random: { next: () => link.random() },
       },
-      { ...PERIODS, pinDelayMs, ...link.options, codecs: slowPath.watch(link.options.codecs) },
+      { ...PERIODS, pinDelayMs, ...link.options, codecs },
     );
     void this.watch();
     if (link.isPaused) this.replicator.pause();
@@ -77,6 +79,10 @@ export class Worker extends Process implements ReplicatorProcess {
       const reason = messageOf(event.error);
       link.broken(`${reason.startsWith('a send at') ? 'order' : 'error'}: ${this.name}: ${reason}`);
     } else if (event.type === 'stoppedBy') link.checks.stopped(this, event);
+    else if (event.type === 'lostAtSource') {
+      const { from, ...report } = event;
+      link.losses.reported(this, { ...report, ...(from && { from }), certainty: 'certain' });
+    } else if (event.type === 'possiblyLostAtSource') link.losses.reported(this, { ...event, certainty: 'possible' });
     else if (event.type === 'chunksGivenUp') link.checks.givenUp(this, event);
   }
 }

@@ -6,6 +6,7 @@ import type { DedupSnapshot } from '../core/dedup/index.js';
 import { joinBuffers } from '../core/entry/index.js';
 import type { CopyStore } from '../ports/index.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
+import { failEachStep, type Racing, raceEachStep, type StepSetup } from './steps.js';
 import {
   check,
   checkEqual,
@@ -14,11 +15,15 @@ import {
   type RegisterTest,
   rejects,
   type SuiteSetup,
+  skip,
   testsOf,
 } from './suite/index.js';
 
 /** A fresh topic with at least one active segment and no entries. */
-export interface CopyStoreSetup extends SuiteSetup, Pick<RemoteTopicSetup, 'stored' | 'split' | 'failNextWrite'> {
+export interface CopyStoreSetup
+  extends SuiteSetup,
+    StepSetup,
+    Pick<RemoteTopicSetup, 'stored' | 'split' | 'failNextWrite'> {
   readonly copies: CopyStore;
   /** Opens the same topic again, as another process does after this one has crashed. */
   reopen(): Promise<CopyStore> | CopyStore;
@@ -83,10 +88,88 @@ export function testCopyStore(setup: CopyStoreFactory, test: RegisterTest): void
     const expected = { sealed: true, bodies: '7:1', window: windowUpTo('7:1') };
     await checkStored(made, segmentId, expected, 'after a write to the sealed segment');
   });
+
+  for (const method of ['store', 'update'] as const) {
+    it(
+      `if any statement of \`${method}\` fails, entries and dedup state are stored together or not at all`,
+      failEachStep(async (made, failing) => {
+        const { copies, stored } = made;
+        const [segmentId, write] = [await activeSegment(copies), writeOf(copies, method)];
+        await write(segmentId, [entryOf('7:1')], windowUpTo('7:1'));
+        const outcome = await failing(() => write(segmentId, [entryOf('7:2'), entryOf('7:3')], windowUpTo('7:3')));
+        const isStored = outcome !== undefined || bodiesOf(await stored(segmentId)) !== '7:1';
+        const [bodies, window] = isStored ? ['7:1 7:2 7:3', windowUpTo('7:3')] : ['7:1', windowUpTo('7:1')];
+        await checkStored(
+          made,
+          segmentId,
+          { sealed: false, bodies, window },
+          'after a write of which one statement has failed',
+        );
+      }),
+    );
+
+    it(
+      `if a split runs between any two statements of \`${method}\`, the entry is stored and inherited, or refused`,
+      raceEachStep((made, racing) => checkRaceWithSplit(made, writeOf(made.copies, method), racing)),
+    );
+  }
+
+  it(
+    'if another process writes between any two statements of a split, the entry is stored and inherited, or refused',
+    raceEachStep(async (made, racing) => {
+      const write = writeOf(await made.reopen(), 'store');
+      await checkRaceWithSplit(made, write, (first, second) => racing(second, first).then(([b, a]) => [a, b]));
+    }),
+  );
+
+  it(
+    'concurrent calls of `update` in two processes each get the dedup state that the other has stored',
+    raceEachStep(async ({ copies, reopen, stored }, racing) => {
+      const [segmentId, other] = [await activeSegment(copies), await reopen()];
+      const storeOnce = (store: CopyStore) =>
+        updateOf(store)(segmentId, ({ producers }) => {
+          return { entries: producers.suite === undefined ? [entryOf('7:1')] : [], window: windowUpTo('7:1') };
+        });
+      await racing(
+        async () => storeOnce(copies),
+        () => storeOnce(other),
+      );
+      checkEqual(bodiesOf(await stored(segmentId)), '7:1', 'two processes do not store an entry exactly once');
+    }),
+  );
 }
 
+async function checkRaceWithSplit(made: CopyStoreSetup, write: CopyStore['store'], racing: Racing): Promise<void> {
+  const { copies, split, stored } = made;
+  const segmentId = await activeSegment(copies);
+  const splitAndRead = async () => {
+    await split(segmentId);
+    return bodiesOf(await stored(segmentId));
+  };
+  const [result, atSeal] = await racing(() => write(segmentId, [entryOf('7:1')], windowUpTo('7:1')), splitAndRead);
+  checkEqual(bodiesOf(await stored(segmentId)), atSeal, 'a sealed segment has taken an entry');
+  checkEqual(result, atSeal === '' ? 'sealed' : 'stored', 'a write that races a split has the wrong result');
+  const { childIds = [] } = (await layoutOf(copies)).segments.get(segmentId) ?? {};
+  for (const childId of childIds) {
+    const inherited = (await copies.segment(childId))?.window.producers.suite ?? '';
+    checkEqual(inherited, atSeal, 'a new segment does not inherit the last write to its parent');
+  }
+}
+
+function updateOf(copies: CopyStore): Required<CopyStore>['update'] {
+  return copies.update?.bind(copies) ?? skip('this store has no `update`, so only one process may receive entries');
+}
+
+function writeOf(copies: CopyStore, method: 'store' | 'update'): CopyStore['store'] {
+  if (method === 'store') return copies.store.bind(copies);
+  const update = updateOf(copies);
+  return (segmentId, entries, window) => update(segmentId, () => ({ entries, window }));
+}
+
+const layoutOf = (copies: CopyStore) => currentLayout((signal) => copies.layouts(signal));
+
 async function activeSegment(copies: CopyStore): Promise<number> {
-  const [segment] = (await currentLayout((signal) => copies.layouts(signal))).active;
+  const [segment] = (await layoutOf(copies)).active;
   check(segment !== undefined, 'the setup of this suite must have an active segment');
   return segment.segmentId;
 }

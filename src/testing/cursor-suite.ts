@@ -4,14 +4,17 @@
  */
 import { formatSourcePosition, parseSourcePosition } from '../core/entry/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
+import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import { check, checkEqual, needed, type RegisterTest, rejects, type SuiteSetup, testsOf } from './suite/index.js';
 
-export interface CursorStoreSetup extends SuiteSetup {
+export interface CursorStoreSetup extends SuiteSetup, StepSetup {
   readonly store: CursorStore;
   /** Opens the same store again, as another process does after this one has crashed. */
   reopen(): Promise<CursorStore> | CursorStore;
   /** Makes the next write fail, as if the disk were full. */
   readonly failNextWrite?: () => Promise<void> | void;
+  /** Opens the store of the same topic for another remote cluster. */
+  readonly otherRemote?: () => Promise<CursorStore> | CursorStore;
 }
 
 /** Creates a fresh store for one test. */
@@ -125,6 +128,42 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
     checkEqual(sessions[0], 8, 'of concurrent writes, the one with the newest session is not stored');
     checkEqual(settledOf(loaded.get(1)), '7:8', 'a record mixes the fields of two writes');
   });
+
+  it('the cursors of two remote clusters are independent', async ({ store, otherRemote }) => {
+    const other = await needed(otherRemote, 'otherRemote')();
+    await write(store, { 1: record(5, '7:5'), 2: record(5) });
+    await checkStored(other, {}, 'a remote cluster loads the cursors of another one');
+    check(
+      (await write(other, { 1: record(1, '7:1'), 2: undefined })).type === 'written',
+      'a remote is fenced by another',
+    );
+    await checkStored(store, { 1: record(5, '7:5'), 2: record(5) }, 'a remote cluster changes the cursors of another');
+  });
+
+  it(
+    'if any statement of a write fails, its records are stored completely or not at all',
+    failEachStep(async ({ store, reopen }, failing) => {
+      const before = { 1: record(1, '7:1'), 3: record(1) };
+      const after = { 1: record(1, '7:2'), 2: record(1), 3: undefined };
+      await write(store, before);
+      const outcome = await failing(() => write(store, after));
+      const other = await reopen();
+      const isStored = outcome !== undefined || (await other.load()).has(2);
+      await checkStored(other, isStored ? after : before, 'a failed write has stored some of its records');
+    }),
+  );
+
+  it(
+    'an older session cannot overwrite a newer one that writes between two of its statements',
+    raceEachStep(async ({ store, reopen }, racing) => {
+      const other = await reopen();
+      await racing(
+        () => write(store, { 1: record(1) }),
+        () => write(other, { 1: record(2) }),
+      );
+      await checkStored(other, { 1: record(2) }, 'an older session has overwritten a newer one');
+    }),
+  );
 }
 
 const RECORDS: Changes = {

@@ -4,13 +4,14 @@
  *
  * @packageDocumentation
  */
-export * from './clock-suite.js';
-export * from './copy-suite.js';
-export * from './cursor-suite.js';
-export * from './cursor-values.js';
-export * from './entries.js';
-export * from './layout-changes.js';
-export * from './layout-suites.js';
+export { type ClockFactory, type ClockSetup, type RandomFactory, testClock, testRandom } from './clock-suite.js';
+export { type CopyStoreFactory, type CopyStoreSetup, testCopyStore } from './copy-suite.js';
+export { type CursorStoreFactory, type CursorStoreSetup, testCursorStore } from './cursor-suite.js';
+export { arbCursorRecord } from './cursor-values.js';
+export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
+export { arbEntry } from './entries.js';
+export { layoutChanges } from './layout-changes.js';
+export { type LayoutHostFactory, type LayoutHostSetup, testLayoutStore, testSegmentHost } from './layout-suites.js';
 export {
   arbBucketSplits,
   arbLayout,
@@ -22,16 +23,34 @@ export {
   layoutAfter,
   type ShapeArbitraryOptions,
 } from './layouts.js';
-export * from './load-source-suite.js';
-export * from './locked-subscription-suite.js';
-export * from './lossy-network.js';
-export * from './peer-states.js';
-export * from './peer-suite.js';
-export * from './positions.js';
+export { type LoadSourceFactory, type LoadSourceSetup, testLoadSource } from './load-source-suite.js';
+export {
+  type LockedSubscriptionFactory,
+  type LockedSubscriptionSetup,
+  testLockedSubscription,
+} from './locked-subscription-suite.js';
+export {
+  type LinkFaults,
+  LossyNetwork,
+  type LossyNetworkOptions,
+  NO_FAULTS,
+  seededRandom,
+  type Transit,
+} from './lossy-network.js';
+export { arbCaps, arbColdMarks, arbPeerState, type PeerStateArbitraryOptions } from './peer-states.js';
+export { type PeerChannelFactory, type PeerChannelSetup, testPeerChannel } from './peer-suite.js';
+export { arbSourcePosition, type PositionOptions } from './positions.js';
 export type { RemoteTopicFactory, RemoteTopicSetup } from './remote-lane.js';
-export * from './remote-suite.js';
-export * from './schema-suite.js';
-export * from './source-suite.js';
+export { testRemoteTopic } from './remote-suite.js';
+export {
+  type SchemaTranslatorFactory,
+  type SchemaTranslatorSetup,
+  type SourceSchema,
+  testSchemaTranslator,
+} from './schema-suite.js';
+export { type EntrySourceFactory, type EntrySourceSetup, testEntrySource } from './source-suite.js';
+export type { StepSetup } from './steps.js';
+export { type BrokerStorageFactory, type BrokerStorageSetup, testBrokerStorage } from './storage-suite.js';
 export type { RegisterTest, SuiteSetup } from './suite/index.js';
-export * from './topic-admin-suite.js';
-export * from './virtual-clock.js';
+export { type TopicAdminFactory, type TopicAdminSetup, testTopicAdmin } from './topic-admin-suite.js';
+export { VirtualClock } from './virtual-clock.js';

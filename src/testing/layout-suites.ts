@@ -13,6 +13,7 @@ import {
   splitSegment,
 } from '../core/layout/index.js';
 import type { LayoutHost } from '../ports/index.js';
+import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {
   check,
   checkEqual,
@@ -25,13 +26,17 @@ import {
 } from './suite/index.js';
 
 /** The adapters of a fresh topic with at least one active segment that can be split. */
-export interface LayoutHostSetup<Host extends LayoutHost = LayoutHost> extends SuiteSetup {
+export interface LayoutHostSetup<Host extends LayoutHost = LayoutHost> extends SuiteSetup, StepSetup {
   readonly host: Host;
   /** Makes the next write of the layout fail, as if the disk were full. Only needed if isthmus writes the layout. */
   readonly failNextWrite?: () => Promise<void> | void;
+  /** Opens the same topic again, as another process does. */
+  readonly reopen?: () => Promise<Host> | Host;
 }
 
 export type LayoutHostFactory = () => Promise<LayoutHostSetup> | LayoutHostSetup;
+
+const NOT_ATOMIC = 'this host performs operations, and isthmus does not write its layout';
 
 /** Registers the tests of `LayoutStore`: loading, watching, and committing if isthmus writes the layout. */
 export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): void {
@@ -57,7 +62,7 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
   });
 
   it('of several concurrent commits on one epoch, exactly one succeeds', async ({ host }) => {
-    if (!isAtomic(host)) return skip('this host performs operations, and isthmus does not write its layout');
+    if (!isAtomic(host)) return skip(NOT_ATOMIC);
     const { store } = host;
     const before = await store.load();
     const next = split(before);
@@ -72,7 +77,7 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
 
   it('a commit that fails is not reported as committed, and changes the layout completely or not at all', async (made) => {
     const { host, failNextWrite } = made;
-    if (!isAtomic(host)) return skip('this host performs operations, and isthmus does not write its layout');
+    if (!isAtomic(host)) return skip(NOT_ATOMIC);
     const { store } = host;
     const before = await store.load();
     const next = split(before);
@@ -86,6 +91,56 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
     }
     checkSame(next, await store.load(), 'the loaded layout differs from the committed one');
   });
+
+  it('another process loads a changed layout, and sees which segments are sealed', async ({ host, reopen }) => {
+    const open = needed(reopen, 'reopen');
+    await change(host);
+    const layout = await host.store.load();
+    const { segmentId } = layout.active[0] as Segment;
+    if (isAtomic(host)) await host.segments.seal([segmentId]);
+    const other = await open();
+    checkSame(layout, await other.store.load(), 'another process does not load the changed layout');
+    if (!isAtomic(other)) return;
+    const listed = await other.segments.list();
+    check(
+      listed.some((one) => one.segmentId === segmentId && one.sealed),
+      'another process does not see a seal',
+    );
+  });
+
+  it(
+    'if any statement of a commit fails, the layout is stored completely or not at all',
+    failEachStep(async ({ host, reopen }, failing) => {
+      if (!isAtomic(host)) return skip(NOT_ATOMIC);
+      const { store } = host;
+      const before = await store.load();
+      const next = split(before);
+      const outcome = await failing(() => store.commit(before.epoch, next));
+      if (outcome?.result.type !== 'committed' && (await store.load()).epoch === before.epoch) {
+        checkSame(before, await store.load(), 'a failed commit has changed the layout');
+        checkEqual((await store.commit(before.epoch, next)).type, 'committed', 'a failed commit cannot be repeated');
+      }
+      const other = (await reopen?.()) ?? host;
+      checkSame(next, await other.store.load(), 'the loaded layout differs from the committed one');
+    }),
+  );
+
+  it(
+    'of two commits on one epoch, one succeeds, also if it runs between two statements of the other',
+    raceEachStep(async ({ host, reopen }, racing) => {
+      const other = (await reopen?.()) ?? host;
+      if (!isAtomic(host) || !isAtomic(other)) return skip(NOT_ATOMIC);
+      const before = await host.store.load();
+      const [own, rival] = [split(before), split(before, 1)];
+      const results = await racing(
+        () => host.store.commit(before.epoch, own),
+        () => other.store.commit(before.epoch, rival),
+      );
+      const [isOwn, isRival] = results.map(({ type }) => type === 'committed');
+      check(isOwn !== isRival, 'of two commits on one epoch, not exactly one succeeds');
+      checkSame(isOwn ? own : rival, await host.store.load(), 'the loaded layout differs from the committed one');
+    }),
+  );
 }
 
 /** Registers the tests of `SegmentHost`, whether it creates and seals single segments or performs whole layout operations. */
@@ -93,7 +148,7 @@ export function testSegmentHost(setup: LayoutHostFactory, test: RegisterTest): v
   const it = testsOf('SegmentHost', setup, test);
 
   it('segments can be sealed and created repeatedly, and a removed segment is not created again', async ({ host }) => {
-    if (!isAtomic(host)) return skip('this host performs operations, and isthmus does not write its layout');
+    if (!isAtomic(host)) return skip(NOT_ATOMIC);
     const { store, segments } = host;
     const before = await store.load();
     const next = split(before);
@@ -132,16 +187,17 @@ export function testSegmentHost(setup: LayoutHostFactory, test: RegisterTest): v
   });
 }
 
-function isAtomic(
-  host: LayoutHost,
-): host is Extract<LayoutHost, { segments: { supports: { atomicLayoutChange: true } } }> {
+type AtomicHost = Extract<LayoutHost, { segments: { supports: { atomicLayoutChange: true } } }>;
+
+function isAtomic(host: LayoutHost): host is AtomicHost {
   return host.segments.supports.atomicLayoutChange;
 }
 
-function split(layout: Layout): Layout {
+/** Splits the first segment. Two splits of one layout differ if `laterMs` does. */
+function split(layout: Layout, laterMs = 0): Layout {
   const [first] = layout.active;
   if (first === undefined) throw new IsthmusError('invalidArgument', 'the host in a suite needs an active segment');
-  return splitSegment(layout, first.segmentId, { nowMs: first.createdAtMs });
+  return splitSegment(layout, first.segmentId, { nowMs: first.createdAtMs + laterMs });
 }
 
 async function change(host: LayoutHost): Promise<void> {

@@ -31,7 +31,7 @@ export function arbPeerState(options: PeerStateArbitraryOptions = {}): fc.Arbitr
           coldMarks: arbColdMarks(shape, base),
           caps: arbCaps(),
           equalWidth: fc.boolean(),
-          protocolVersion: fc.integer({ min: 1, max: 3 }),
+          protocolVersion: fc.constant(1),
           sentAtMs: fc.integer({ min: 0, max: 2_000_000_000_000 }),
           receiverTerm: arbCount(),
         },

@@ -34,7 +34,7 @@ export function testPeerChannel(setup: PeerChannelFactory, test: RegisterTest): 
     );
   });
 
-  it('an error of one topic does not affect the others in the call (C17, several topics)', async (made) => {
+  it('an error of one topic does not affect the others in the call', async (made) => {
     const { channel, peer } = made;
     const error = { code: 'wrongTerm', message: 'the term is another' } as const;
     peer.errors.set('u', error);

@@ -1,5 +1,5 @@
 /** Helpers of the suites of `RemoteTopic`: open producers, send entries that contain their position, read results. */
-import type { SegmentIdentity } from '../core/dedup/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../core/dedup/index.js';
 import {
   encodeMessage,
   formatSourcePosition,
@@ -48,8 +48,8 @@ export interface RemoteTopicSetup extends SuiteSetup {
 export type RemoteTopicFactory = () => Promise<RemoteTopicSetup> | RemoteTopicSetup;
 
 /** The source segment whose entries the suites send. */
-export const SOURCE_SEGMENT: SegmentIdentity = { segmentId: 5, createdAtMs: 1 };
-export const OTHER_SEGMENT: SegmentIdentity = { segmentId: 6, createdAtMs: 1 };
+export const SOURCE_SEGMENT: SegmentIdentity = segmentIdentity(5, 1);
+export const OTHER_SEGMENT: SegmentIdentity = segmentIdentity(6, 1);
 
 /** The context of a `RemoteTopic` test: the setup, two active segments, and a function that opens producers. */
 export interface RemoteTest extends RemoteTopicSetup {

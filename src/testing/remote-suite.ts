@@ -38,7 +38,7 @@ export function testRemoteTopic(setup: RemoteTopicFactory, test: RegisterTest): 
     checkEqual(last.segments.get(segmentId)?.state, 'sealed', 'a layout lacks the sealed segments');
   });
 
-  it('only one producer can have a name on a segment, until it is closed (R14, one producer)', async (made) => {
+  it('only one producer can have a name on a segment, until it is closed', async (made) => {
     const { remote, another, segmentId, otherId, open } = made;
     const lane = await open(segmentId);
     for (const process of [remote, await another()]) {

@@ -5,28 +5,35 @@
 import { comparePositions } from '../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
 import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../ports/index.js';
+import { raceEachStep, type StepSetup } from './steps.js';
 import {
   check,
   checkEqual,
   checkLayouts,
   currentLayout,
   type Eventually,
+  needed,
   pause,
   type RegisterTest,
   rejects,
   type SuiteSetup,
   testsOf,
   type Watched,
+  type Work,
   watched,
 } from './suite/index.js';
 
 /** The source of a fresh topic with at least two active segments, but without entries and acknowledgements. */
-export interface EntrySourceSetup extends SuiteSetup {
+export interface EntrySourceSetup extends SuiteSetup, StepSetup {
   readonly source: EntrySource;
   /** Stores `count` entries of a few bytes each, one after the other. */
   append(segmentId: number, count: number): Promise<void> | void;
   /** Splits an active segment into two new ones, which seals the old one. */
   split(segmentId: number): Promise<void> | void;
+  /** Opens the same source again, as another process does. */
+  readonly reopen?: () => Promise<EntrySource> | EntrySource;
+  /** Opens the same topic as the source for another remote cluster. */
+  readonly otherRemote?: () => Promise<EntrySource> | EntrySource;
 }
 
 /** Creates a fresh source for one test. */
@@ -163,6 +170,64 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
       checkEqual(left, undefined, 'a released subscription still has an acknowledged position');
     }
   });
+
+  it('positions are ordered as numbers, also beyond ten entries', async (made) => {
+    const { source, reader, append, eventually, segmentId } = made;
+    await append(segmentId, 23);
+    const all = await reader.upTo(23, segmentId);
+    checkOrder(all);
+    const paged = await reader.upTo(23, segmentId, { ...PLENTY, maxEntries: 3 });
+    checkSame(paged, all, 'reads of three entries each do not return all entries');
+    check(isSame(await source.lastPosition(segmentId), all.at(-1)?.position), 'the last position is not the highest');
+    for (const { position } of all.slice(8, 12)) {
+      await source.acknowledge(segmentId, position);
+      await checkAcknowledged(source, segmentId, position, eventually);
+    }
+  });
+
+  it(
+    'a read does not report the end before an entry that was added just before the seal',
+    raceEachStep(async ({ reader, append, split, segmentId }, racing) => {
+      await append(segmentId, 1);
+      const addAndSeal = async () => {
+        await append(segmentId, 1);
+        await split(segmentId);
+      };
+      const [{ entries, ended }] = await racing(() => reader.read(segmentId, undefined), addAndSeal);
+      check(!ended || entries.length === 2, 'a read reports the end of a segment before its last entry');
+    }),
+  );
+
+  it('another process reads the same entries at the same positions, and sees the seal', async (made) => {
+    const { reader, append, split, eventually, segmentId } = made;
+    const reopen = needed(made.reopen, 'reopen');
+    await append(segmentId, 3);
+    const all = await reader.upTo(3, segmentId);
+    await split(segmentId);
+    const again = await new Reader(await reopen(), eventually).toEnd(segmentId);
+    checkSame(again, all, 'another process reads other entries');
+  });
+
+  it('the subscriptions of two remote clusters are independent', async (made) => {
+    const { source, reader, append, eventually, segmentId } = made;
+    const other = await needed(made.otherRemote, 'otherRemote')();
+    await currentLayout((signal) => other.layouts(signal));
+    await append(segmentId, 2);
+    const all = await reader.upTo(2, segmentId);
+    const [first, last] = all.map(({ position }) => position) as [SourcePosition, SourcePosition];
+    await source.acknowledge(segmentId, last);
+    await checkAcknowledged(source, segmentId, last, eventually);
+    checkEqual(await other.acknowledged(segmentId), undefined, 'the acknowledgement of one remote counts for another');
+    const found = await new Reader(other, eventually).upTo(2, segmentId);
+    checkSame(found, all, 'a remote cannot read the entries that another one has acknowledged');
+    await other.acknowledge(segmentId, first);
+    await checkAcknowledged(other, segmentId, first, eventually);
+    await source.release();
+    check(
+      isSame(await other.acknowledged(segmentId), first),
+      'the release of one remote removes the subscription of another',
+    );
+  });
 }
 
 /** The context of a test: the setup, a reader, and two active segments. */
@@ -175,15 +240,16 @@ interface SourceTest extends EntrySourceSetup {
 
 function sourceTestsOf(setup: EntrySourceFactory, test: RegisterTest) {
   const it = testsOf('EntrySource', setup, test);
-  return (title: string, work: (made: SourceTest) => Promise<void>) =>
-    it(title, async (made) => {
+  return (title: string, work: Work<SourceTest>) =>
+    it(title, async (made, round) => {
       const [first, second] = (await currentLayout((signal) => made.source.layouts(signal))).active;
       check(
         first !== undefined && second !== undefined,
         'the setup of this suite must have at least two active segments',
       );
       const reader = new Reader(made.source, made.eventually);
-      await work({ ...made, reader, segmentId: first.segmentId, otherId: second.segmentId });
+      const next = await work({ ...made, reader, segmentId: first.segmentId, otherId: second.segmentId }, round);
+      return next ?? undefined;
     });
 }
 

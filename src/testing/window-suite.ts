@@ -17,7 +17,7 @@ import { check, checkEqual, needed, type RegisterTest } from './suite/index.js';
 export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
 
-  it('a resent entry is recognised as a duplicate, even if another process resends it (R12, order)', async (made) => {
+  it('a resent entry is recognised as a duplicate, even if another process resends it', async (made) => {
     const { another, segmentId, open } = made;
     const lane = await open(segmentId);
     checkEqual(lane.watermark, undefined, 'a producer that never sent has a watermark');
@@ -32,7 +32,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     check(other === 'stored', `a send with the position of another source segment gets the result ${other}`);
   });
 
-  it('a send that names a predecessor that the remote has not stored is refused with `gap` (R12b, previous send)', async (made) => {
+  it('a send that names a predecessor that the remote has not stored is refused with `gap`', async (made) => {
     const { segmentId, open } = made;
     const lane = await open(segmentId);
     const gap = (await lane.judge(['7:2', { after: '7:1' }], ['7:3', { after: '7:2' }])).join(' ');
@@ -42,7 +42,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     await checkConsumed(made, segmentId, '7:1 7:2 7:3', 'entries are not stored when a lane resends them after a gap');
   });
 
-  it('if one part of an entry is already stored, sending the whole entry returns `partial` and stores nothing (R11, parts)', async (made) => {
+  it('if one part of an entry is already stored, sending the whole entry returns `partial` and stores nothing', async (made) => {
     const { remote, segmentId, open } = made;
     const lane = await open(segmentId);
     await lane.store(['7:3:16383', { lowestHash: 0x100 }]);
@@ -72,7 +72,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     check(type === 'pruned', `the watermark of a pruned segment is ${type}`);
   });
 
-  it('entries stored in a sealed segment are recognised as duplicates when resent to its child segments (R13, inherited dedup)', async (made) => {
+  it('entries stored in a sealed segment are recognised as duplicates when resent to its child segments', async (made) => {
     const { split, segmentId, open } = made;
     const lane = await open(segmentId);
     await lane.store(...chain(1, 2));
@@ -111,7 +111,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     check(first === 'stored', `${lost}: it is answered ${first}`);
   });
 
-  it('the watermark stays before an incomplete chunked message, but stored chunks are recognised as duplicates when resent (R6, chunks)', async (made) => {
+  it('the watermark stays before an incomplete chunked message, but stored chunks are recognised as duplicates when resent', async (made) => {
     const { remote, segmentId, open } = made;
     const lane = await open(segmentId);
     await lane.store(['7:1', { completeTo: null }]);
@@ -127,7 +127,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     checkEqual(await watermarkOf(remote, segmentId), '7:5', 'the watermark stays before a complete message');
   });
 
-  it('if a segment is sealed before a chunked message is complete, the segments that replace it accept the whole message (R6, chunks; R13, inherited dedup)', async (made) => {
+  it('if a segment is sealed before a chunked message is complete, the segments that replace it accept the whole message', async (made) => {
     const { remote, split, open } = made;
     for (const [i, segmentId] of [made.segmentId, made.otherId].entries()) {
       const completeTo = i === 0 ? '7:1' : null;

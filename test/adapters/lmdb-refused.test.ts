@@ -51,7 +51,7 @@ describe('errors of the embedded store', () => {
     const root = open(folder.path, { noSubdir: false, overlappingSync: false });
     await root.openDB('meta', { encoding: 'json' }).put('format', 2);
     await root.close();
-    await expect(openStore(folder.path)).rejects.toMatchObject(refused(/format 2.*reads format 1/));
+    await expect(openStore(folder.path)).rejects.toMatchObject(refused(/has version 2.*reads 1.*upgrade this process/));
   });
 
   it('a topic cannot be opened with a wrong cluster, name or option, and a new topic needs a layout', async () => {

@@ -1,4 +1,5 @@
 /** Runs the acceptance suites on the LMDB store. Each test uses a new folder. */
+import type { CursorStore } from 'isthmus';
 import type { LmdbTopic } from 'isthmus/adapters/lmdb';
 import {
   layoutChanges,
@@ -20,9 +21,11 @@ async function freshTopic() {
   return { folder, topic, teardown: () => folder.remove() };
 }
 
+const tablesOf = (topic: LmdbTopic) => (topic as unknown as { readonly state: TopicState }).state.environment.tables;
+
 /** Makes the next transaction that stores an entry throw. */
 function failNextWrite(topic: LmdbTopic): void {
-  const { entries } = (topic as unknown as { readonly state: TopicState }).state.environment.tables;
+  const { entries } = tablesOf(topic);
   const { putSync } = entries;
   entries.putSync = () => {
     entries.putSync = putSync;
@@ -30,20 +33,65 @@ function failNextWrite(topic: LmdbTopic): void {
   };
 }
 
-describe('layouts in the embedded store', () => {
-  const host = async () => {
-    const { topic, teardown } = await freshTopic();
-    return { host: topic.layoutHost(), teardown };
+/** A folder can be open only once in a process. So `reopen` closes it first, and `current` returns the open topic. */
+async function reopenedTopic() {
+  const folder = storeFolder();
+  let step: () => unknown = () => undefined;
+  const open = async () => {
+    const opened = await openTopic(await folder.open());
+    for (const table of Object.values(tablesOf(opened))) {
+      for (const name of ['putSync', 'removeSync']) {
+        const write = table[name].bind(table);
+        table[name] = (...call: unknown[]) => {
+          step();
+          return write(...call);
+        };
+      }
+    }
+    return opened;
   };
-  testLayoutStore(host, it);
-  testSegmentHost(host, it);
+  let topic = await open();
+  const intercept = (next: typeof step) => {
+    step = next;
+  };
+  const failNextWrite = () =>
+    intercept(() => {
+      intercept(() => undefined);
+      throw new Error('the disk is full');
+    });
+  const reopen = async () => {
+    topic = await open();
+  };
+  return { current: () => topic, reopen, intercept, failNextWrite, teardown: () => folder.remove() };
+}
+
+describe('layouts in the embedded store', () => {
+  const setup = async () => {
+    const { current, reopen, ...hooks } = await reopenedTopic();
+    const now = () => current().layoutHost();
+    const host: ReturnType<typeof now> = {
+      store: {
+        load: () => now().store.load(),
+        watch: (signal) => now().store.watch(signal),
+        commit: (...call) => now().store.commit(...call),
+      },
+      get segments() {
+        return now().segments;
+      },
+    };
+    return { ...hooks, host, reopen: () => reopen().then(() => host) };
+  };
+  testLayoutStore(setup, it);
+  testSegmentHost(setup, it);
 });
 
 describe('embedded store as the source', () => {
   testEntrySource(async () => {
-    const { topic, teardown } = await freshTopic();
+    const { folder, topic, teardown } = await freshTopic();
     return {
       source: topic.source('b'),
+      reopen: async () => (await openTopic(await folder.open())).source('b'),
+      otherRemote: () => topic.source('c'),
       async append(segmentId, count) {
         const entry = { head: Uint8Array.of(1, 2), payload: Uint8Array.of(3) };
         for (let i = 0; i < count; i++) await topic.append(segmentId, entry);
@@ -86,19 +134,11 @@ describe('embedded store as the destination', () => {
 
 describe('cursors in the embedded store', () => {
   testCursorStore(async () => {
-    const { folder, topic, teardown } = await freshTopic();
-    let cursors = topic.cursors('b');
-    const store = {
-      load: () => cursors.load(),
-      write: (...args: Parameters<typeof cursors.write>) => cursors.write(...args),
+    const { current, reopen, ...hooks } = await reopenedTopic();
+    const store: CursorStore = {
+      load: () => current().cursors('b').load(),
+      write: (records) => current().cursors('b').write(records),
     };
-    return {
-      store,
-      async reopen() {
-        cursors = (await openTopic(await folder.open())).cursors('b');
-        return store;
-      },
-      teardown,
-    };
+    return { ...hooks, store, reopen: () => reopen().then(() => store), otherRemote: () => current().cursors('c') };
   }, it);
 });

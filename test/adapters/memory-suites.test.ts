@@ -29,7 +29,10 @@ import { verdictOf } from '../support/verdict.js';
 const atomic = () => newTopic().layoutHost();
 
 describe('in-memory topic whose layout isthmus writes', () => {
-  testLayoutStore(() => ({ host: atomic() }), it);
+  testLayoutStore(() => {
+    const topic = newTopic();
+    return { host: topic.layoutHost(), reopen: () => topic.layoutHost() };
+  }, it);
   testSegmentHost(() => ({ host: atomic() }), it);
 });
 

@@ -1,10 +1,10 @@
 /**
- * Tests the status page in a real browser. If the environment variable SCREENSHOTS names a folder, screenshots are saved in it.
- * The documentation uses the ones that are 1280 px wide.
+ * Tests the status page in a real browser. If the environment variable SCREENSHOTS names a folder, the pictures of the
+ * manual are saved in it.
  */
 import { createLayout } from 'isthmus';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import {
   type StatusServer,
   type StatusView,
@@ -12,6 +12,8 @@ import {
   statusDocument,
   type TopicView,
 } from '../../src/cli/status/index.js';
+import { problemOf } from '../../src/core/health/index.js';
+import { HELD, measured, thousandTopics } from '../cli/status-fleet.js';
 import {
   convergedTopic,
   divergedTopic,
@@ -22,6 +24,8 @@ import {
   statusView,
 } from '../cli/status-view.js';
 import { launchChromium } from './chromium.js';
+
+vi.setConfig({ testTimeout: 240_000 });
 
 let browser: Browser;
 beforeAll(async () => {
@@ -50,16 +54,17 @@ interface Shown {
 }
 
 async function shown(first: StatusView, { width = 1180, colorScheme = 'light' }: Look = {}): Promise<Shown> {
-  let view = first;
+  let document = statusDocument(first);
   const server = await startStatusServer({
     port: 0,
-    status: () => statusDocument(view),
+    status: () => document,
     isReady: () => true,
     metrics: () => '',
   });
   ending.push(() => server.close());
-  const page = await browser.newPage({ viewport: { width, height: 800 }, colorScheme });
+  const page = await browser.newPage({ viewport: { width, height: 800 }, colorScheme, timezoneId: 'UTC' });
   ending.push(() => page.close());
+  page.setDefaultTimeout(120_000);
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (message) => {
@@ -68,7 +73,7 @@ async function shown(first: StatusView, { width = 1180, colorScheme = 'light' }:
   await page.goto(server.url);
   await page.locator('#view > *').first().waitFor();
   const tell = (next: StatusView) => {
-    view = next;
+    document = statusDocument(next);
   };
   return { page, server, complaints, tell };
 }
@@ -128,11 +133,9 @@ it('the status page marks and describes the ranges that differ between clusters,
   ]);
   await page.getByText('us-west has 2 segments of 4 buckets, eu-central has 1 segment of 4 buckets').waitFor();
   expect(await page.locator('.seg.differs').count()).toBe(5);
-  expect(await page.locator('summary').textContent()).toContain('≠ diverged on 2 ranges');
-  await page.locator('summary').click();
-  await page.locator('summary').click();
+  expect(await page.locator('.row').textContent()).toContain('≠ on 2 ranges');
   tell(statusView([convergedTopic('orders')]));
-  await page.getByText('= converged').waitFor();
+  await page.getByText('= equal').waitFor();
   expect((await places(page, band)).map(([label]) => label)).toEqual(['0000-ffff is the same']);
   expect(await page.locator('.seg.differs').count()).toBe(0);
   expect(await page.locator('.chip.warn').count()).toBe(0);
@@ -145,29 +148,28 @@ it('the status page shows why each segment is blocked, which process owns the se
   expect(cells[1]?.slice(0, 4)).toEqual(['2 !', 'isthmus-1', '3,902', '–']);
   expect(cells[1]?.[4]).toMatch(/^an operator: held: .* \(at 8812:41\)What to do: .*skip it/);
   expect(cells.at(-1)).toEqual(['3', '–', '–', '–', 'the claim: another process may have the segment']);
-  expect(await page.title()).toContain('! 1 topic to look at');
 });
 
 it('the status page flags a segment in the layout diagram if its replication to any destination needs an operator', async () => {
   const topic = threeClusters('orders');
   const { page } = await shown(statusView([{ ...topic, directions: [...topic.directions].reverse() }]));
   const segments = page.getByRole('list', { name: 'active segments of eu-central' });
-  expect(await segments.locator('li', { hasText: '!' }).getAttribute('data-segment', { timeout: 2_000 })).toBe('2');
+  expect(await segments.locator('li', { hasText: '!' }).getAttribute('data-segment')).toBe('2');
 });
 
 it('the status page shows why a cluster or a topic is not replicated, and the remedy', async () => {
   const where = 'topic orders on cluster b';
   const obstacle = { severity: 'fault', where, what: 'it does not exist', remedy: 'create it' } as const;
   const { page } = await shown({ ...statusView([]), obstacles: [obstacle] });
-  expect(await page.locator('[data-key="obstacles"] li').textContent()).toBe(`${where}: it does not existcreate it`);
+  expect(await page.locator('.problems li').textContent()).toBe(`${where}: it does not existWhat to do: create it`);
 });
 
 it('when the status page gets a new status, topics that the user has closed stay closed', async () => {
   const { page, tell } = await shown(statusView([convergedTopic('one'), convergedTopic('two')]));
-  await page.locator('summary', { hasText: 'two' }).click();
+  await page.getByRole('button', { name: 'two' }).click();
   tell({ ...statusView([divergedTopic('one'), convergedTopic('two')]), atMs: nowMs + 2_000 });
-  await page.getByText('≠ diverged').waitFor();
-  const open = page.locator('details[open] h2');
+  await page.getByText('≠ on').waitFor();
+  const open = page.getByRole('button', { expanded: true });
   expect(await open.allTextContents()).toEqual(['one']);
 });
 
@@ -187,11 +189,16 @@ it('the status page escapes HTML in names and messages', async () => {
     ],
   };
   const view = statusView([topic]);
-  const { page, complaints } = await shown({ ...view, process: evil, members: [{ ...memberNamed(evil) }] });
-  expect(await page.locator('h2').textContent()).toBe(evil);
-  expect(await page.locator('td', { hasText: 'the source' }).textContent()).toBe(`the source: ${evil}`);
+  const place = { topic: evil, cluster: evil };
+  const problems = [problemOf({ code: 'stalled', place, cause: evil, remedy: evil, command: ['resume', evil] }, nowMs)];
+  const { page, complaints } = await shown({ ...view, problems, process: evil, members: [memberNamed(evil)] });
+  expect(await page.locator('.row th').textContent()).toBe(evil);
+  expect((await page.locator('.problems li').textContent())?.split(evil)).toHaveLength(6);
+  await page.locator('.problems button').click();
+  expect(await page.getByRole('searchbox').inputValue()).toBe(evil);
+  expect(await page.locator('.scroll td', { hasText: 'the source' }).textContent()).toBe(`the source: ${evil}`);
   expect(await page.locator('.failure').textContent()).toBe(`does not continue: ${evil}`);
-  expect(await page.locator('#view img, #view script').count()).toBe(0);
+  expect(await page.locator('main img, main script').count()).toBe(0);
   expect(await page.title()).toContain(evil);
   expect(complaints).toEqual([]);
 });
@@ -199,7 +206,7 @@ it('the status page escapes HTML in names and messages', async () => {
 it('while the program does not answer, the status page says so and shows how old its numbers are', async () => {
   const { page, server } = await shown(statusView([convergedTopic('orders')]));
   expect(await page.getByRole('alert').isHidden()).toBe(true);
-  await page.getByText('up to date').waitFor();
+  await page.getByText('live', { exact: true }).waitFor();
   await page.route('**/status.json', (route) => route.fulfill({ status: 500, body: 'it broke' }));
   await page.getByRole('alert').getByText('does not answer any more (it answers 500: it broke)').waitFor();
   await page.unroute('**/status.json');
@@ -207,13 +214,15 @@ it('while the program does not answer, the status page says so and shows how old
   await server.close();
   await page.getByRole('alert').getByText('does not answer any more (no connection)').waitFor();
   await page.getByText(/figures are \d+ s old/).waitFor();
-  expect(await page.locator('h2').textContent()).toBe('orders');
+  expect(await page.locator('.row th').textContent()).toBe('orders');
 });
 
 it('the status page shows the lag of each direction, and when a cluster received the layouts of the others', async () => {
-  const { page } = await shown(statusView([divergedTopic('orders')]));
+  const { page } = await shown(measured([divergedTopic('orders')]));
   const direction = page.getByRole('region', { name: 'us-west to eu-central', exact: true });
   expect(await direction.locator('dl > div', { hasText: 'Lag' }).textContent()).toMatch(/^Lag1 min 35 s/);
+  // Copies from other clusters are not sent back, and nothing is lost by that.
+  expect(await direction.locator('dl > div', { hasText: 'Skipped' }).textContent()).toBe('Skipped0none');
   expect(await page.getByLabel('layouts that the clusters received from each other').textContent()).toBe(
     'eu-central as seen by us-west3 s agolayouts differed for 1 min 35 s',
   );
@@ -237,16 +246,111 @@ it.each<[number, 'light' | 'dark']>([
 
     const members = ['isthmus-1', 'isthmus-2'].map((name) => ({ ...memberNamed(name), uptimeMs: 7_384_000, leads: 1 }));
     const usual = [threeClusters('public/default/orders'), convergedTopic('public/default/payments')];
-    tell({ ...statusView(usual), members });
-    await page.locator('h2', { hasText: 'payments' }).waitFor();
+    const problems = [{ ...HELD, place: { ...HELD.place, topic: long } }];
+    tell({ ...measured(usual), members, problems });
+    await page.getByRole('button', { name: 'payments' }).waitFor();
     expect(await contentWidth()).toBe(width);
-    const { SCREENSHOTS } = process.env;
-    if (SCREENSHOTS === undefined) return;
-    await page.getByText('up to date', { exact: true }).waitFor();
-    const clip = { x: 0, y: 0, width, height: 1_220 };
-    await page.screenshot({ path: `${SCREENSHOTS}/status-page-${width}-${colorScheme}.png`, fullPage: true, clip });
   },
 );
+
+const rowsOf = (page: Page) => page.locator('.row th').allTextContents();
+
+it.each([390, 1280])(
+  'with 1,000 topics at a width of %d px, the one that is stuck is on the first screen',
+  async (width) => {
+    const { page, complaints } = await shown(thousandTopics(), { width });
+    const problem = page.getByRole('region', { name: 'problems' }).getByRole('listitem');
+    for (const place of [problem, page.locator('.row').first()]) {
+      const { y = Number.NaN, height = 0 } = (await place.boundingBox()) ?? {};
+      expect(y + height).toBeLessThan(800);
+      expect(await place.textContent()).toMatch(/entryHeld.*orders-777|orders-777.*entryHeld/);
+    }
+    expect(await problem.locator('code').textContent()).toBe(
+      'isthmus skip shop/eu/orders-777 2 --cluster eu-central --to us-west',
+    );
+    expect(await page.title()).toMatch(/^! entryHeld: shop\/eu\/orders-777 /);
+    expect((await rowsOf(page)).slice(0, 5)).toEqual([777, 900, 500, 300, 0].map((i) => `shop/eu/orders-${i}`));
+    expect(complaints).toEqual([]);
+  },
+);
+
+it('the filter finds topics by name, state and code, and a link keeps it', async () => {
+  const { page } = await shown(thousandTopics());
+  const found = async (text: string) => {
+    await page.getByRole('searchbox').fill(text);
+    return (await rowsOf(page)).map((topic) => Number(topic.split('-')[1]));
+  };
+  expect(await rowsOf(page)).toHaveLength(100);
+  await page.getByRole('button', { name: 'Show more' }).click();
+  expect(await rowsOf(page)).toHaveLength(600);
+  expect(await found('behind')).toEqual([777, 900, 500]);
+  expect(await found('ENTRYHELD')).toEqual([777]);
+  expect(await found('nothing')).toEqual([]);
+  expect(await found('topic://shop/*/orders-999')).toEqual([999]);
+  await page.reload();
+  await page.getByRole('button', { name: 'orders-999' }).click();
+  expect(await rowsOf(page)).toEqual(['shop/eu/orders-999']);
+  const direction = page.getByRole('region', { name: 'us-west to eu-central', exact: true });
+  expect(await direction.locator('dl > div', { hasText: 'Verified' }).textContent()).toBe(
+    'Verified up to07:59:3090,011 messages',
+  );
+});
+
+it('a thousand problems of one code do not push a problem of another code off the first screen', async () => {
+  const view = thousandTopics();
+  const paused = view.topics.map(({ topic }) =>
+    problemOf({ code: 'stalled', place: { topic }, cause: 'no progress' }, nowMs),
+  );
+  const { page } = await shown({ ...view, problems: [...paused, HELD] });
+  const items = page.locator('.problems li');
+  expect((await items.filter({ hasText: 'entryHeld' }).boundingBox())?.y).toBeLessThan(600);
+  await page.getByRole('button', { name: 'Show 997 more' }).click();
+  expect(await items.count()).toBe(1_001);
+});
+
+it('if a cluster is unreachable at the start, the title names it, and nothing on the page says that all is well', async () => {
+  const { page, tell } = await shown({ ...statusView([]), problems: [], lags: [] });
+  expect(await page.title()).toMatch(/^0 of 0 directions up to date/);
+  const problem = problemOf({ code: 'clusterUnreachable', place: { cluster: 'west' }, cause: 'no answer' }, nowMs);
+  const lags = [{ topic: 't/n/x', from: 'east', to: 'west', state: 'unknown', elsewhere: [] }] as const;
+  tell({ ...statusView([]), problems: [problem], lags });
+  await page.getByRole('heading', { name: '1 problem, 1 critical' }).waitFor();
+  expect(await page.title()).toMatch(/^! clusterUnreachable: cluster west /);
+  expect(await page.locator('.row .chip').allTextContents()).toEqual(['lag unknown']);
+  expect(await page.locator('.chip.good').count()).toBe(0);
+});
+
+/** Lets the page ask at once, as it does when its tab becomes visible. */
+async function showAt(seconds: number, view: StatusView, { page, tell }: Shown): Promise<void> {
+  const process = `isthmus-${seconds}`;
+  tell({ ...view, process, atMs: nowMs + seconds * 1_000 });
+  await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))");
+  await page.locator('#process', { hasText: new RegExp(`^${process}$`) }).waitFor();
+}
+
+it('the status page draws the lag over time, with a gap where it was unknown', async () => {
+  const lagging = (lagMs?: number): StatusView => {
+    const lag = lagMs === undefined ? ({ state: 'unknown' } as const) : ({ state: 'behind', lagMs } as const);
+    return { ...statusView([]), problems: [], lags: [{ topic: 't', from: 'a', to: 'b', elsewhere: [], ...lag }] };
+  };
+  const view = await shown(lagging(20_000));
+  for (const [i, lagMs] of [60_000, undefined, 30_000, 20_000].entries())
+    await showAt(10 * i + 10, lagging(lagMs), view);
+  const picture = view.page.locator('.row').getByRole('img', { name: 'lag: at most 1 min 0 s in the last 40 s' });
+  expect(await picture.locator('path').getAttribute('d')).toBe('M1.0 13.0h0L25.5 1.0M74.5 10.0h0L99.0 13.0');
+});
+
+it.runIf(process.env.SCREENSHOTS).each(['light', 'dark'] as const)('a picture with %s colours', async (colorScheme) => {
+  const view = await shown(thousandTopics(), { width: 1280, colorScheme });
+  for (let seconds = 40; seconds <= 240; seconds += 40) await showAt(seconds, thousandTopics(seconds), view);
+  view.tell({ ...thousandTopics(245), atMs: nowMs + 245_000 });
+  await view.page.locator('#process', { hasText: /^isthmus-1$/ }).waitFor();
+  const name = `${process.env.SCREENSHOTS}/status-page${colorScheme === 'dark' ? '-dark' : ''}`;
+  await view.page.screenshot({ path: `${name}.png` });
+  if (colorScheme === 'dark') return;
+  await view.page.locator('.problems button').click();
+  await view.page.locator('#topics').screenshot({ path: `${name}-topic.png` });
+});
 
 /**
  * Returns sample status data for a topic replicated among three clusters in a full mesh. Only one cluster has split a segment, so

@@ -6,10 +6,10 @@ import { describe, expect, it } from 'vitest';
 import {
   type Config,
   ConfigError,
+  ConfigFollower,
   changeOf,
   clustersOf,
-  EXAMPLE,
-  followConfig,
+  initialFile,
   loadConfig,
   messageTtlSeconds,
   parseConfig,
@@ -65,6 +65,9 @@ it('a configuration file needs only clusters and topics, and by default topics a
     messageTtlSeconds: undefined,
     rate: {},
     subscriptions: [],
+    audit: false,
+    auditIntervalSeconds: 30,
+    auditBytesPerSecond: 5_000_000,
   });
   expect(config.name).not.toBe('');
 });
@@ -135,13 +138,16 @@ http: false
 });
 
 it('the file that `isthmus init` writes is valid, also with every setting that it shows as a comment', () => {
-  expect(parse(EXAMPLE).topics.size).toBe(2);
-  const config = parse(EXAMPLE.replace(/^( *)# (?= *[\w./*-]+:( |$))/gm, '$1'));
+  const { text } = initialFile();
+  expect(parse(text).topics.size).toBe(2);
+  const config = parse(
+    text.replace(/^( *)# (?= *[a-z][\w./*-]*:( |$))/gm, '$1').replace('startAt: latest', '$&\n    subscriptions: []'),
+  );
   expect(config).toMatchObject({ name: 'isthmus-1', defaults: { messageTtlSeconds: 3600 } });
   expect(config.clusters.get('west')).toMatchObject({
     certificate: {},
     token: { file: '/etc/isthmus/west.token' },
-    layoutToken: { oauth2: { client: { id: 'isthmus' }, scope: 'pulsar' } },
+    layoutToken: { oauth2: { client: { id: 'isthmus' } } },
     rate: { bytesPerSecond: 50_000_000 },
   });
   expect(settingsFor(config, 'public/flights/tmp-1')).toMatchObject({ startAt: 'latest', directions: [] });
@@ -203,8 +209,12 @@ describe('a change of the file while the program runs', () => {
       return [changes.length, said.length];
     };
     writeFileSync(file, text);
-    const options = { onChange: (config: Config) => changes.push(config), say: (line: string) => said.push(line) };
-    const following = followConfig(file, loadConfig(file), { ...options, signal: stopping.signal, clock });
+    const follower = new ConfigFollower(file, loadConfig(file), {
+      onChange: (config) => changes.push(config),
+      onChecked: (found = []) => said.push(...found),
+      clock,
+    });
+    const following = follower.follow(stopping.signal);
     try {
       expect(await saved(`# a comment\n${text}`)).toEqual([0, 0]);
       expect(await saved(text.replace('/x', ''))).toEqual([0, 1]);
@@ -212,6 +222,14 @@ describe('a change of the file while the program runs', () => {
       expect(await saved(text)).toEqual([0, 1]);
       expect(await saved(text.replace('/x', '/y'))).toEqual([1, 1]);
       expect([...(changes[0]?.topics.keys() ?? [])]).toEqual(['public/default/y']);
+      expect(follower.reload()).toBe('unchanged');
+      writeFileSync(file, text.replace('/x', '/z'));
+      expect([follower.reload(), changes.length]).toEqual(['changed', 2]);
+      rmSync(file);
+      expect([follower.reload(), said[1]]).toEqual([
+        'refused',
+        `${file}: cannot be read: ENOENT: there is no such file`,
+      ]);
     } finally {
       stopping.abort();
       await following;
@@ -278,9 +296,7 @@ describe('errors name the line, the setting, the value and the rule', () => {
       'incomplete OAuth2 credentials',
       bad('token: { oauth2: { issuerUrl: https://login, clientId: me } }'),
       topics,
-      [
-        '2: clusters.east.token.oauth2: the value is not complete: either clientId and clientSecret or a credentialsFile is needed',
-      ],
+      ['2: clusters.east.token.oauth2: either clientId and clientSecret or a credentialsFile is needed'],
     ],
     ['no topics', CLUSTERS, '', ['1: topics: at least one topic is needed']],
     ['a pattern without quotes', CLUSTERS, 'topics:\n  */*/x:\n', ['5: a text that begins with * needs quotes']],
@@ -288,7 +304,9 @@ describe('errors name the line, the setting, the value and the rule', () => {
       'a topic without its namespace',
       CLUSTERS,
       'topics:\n  - flights\n',
-      ['5: topics[0]: "flights" is not tenant/namespace/topic'],
+      [
+        `5: topics[0]: "flights" is not tenant/namespace/topic: in Pulsar's default namespace, write public/default/flights`,
+      ],
     ],
     [
       'topics in the state namespace',
@@ -301,8 +319,8 @@ describe('errors name the line, the setting, the value and the rule', () => {
       CLUSTERS,
       `${topics}defaults:\n  directions: [east -> north, east -> east, east]`,
       [
-        '6: defaults.directions[0]: north is not among the clusters',
-        '6: defaults.directions[1]: cluster east cannot replicate to itself',
+        '6: defaults.directions[0]: "east -> north" is not a direction such as east -> west: north is not among the clusters',
+        '6: defaults.directions[1]: "east -> east" is not a direction such as east -> west: cluster east cannot replicate to itself',
         '6: defaults.directions[2]: "east" is not a direction such as east -> west',
       ],
     ],
@@ -322,15 +340,21 @@ describe('errors name the line, the setting, the value and the rule', () => {
     [
       'subscriptions although a cluster lacks messages',
       CLUSTERS,
-      `topics:
-  t/n/a: { subscriptions: [billing], startAt: latest }
-  t/n/b: { subscriptions: [''] }`,
-      [
-        '4: topics: t/n/a: subscriptions need startAt: earliest, so that each cluster has all messages',
-        '6: topics.t/n/b.subscriptions[0]: "" is not the name of a subscription',
-      ],
+      'topics:\n  t/n/a: { subscriptions: [billing], startAt: latest }',
+      ['5: topics.t/n/a: subscriptions need startAt: earliest, so that each cluster has all messages'],
     ],
-    ['a setting that is given twice', CLUSTERS, `${topics}${topics}`, ['5: Map keys must be unique']],
+    [
+      'a subscription without a name',
+      CLUSTERS,
+      "topics:\n  t/n/b: { subscriptions: [''] }",
+      ['5: topics.t/n/b.subscriptions[0]: "" is not the name of a subscription'],
+    ],
+    [
+      'a setting that is given twice',
+      CLUSTERS,
+      `${topics}${topics}`,
+      ['5: topics is given twice; it is in line 4 too'],
+    ],
     [
       'an empty file',
       '',
@@ -347,4 +371,25 @@ describe('errors name the line, the setting, the value and the rule', () => {
   it('if the configuration file cannot be read, the error contains its name', () => {
     expect(() => loadConfig('/nowhere/isthmus.yaml')).toThrow(/isthmus\.yaml: cannot be read/);
   });
+});
+
+const withEast = (settings: string) =>
+  CLUSTERS.replace(/east: \{.*\}/, `east: { adminUrls: 'http://east', ${settings} }`);
+
+it('a cluster can have a listener, an SNI proxy and a state namespace of its own', () => {
+  // Behind an SNI proxy, the name of another cluster's brokers means other brokers.
+  const settings = { listenerName: 'outside', sniProxyUrl: 'pulsar+ssl://gate:443', stateNamespace: 'ops/east' };
+  const clusters = withEast(`serviceUrls: 'pulsar+ssl://west:6651', ${JSON.stringify(settings).slice(1, -1)}`);
+  expect(parse(`${clusters}topics: [t/n/x]`).clusters.get('east')).toMatchObject(settings);
+  expect(faults('topics: [ops/east/x]', clusters)).toEqual([expect.stringContaining('ops/east is the stateNamespace')]);
+});
+
+it.each([
+  ["serviceUrls: 'pulsar://east', sniProxyUrl: 'pulsar+ssl://gate'", /serviceUrls must be pulsar\+ssl/],
+  ["serviceUrls: 'pulsar+ssl://10.0.0.1:6651', sniProxyUrl: 'pulsar+ssl://gate'", /with a host name/],
+  ["serviceUrls: 'pulsar+ssl://east', sniProxyUrl: 'pulsar://gate'", /sniProxyUrl.*pulsar\+ssl/],
+  ["serviceUrls: 'pulsar://east', listenerName: 'outside:pulsar://east'", /listenerName.*advertised listener/],
+  ["serviceUrls: 'pulsar://east', stateNamespace: east", /stateNamespace.*tenant\/namespace/],
+])('the settings %s of a cluster are refused', (settings, rule) => {
+  expect(faults('topics: [t/n/x]', withEast(settings))).toEqual([expect.stringMatching(rule)]);
 });

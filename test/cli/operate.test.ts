@@ -1,7 +1,6 @@
 /** The commands for operators, and the processes that carry them out. They are connected by state topics in memory. */
 
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import {
   createLayout,
   createLayoutController,
@@ -12,109 +11,55 @@ import {
 } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { hashKey, joinBuffers, parseEntry, restamp, type SegmentWait } from 'isthmus/core';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import {
-  type AutoScalePolicy,
   answerPeers,
   type EntryPosition,
+  type PausableMembers,
   type PulsarAdmin,
-  StateTopic,
+  type StateTopic,
   statePeerChannel,
 } from '../../src/adapters/pulsar/index.js';
-import { leftovers } from '../../src/cli/check.js';
-import { COMMANDS, parseCall } from '../../src/cli/commands.js';
-import { type Config, parseConfig } from '../../src/cli/config/index.js';
-import { storeOf } from '../../src/cli/direction-names.js';
-import { type Operation, operate } from '../../src/cli/operate.js';
-import { answerOperators, obeyPauses } from '../../src/cli/operator-requests.js';
+import { parseCall } from '../../src/cli/arguments.js';
+import { leftovers } from '../../src/cli/check-leftovers.js';
+import { COMMANDS } from '../../src/cli/command-table.js';
+import { answerOperators } from '../../src/cli/operator-requests.js';
 import { readStatus } from '../../src/cli/processes.js';
 import { statusDocument } from '../../src/cli/status/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { createExchangeHandler } from '../../src/runtime/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import type { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
 import { planningHost } from '../support/planning-host.js';
 import { until } from '../support/until.js';
+import {
+  adminOf,
+  brokers,
+  called,
+  clustersOf,
+  configOf,
+  connect,
+  ends,
+  joined,
+  NAMES,
+  STATE,
+  TOPIC,
+  topicsOf,
+  useClusters,
+} from './operating.js';
 import { replicator, segment, statusView } from './status-view.js';
 
-const STATE = 'persistent://public/isthmus/state';
-const TOPIC = 'public/default/orders';
-const NAMES = ['a', 'b'];
+useClusters();
+
 const nowMs = 1_800_000_000_000;
 const codecs = await defaultCodecs();
 
-let brokers: ReadonlyMap<string, MemoryBroker>;
-const ends: (() => Promise<unknown>)[] = [];
-beforeEach(() => {
-  brokers = new Map(NAMES.map((name) => [name, new MemoryBroker()]));
-  const segments = ['0000-ffff-0', '0000-7fff-0', '8000-ffff-1'].map((name) => `segment://${TOPIC}/${name}`);
-  for (const broker of brokers.values()) for (const topic of [STATE, ...segments]) broker.create(topic);
-});
-afterEach(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
-});
-
-/** Connects a new process to the state topics of both clusters. */
-function connect(process: string): ReadonlyMap<string, StateTopic> {
-  const options = { topic: STATE, process, clock: systemClock, heartbeatMs: 100, timeoutMs: 1_000 };
-  const states = new Map(
-    Array.from(brokers, ([name, one]) => [name, new StateTopic({ client: one.client(), ...options })]),
-  );
-  ends.push(() => Promise.all(Array.from(states.values(), (state) => state.close())));
-  return states;
-}
-
-/** A fake admin REST of one cluster, with the layout, the subscriptions and the policies of the topic. */
-function adminOf(topic: MemoryTopic, subscriptions = new Set<string>(), policies: AutoScalePolicy[] = []): PulsarAdmin {
-  const done = { type: 'ok', value: undefined } as const;
-  const admin: Partial<PulsarAdmin> = {
-    scalableLayout: async () => ({ type: 'ok', value: topic.layout }),
-    deleteSubscription: async (_, name) =>
-      subscriptions.delete(name) ? done : { type: 'notFound', reason: 'no such subscription' },
-    autoScalePolicy: async () => ({ type: 'ok', value: policies[0] }),
-    setAutoScalePolicy: async (_, policy) => {
-      policies.splice(0, 1, ...(policy === undefined ? [] : [policy]));
-      return done;
-    },
-    subscriptions: async () => {
-      const backlog = { type: 'QUEUE', backlogs: new Map([[0, 1]]), consumers: 0, uncovered: [], unavailable: [] };
-      return { type: 'ok', value: new Map([['isthmus.b', backlog]]) };
-    },
-    namespacePolicies: async () => ({ type: 'ok', value: { message_ttl_in_seconds: 3_600, backlog_quota_map: {} } }),
-    brokerConfiguration: async () => ({ type: 'unauthorized', reason: 'not a super-user' }),
-  };
-  return admin as PulsarAdmin;
-}
-
-/** Runs a command in a process of its own. */
-async function called(
-  topics: readonly MemoryTopic[],
-  operation: Partial<Operation> & Pick<Operation, 'command'>,
-  { config = configOf([TOPIC]), admins = topics.map((topic) => adminOf(topic)) } = {},
-) {
-  const said: string[] = [];
-  const states = connect(`operator ${Math.random()}`);
-  const clusters = new Map(
-    topics.map(({ cluster: name }, i) => {
-      const [state, admin] = [states.get(name) as StateTopic, admins[i] as PulsarAdmin];
-      return [name, { name, client: (brokers.get(name) as MemoryBroker).client(), admin, state }];
-    }),
-  );
-  const given = { topic: TOPIC, segments: [], ...operation };
-  const isDone = await operate(given, config, clusters, (text) => said.push(text));
-  return { isDone, said };
-}
-
-function configOf(topics: readonly string[]): Config {
-  const cluster = (name: string) => ({ serviceUrls: `pulsar://${name}`, adminUrls: `http://${name}` });
-  return parseConfig(JSON.stringify({ clusters: { a: cluster('a'), b: cluster('b') }, topics }), 'isthmus.yaml');
-}
-
 /** Starts a process that replicates the topic from a to b. */
-function replicate(process: string, [a, b]: readonly [MemoryTopic, MemoryTopic]): Replicator {
+async function replicate(process: string, [a, b]: readonly [MemoryTopic, MemoryTopic]): Promise<Replicator> {
   const state = connect(process).get('b') as StateTopic;
   const ports = { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') };
   const replicator = createReplicator(ports, { codecs });
-  const members = state.join(storeOf(TOPIC, 'a', 'b'));
+  const members = await joined(state);
   const direction = { replicator, halt: () => replicator.stop(), release: () => undefined };
   const topic = { direction: () => direction, controller: () => undefined };
   answerOperators({ name: 'b', state }, new Map([[TOPIC, topic]]), noStatus);
@@ -127,26 +72,25 @@ function replicate(process: string, [a, b]: readonly [MemoryTopic, MemoryTopic])
   return replicator;
 }
 
-const topicsOf = (segments: number) =>
-  NAMES.map((cluster) => new MemoryTopic({ cluster, layout: createLayout({ segments, nowMs }) })) as [
-    MemoryTopic,
-    MemoryTopic,
-  ];
+/** Pauses and resumes segments of the replicator as operators have requested, until the returned function is called. */
+function obeyPauses(replicator: Pick<Replicator, 'pause' | 'resume'>, members: PausableMembers): () => void {
+  let before: PausableMembers['paused'] = new Set();
+  const obey = () => {
+    const { paused } = members;
+    for (const segmentId of paused) if (!before.has(segmentId)) replicator.pause(segmentId);
+    for (const segmentId of before) if (!paused.has(segmentId)) replicator.resume(segmentId);
+    before = paused;
+  };
+  obey();
+  return members.onChange(obey);
+}
 
 function append(topic: MemoryTopic, segmentId: number, bytes = 8): void {
   const message = { partitionKey: 'key', payload: new Uint8Array(bytes) };
   topic.append(segmentId, writeEntry([message], { producerName: 'app', publishTimeMs: nowMs }));
 }
 
-const OPERATIONS: ReadonlySet<string> = new Set<Operation['command']>([
-  'skip',
-  'pause',
-  'resume',
-  'merge',
-  'reset',
-  'end',
-  'verify',
-]);
+const OPERATIONS = new Set(['skip', 'pause', 'resume', 'merge', 'reset', 'end', 'verify']);
 const noStatus = () => expect.unreachable();
 const waitingFor = (replicator: Replicator) => replicator.status().segments.map((segment) => segment.waitingFor.for);
 
@@ -165,7 +109,7 @@ it('isthmus status shows what all processes replicate, and names a process that 
     answerOperators({ name: 'b', state }, new Map(), () => document);
   };
   const states = connect('isthmus status');
-  const read = () => readStatus(new Map(Array.from(states, ([name, state]) => [name, { state }])), TOPIC);
+  const read = () => readStatus(clustersOf(states), parseCall(['status', TOPIC], {}));
   expect(await read()).toBe('no process replicates. To start one: isthmus run');
   run('one', [{ for: 'results' }, { for: 'claim' }], 5);
   run('two', [{ for: 'claim' }, { for: 'results' }], 7);
@@ -202,19 +146,19 @@ it('isthmus skip makes the process that replicates a segment skip the held entry
   ] as const;
   append(a, 0, 2_000);
   append(a, 0);
-  const replicator = replicate('one', [a, b]);
+  const replicator = await replicate('one', [a, b]);
   const idle = connect('idle').get('b') as StateTopic;
-  idle.join(storeOf(TOPIC, 'a', 'b'));
+  await joined(idle);
   answerOperators({ name: 'b', state: idle }, new Map(), noStatus);
   await until(() => replicator.status().segments[0]?.held !== undefined);
-  expect(await called([a, b], { command: 'skip' })).toEqual({
-    isDone: true,
+  expect(await called([a, b], `skip ${TOPIC}`)).toEqual({
+    code: 0,
     said: [expect.stringMatching(/^skipped entry 0:0 of segment 0, a -> b: .*bytes/)],
   });
   await until(() => a.backlog(0, 'b') === 0);
   expect(b.entries(0)).toHaveLength(1);
-  expect(await called([a, b], { command: 'skip', segments: [0] })).toEqual({
-    isDone: false,
+  expect(await called([a, b], `skip ${TOPIC} 0`)).toEqual({
+    code: 1,
     said: [`${TOPIC}: segment 0 holds no entry, so nothing was skipped`],
   });
 });
@@ -222,24 +166,26 @@ it('isthmus skip makes the process that replicates a segment skip the held entry
 it('isthmus pause stops the replication in all processes, also in those that start later, until isthmus resume is called', async () => {
   const topics = topicsOf(2);
   const [a] = topics;
-  const first = replicate('one', topics);
+  const first = await replicate('one', topics);
   await until(() => waitingFor(first).join() === 'entries,entries');
-  await called(topics, { command: 'pause', segments: [1] });
+  await called(topics, `pause ${TOPIC} 1`);
   await until(() => waitingFor(first).join() === 'entries,operator');
-  await called(topics, { command: 'resume', segments: [1] });
+  await called(topics, `resume ${TOPIC} 1`);
   await until(() => waitingFor(first).join() === 'entries,entries');
-  expect(await called(topics, { command: 'pause' })).toEqual({ isDone: true, said: [`${TOPIC}, a -> b: paused`] });
+  expect(await called(topics, `pause ${TOPIC}`)).toEqual({ code: 0, said: [`${TOPIC}, a -> b: paused`] });
   await until(() => first.status().state === 'paused');
   await first.stop();
-  const second = replicate('two', topics);
+  const second = await replicate('two', topics);
   await until(() => second.status().state === 'paused');
   append(a, 0);
-  expect(await called(topics, { command: 'resume', segments: [1] })).toEqual({
-    isDone: true,
-    said: [`${TOPIC}, a -> b: resumed segment 1, but the whole topic is paused. To continue: isthmus resume ${TOPIC}`],
+  expect(await called(topics, `resume ${TOPIC} 1`)).toEqual({
+    code: 0,
+    said: [
+      `${TOPIC}, a -> b: segment 1 was not paused, but the whole topic is paused. To continue: isthmus resume ${TOPIC} --cluster a --to b`,
+    ],
   });
   expect(a.backlog(0, 'b')).toBe(1);
-  await called(topics, { command: 'resume' });
+  await called(topics, `resume ${TOPIC}`);
   await until(() => a.backlog(0, 'b') === 0);
 });
 
@@ -265,13 +211,13 @@ it('isthmus merge merges two neighbouring segments on all clusters', async () =>
     await controller.start();
     ends.push(() => controller.stop());
   }
-  states.get('b')?.join(storeOf(TOPIC, 'a', 'b'));
-  expect(await called(topics, { command: 'merge', segments: [0, 2] })).toEqual({
-    isDone: false,
+  await joined(states.get('b') as StateTopic);
+  expect(await called(topics, `merge ${TOPIC} 0 2`)).toEqual({
+    code: 1,
     said: [`${TOPIC}: a has no segment 2. It has 0, 1`],
   });
-  expect(await called(topics, { command: 'merge', segments: [0, 1] })).toEqual({
-    isDone: true,
+  expect(await called(topics, `merge ${TOPIC} 0 1`)).toEqual({
+    code: 0,
     said: [`merged segments 0 and 1 of ${TOPIC} on a, b`],
   });
   expect(topics.map(({ layout }) => layout.active.length)).toEqual([1, 1]);
@@ -286,51 +232,45 @@ it('isthmus reset fails if it takes so long that the processes have resumed repl
     .write(new Map([[0, record]]));
   const now = vi.spyOn(systemClock, 'now');
   onTestFinished(() => now.mockRestore());
-  const putSubscription = async () => {
+  const deleteSubscription = async () => {
     now.mockReturnValue(systemClock.now() + 61_000);
     return { type: 'ok', value: undefined };
   };
-  const admins = topics.map((topic) => Object.assign(adminOf(topic), { putSubscription }));
-  expect(await called(topics, { command: 'reset', start: 'earliest' }, { admins })).toEqual({
-    isDone: false,
+  const admins = topics.map((topic) => Object.assign(adminOf(topic), { deleteSubscription }));
+  expect(await called(topics, `reset ${TOPIC}`, { admins })).toEqual({
+    code: 1,
     said: [expect.stringContaining('replication resumed before the reset was complete')],
   });
 });
 
 /**
- * Returns all commands of `isthmus` that the text of a source file or a page mentions, except in comments. Placeholders such as
- * TOPIC are replaced by values, so that the commands can run on a topic with the segments 0 and 1.
+ * Returns all commands of `isthmus` that a page mentions. Placeholders such as TOPIC are replaced by values, so that the commands
+ * can run on a topic with the segments 0 and 1.
  */
 function commandsIn(file: string): readonly string[] {
-  const values: Record<string, string> = { topic: TOPIC, segment: `${TOPIC} 0 --cluster a --to b`, from: 'a', to: 'b' };
   const text = readFileSync(file, 'utf8')
-    .replace(/^ *(\/\*\*|\* |\/\/).*/gm, '')
-    .replace(/\$\{(?:(\w+)(?:\.name)?|[^{}]*)\}/g, (_, name) => values[name] ?? '')
-    .replace(/\[[A-Z]+\]/g, '')
+    .replace(/\[[A-Z]+\]| COMMAND\b/g, '')
     .replaceAll('TOPIC', TOPIC)
     .replace('SEGMENT SEGMENT', '0 1')
     .replaceAll('SEGMENT', '0');
   const names = Object.keys(COMMANDS)
     .filter((name) => name !== 'switch')
     .join('|');
-  return [...text.matchAll(new RegExp(`\\bisthmus ((?:${names})\\b[^\`'";#|\\n]*)`, 'g'))].map(([, call = '']) =>
+  return [...text.matchAll(new RegExp(`\\bisthmus ((?:${names})\\b[^\`'";#|>\\n]*)`, 'g'))].map(([, call = '']) =>
     call.trim(),
   );
 }
 
-const sources = readdirSync('src/cli', { recursive: true, encoding: 'utf8' }).filter((file) =>
-  /\.(ts|html)$/.test(file),
-);
-const advice = [...sources.map((file) => join('src/cli', file)), 'docs/runbook.md', 'deploy/alerts.yaml'];
+const advice = ['docs/runbook.md', 'docs/problems.md', 'docs/reasons.md', 'deploy/alerts.yaml'];
 
 it.each([...new Set(advice.flatMap(commandsIn))])(
-  'the command `isthmus %s`, which a remedy or the runbook names, works exactly as it is written there',
+  'the command `isthmus %s`, which the runbook names, works exactly as it is written there',
   async (text) => {
-    const { command, topic: name = TOPIC, ...call } = parseCall(text.split(/ +/));
-    if (command === undefined || !OPERATIONS.has(command)) return;
+    const { command } = parseCall(text.split(/ +/));
+    if (!OPERATIONS.has(command)) return;
     const state = connect('one').get('b') as StateTopic;
     const store = storeOf(TOPIC, 'a', 'b');
-    const members = state.join(store);
+    const members = await joined(state);
     await state.pause(store);
     const held = { position: { ledgerId: 1n, entryId: 0n }, reason: 'tooLarge', message: 'too large' } as const;
     const status = () => replicator('b', [segment(0, { for: 'operator', reason: 'held', message: '' }, { held })]);
@@ -343,12 +283,8 @@ it.each([...new Set(advice.flatMap(commandsIn))])(
     answerOperators({ name: 'b', state }, new Map([[TOPIC, topic]]), noStatus);
     if (command === 'end') members.leave();
     const config = configOf([command === 'end' ? 'public/default/other' : TOPIC]);
-    const { isDone, said } = await called(
-      topicsOf(2),
-      { ...call, topic: name, command: command as Operation['command'] },
-      { config },
-    );
-    expect(isDone, said.join()).toBe(true);
+    const { code, said } = await called(topicsOf(2), text, { config });
+    expect(code, said.join()).toBe(0);
   },
 );
 
@@ -366,7 +302,7 @@ it.each(['README.md', 'docs/pulsar.md', 'deploy/isthmus.service'])(
       }
     });
     // Documentation may mention an isthmus command without its topic argument, so ignore errors about that argument.
-    expect(errors.filter((error) => !error.includes('TOPIC is missing'))).toEqual([]);
+    expect(errors.filter((error) => !error.includes('TOPIC or --all is missing'))).toEqual([]);
   },
 );
 
@@ -377,29 +313,32 @@ it('isthmus end deletes the subscriptions and cursors of isthmus for a topic, on
   const admins = topics.map((topic, i) => adminOf(topic, subscriptions[i], policies[i]));
   const state = connect('one').get('b') as StateTopic;
   const store = storeOf(TOPIC, 'a', 'b');
-  const members = state.join(store);
+  const members = await joined(state);
   await state.cursors(store).write(new Map([[0, { session: 1, drained: false, skipped: [], checkpoints: new Map() }]]));
   await state.pause(store);
-  expect(await called(topics, { command: 'end' }, { admins })).toEqual({
-    isDone: false,
+  expect(await called(topics, `end ${TOPIC}`, { admins })).toEqual({
+    code: 1,
     said: [`${TOPIC}: the configuration still selects it. Remove it there first`],
   });
   const config = configOf(['public/default/other']);
   const stateAdmin = { persistentTopics: async () => ({ type: 'ok', value: [STATE] }) } as Partial<PulsarAdmin>;
   const cluster = { name: 'b', admin: stateAdmin as PulsarAdmin, state, stateTopic: STATE };
   expect(await leftovers(cluster, configOf([TOPIC]))).toEqual([]);
-  expect(await leftovers(cluster, config)).toMatchObject([{ remedy: expect.stringContaining(`isthmus end ${TOPIC}`) }]);
-  const ending = called(topics, { command: 'end' }, { admins, config });
+  expect(await leftovers(cluster, config)).toMatchObject([{ command: ['end', TOPIC] }]);
+  const ending = called(topics, `end ${TOPIC}`, { admins, config });
   await until(async () => (await state.storeNames()).length === 1);
   expect(subscriptions[0]?.has('isthmus.b')).toBe(true);
   members.leave();
   expect(await ending).toEqual({
-    isDone: true,
-    said: [`${TOPIC}, a -> b: removed the subscriptions and cursors`, `${TOPIC}: a merges segments by itself again`],
+    code: 0,
+    said: [
+      `${TOPIC}, a -> b: removed the subscriptions and cursors; 1 entry of the backlog will not be replicated`,
+      `${TOPIC}: a merges segments by itself again`,
+    ],
   });
   expect([...subscriptions, policies]).toEqual([new Set(['app']), new Set(), [[{ maxSegments: 8 }], []]]);
   await state.writeSubscription(store, 'billing', { atMs: 0, ends: new Map() });
-  expect(await called(topics, { command: 'end' }, { admins, config })).toMatchObject({ isDone: true });
+  expect(await called(topics, `end ${TOPIC}`, { admins, config })).toMatchObject({ code: 0 });
   expect(await state.storeNames()).toEqual([]);
 });
 
@@ -410,19 +349,21 @@ it('isthmus end --lost removes the subscription that keeps messages for a lost c
   const cursor = { session: 1, drained: false, skipped: [], checkpoints: new Map() };
   await state.cursors(storeOf(TOPIC, 'b', 'a')).write(new Map([[0, cursor]]));
   const end = (topics: string) =>
-    called(
-      [a, b],
-      { command: 'end', lost: 'b' },
-      { config: configOf([topics]), admins: [adminOf(a, subscriptions), {} as PulsarAdmin] },
-    );
-  expect(await end(TOPIC)).toMatchObject({ isDone: false, said: [expect.stringContaining('still selects it')] });
+    called([a, b], `end ${TOPIC} --lost b`, {
+      config: configOf([topics]),
+      admins: [adminOf(a, subscriptions), {} as PulsarAdmin],
+    });
+  expect(await end(TOPIC)).toMatchObject({ code: 1, said: [expect.stringContaining('still selects it')] });
   expect(await end('public/default/other')).toEqual({
-    isDone: true,
-    said: [`${TOPIC}, a -> b: removed the subscription`, `${TOPIC}, b -> a: removed the subscriptions and cursors`],
+    code: 0,
+    said: [
+      `${TOPIC}, a -> b: removed the subscription; 1 entry of the backlog will not be replicated`,
+      `${TOPIC}, b -> a: removed the subscriptions and cursors`,
+    ],
   });
   expect(subscriptions).toEqual(new Set(['app']));
   const config = configOf(['public/default/other']);
-  const { said } = await called([a, b], { command: 'end', lost: 'c' }, { config });
+  const { said } = await called([a, b], `end ${TOPIC} --lost c`, { config });
   expect(said).toEqual([`${TOPIC}: no cluster keeps messages for "c"`]);
 });
 
@@ -447,7 +388,7 @@ it('isthmus verify finds removed, doubled and swapped copies, says what cannot b
   const state = connect('one').get('b') as StateTopic;
   const cursor = { session: 1, settled, drained: false, skipped: [skipped.sourcePosition], checkpoints: new Map() };
   await state.cursors(storeOf(TOPIC, 'a', 'b')).write(new Map([[0, cursor]]));
-  const verified = (repair = false) => called(topics, { command: 'verify', repair });
+  const verified = (repair = false) => called(topics, `verify ${TOPIC}${repair ? ' --repair' : ''}`);
 
   // Entry 1 is removed, entry 2 is doubled, and entries 3 and 4 are swapped.
   const copies = [0, 2, 2, 4, 3, 5].map((index) => copy(entries[index] as ReturnType<typeof write>));
@@ -462,31 +403,31 @@ it('isthmus verify finds removed, doubled and swapped copies, says what cannot b
     `${direction}: not compared: 1 message older than the time to live`,
     `${direction}: not compared: 1 message that an operator has skipped`,
   ];
-  const backlog = `${direction}: not compared: 1 entry not replicated yet`;
+  const backlog = `${direction}: not compared: 1 message not replicated yet`;
   const found = '1 message too many, 1 copy out of order';
   expect(await verified()).toEqual({
-    isDone: false,
+    code: 1,
     said: [
-      ...[missing, doubled, swapped, `${direction}: 6 messages compared: 1 message missing, ${found}`],
+      ...[missing, doubled, swapped, `${direction}: different: 6 messages compared: 1 message missing, ${found}`],
       ...[...notCompared, backlog],
       `to send the missing messages again: isthmus verify ${TOPIC} --cluster a --to b --repair`,
     ],
   });
   expect(await verified(true)).toEqual({
-    isDone: false,
+    code: 1,
     said: [
       ...[missing, doubled, swapped],
-      `${direction}: 6 messages compared: 1 message missing, 1 message sent again, ${found}`,
+      `${direction}: different: 6 messages compared: 1 message missing, ${found}, 1 message sent again`,
       ...[...notCompared, backlog],
     ],
   });
   expect(await verified()).toEqual({
-    isDone: false,
+    code: 1,
     said: [
-      ...[doubled, swapped, `${direction}: 6 messages compared: ${found}`],
+      ...[doubled, swapped, `${direction}: different: 6 messages compared: ${found}`],
       ...notCompared,
-      `${direction}: not compared: the order of 1 message that was sent again`,
       backlog,
+      `${direction}: not compared: the order of 1 message that was sent again`,
     ],
   });
 });

@@ -38,7 +38,18 @@ async function clusterOf(
   const state = new StateTopic({ client, topic: STATE, process: 'one', clock: systemClock });
   const close = () => state.close();
   const admin = new PulsarAdmin({ urls: [url] });
-  return { name, client, admin, state, stateTopic: STATE, lockTopic: LOCK, close } as Partial<Cluster> as Cluster;
+  return {
+    name,
+    client,
+    admin,
+    state,
+    stateNamespace: 'public/isthmus',
+    subscriptionPrefix: 'isthmus',
+    stateTopic: STATE,
+    lockTopic: LOCK,
+    brokerName: async () => name,
+    close,
+  } as Partial<Cluster> as Cluster;
 }
 
 function configOf(topics: string) {
@@ -54,7 +65,7 @@ it('the status shows why topics are not found, if a policy cannot be read or the
   ]);
   const program = new Program(configOf('{ shop/orders/*: { directions: policy } }'), clusters, () => undefined);
   onTestFinished(() => program.stop());
-  await program.start();
+  program.start();
   const shown = () => program.status().obstacles.map(({ where, what }) => `${where}: ${what}`);
   await until(() => shown().length === 3);
   expect(shown().sort()).toEqual([
@@ -79,10 +90,13 @@ it('if the configuration changes while namespace policies are being read, the po
       return [];
     },
   };
-  const clusters = new Map([['east', await clusterOf('east', answers)]]);
+  const clusters = new Map([
+    ['east', await clusterOf('east', answers)],
+    ['west', await clusterOf('west', {})],
+  ]);
   const program = new Program(configOf('{ shop/*/*: { directions: policy } }'), clusters, () => undefined);
   onTestFinished(() => program.stop());
-  await program.start();
+  program.start();
   await until(() => hasReadNew);
 });
 
@@ -92,7 +106,7 @@ it('isthmus check reports a configured cluster whose name appears in no replicat
     ['east', await clusterOf('east', answers)],
     ['west', await clusterOf('west', answers)],
   ]);
-  const findings = await check(configOf('{ shop/orders/*: { directions: policy } }'), clusters);
+  const { findings } = await check(configOf('{ shop/orders/*: { directions: policy } }'), clusters);
   const found = findings.filter(({ what }) => what.includes('replication_clusters'));
   expect(found.map(({ where, what }) => `${where}: ${what}`)).toEqual([
     'cluster west: no policy replication_clusters contains this name. They contain east, us-west',
@@ -130,7 +144,7 @@ it('one-way replication of a topic that matches a pattern starts even if the des
   const config = configOf('{ public/default/*: { directions: [east -> west], createTopics: true } }');
   const program = new Program(config, clusters, (text) => said.push(text));
   onTestFinished(() => program.stop());
-  await program.start();
+  program.start();
   await until(() => program.metrics().includes('state="running"'));
   open();
   await until(() => said.includes('public/default/orders: replicating from east to west'));
@@ -154,7 +168,7 @@ it('the program stops although a cluster does not answer any more', async () => 
     ['west', silent],
   ]);
   const program = new Program(configOf('[shop/orders/x]'), clusters, () => undefined);
-  await program.start();
+  program.start();
   await until(() => program.isReady);
   await program.stop();
 });
@@ -165,11 +179,14 @@ it('the program logs once why it cannot get the leader lock of a cluster', async
     if (topic === LOCK) refusals++;
     return { type: 'refused', code: 4, message: 'no right to produce' };
   };
-  const clusters = new Map([['east', await clusterOf('east', {}, { openProducer })]]);
+  const clusters = new Map([
+    ['east', await clusterOf('east', {}, { openProducer })],
+    ['west', await clusterOf('west', {})],
+  ]);
   const said: string[] = [];
   const program = new Program(configOf('{ shop/orders/*: {} }'), clusters, (text) => said.push(text));
   onTestFinished(() => program.stop());
-  await program.start();
+  program.start();
   await until(() => refusals === 2);
   expect(said.filter((text) => text.includes('cannot lead cluster east'))).toEqual([
     expect.stringContaining('no right to produce'),

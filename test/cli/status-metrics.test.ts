@@ -11,8 +11,8 @@ describe('metricsText', () => {
     expect(scrape().split('\n')).toEqual(
       expect.arrayContaining([
         '# TYPE pulsar_replication_backlog gauge',
-        `pulsar_replication_backlog{${at},segment="0",${namespace}} 7`,
-        `pulsar_replication_delay_in_seconds{${at},segment="0",${namespace}} 2.5`,
+        `pulsar_replication_backlog{${at},segment="0",full_topic="topic://public/default/orders",${namespace}} 7`,
+        `pulsar_replication_delay_in_seconds{${at},segment="0",full_topic="topic://public/default/orders",${namespace}} 2.5`,
         '# HELP isthmus_replication_entries_total Source entries stored on the remote, by path: verbatim or rebatched.',
         '# TYPE isthmus_replication_entries_total counter',
         `isthmus_replication_entries_total{${at},path="verbatim",${namespace}} 12`,
@@ -85,7 +85,7 @@ describe('metricsText', () => {
           replicator: { status: () => ({ ...replicator('b', []), counters: { ...newCounters(), verbatimEntries } }) },
         })),
     });
-    expect(read()).toBe('');
+    expect(read().match(/^\w+/gm)).toEqual(['isthmus_version']);
     entries = [1, 2];
     expect(read().match(/^isthmus_replication_entries_total\{.*verbatim"\} .*$/gm)).toEqual([
       'isthmus_replication_entries_total{cluster="a",topic="t",remote_cluster="b",path="verbatim"} 2',

@@ -1,6 +1,7 @@
 /** The progress line on a terminal. */
 import { expect, it } from 'vitest';
 import { Progress, type StatusDocument, statusDocument } from '../../src/cli/status/index.js';
+import { problemOf } from '../../src/core/health/index.js';
 import { convergedTopic, divergedTopic, nowMs, replicator, statusView } from './status-view.js';
 
 const CLEAR = '\r\x1b[K';
@@ -21,11 +22,12 @@ function writtenTo(columns: number) {
   return { written, progress: new Progress({ columns, write: (text) => written.push(text) }) };
 }
 
-it('the progress line shows the progress and the number of segments that need an operator', () => {
+it('the progress line shows the worst problem first, and then the progress', () => {
   const { written, progress } = writtenTo(200);
-  progress.show(statusDocument(statusView([divergedTopic('orders'), convergedTopic('payments')])));
+  const problems = [problemOf({ code: 'clusterUnreachable', place: { cluster: 'west' }, cause: 'no answer' }, nowMs)];
+  progress.show(statusDocument({ ...statusView([divergedTopic('orders'), convergedTopic('payments')]), problems }));
   expect(written).toEqual([
-    `${CLEAR}1 of 2 topics converged · 0 entries/s · 1423194 verbatim, 88120 re-batched · backlog 26630 · 1 segment needs an operator`,
+    `${CLEAR}1 problem: clusterUnreachable cluster west · 1 of 2 topics converged · 0 entries/s · 1423194 verbatim, 88120 re-batched · backlog 26630`,
   ]);
 });
 
@@ -38,7 +40,7 @@ it('the progress line shows the entries per second, measured over at least a sec
 it('the progress line is rewritten within the width of the terminal, and messages appear above it', () => {
   const { written, progress } = writtenTo(30);
   progress.show(at(0));
-  progress.say('b: no\x1b[2J\nbroker');
+  progress.log('b: no\x1b[2J\nbroker');
   progress.end();
   const line = `${CLEAR}0 of 1 topic converged · 0 en`;
   expect(written).toEqual([line, `${CLEAR}b: no [2J\nbroker\n`, line, CLEAR]);

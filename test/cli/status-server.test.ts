@@ -103,7 +103,8 @@ describe('the status server', () => {
     }
     expect(policy).toContain("default-src 'none'");
     expect(policy).not.toMatch(/unsafe|\*/);
-    expect(html).not.toMatch(/ (style|on[a-z]+)="|innerHTML|https?:/);
+    // The namespace of SVG looks like a URL, but is never loaded.
+    expect(html.replace("'http://www.w3.org/2000/svg'", '')).not.toMatch(/ (style|on[a-z]+)="|innerHTML|https?:/);
   });
 
   it.each<[string, number]>([
@@ -133,15 +134,15 @@ describe('the status server', () => {
     await expect(second).rejects.toThrow(/cannot start the status page: .*EADDRINUSE/);
   });
 
-  it('when the status server closes, it ends idle connections immediately and others after a short time', async () => {
+  it('when the status server closes, it also ends a connection with an incomplete request', async () => {
     const server = await started();
     await (await fetch(`${server.url}healthz`)).text();
     const half = connect(Number(new URL(server.url).port), '127.0.0.1');
     half.on('error', () => undefined);
     await new Promise((resolve) => half.write('GET / HTTP/1.1\r\n', resolve));
-    const began = performance.now();
+    const ended = new Promise((resolve) => half.resume().once('close', resolve));
     await server.close();
-    expect(performance.now() - began).toBeLessThan(3_000);
+    await ended;
     await expect(fetch(server.url)).rejects.toThrow();
   });
 });

@@ -14,6 +14,7 @@ import {
   splitSegment,
 } from 'isthmus/core';
 import { metricsText, type StatusView, type TopicView } from '../../src/cli/status/index.js';
+import { problemOf } from '../../src/core/health/index.js';
 
 export const nowMs = 1_800_000_000_000;
 
@@ -200,6 +201,7 @@ const creator = {
     },
   }),
 };
+const A_TO_C = { topic: 'public/default/orders', from: 'a', to: 'c' };
 const HOSTILE = 'a\\b"c\nd';
 
 /** The text of `/metrics`, in which every metric has a value. */
@@ -230,6 +232,14 @@ export const everyMetric = metricsText({
     report: () => ({ holding: 0, waiting: 0, utilisation: 0.5, slotUtilisation: 0.25 }),
   },
   rates: new Map([['c', { report: () => ({ holding: 0, waiting: 2, utilisation: 1, slotUtilisation: 0 }) }]]),
+  health: () => ({
+    problems: [
+      problemOf({ code: 'entryHeld', place: { ...A_TO_C, segmentId: 0 }, cause: 'held: too large' }, nowMs),
+      problemOf({ code: 'failoverAtRisk', place: { ...A_TO_C, subscription: 'audit' }, cause: 'no answer' }, nowMs),
+    ],
+    lags: [{ ...A_TO_C, state: 'upToDate', lagMs: 2_500, backlog: 7, completeBeforeMs: nowMs, elsewhere: [] }],
+    audits: [{ ...A_TO_C, verifiedUpToMs: nowMs, compared: 12, notCompared: 0 }],
+  }),
   obstacles: () => ['cluster d'],
   subscriptions: () => [
     { topic: 'public/default/orders', subscription: 'billing', from: 'a', to: 'c', repeats: 214 },

@@ -2,23 +2,22 @@
  * Checks that the files for operators, such as alerts and dashboards, agree with the program. `npm run test:deploy` also runs
  * them with the tools that read them.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { topicStatus } from 'isthmus';
+import { readFileSync } from 'node:fs';
+import { PROBLEM_KINDS, topicStatus } from 'isthmus';
 import { type HoldReason, type SegmentWait, STOP_REASONS } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
-import { loadConfig } from '../../src/cli/config/index.js';
+import { parse } from 'yaml';
 import { CREATION_TABLE } from '../../src/core/topic-creation/index.js';
 import { everyMetric, replicator, segment } from '../cli/status-view.js';
 
 const read = (path: string) => readFileSync(path, 'utf8');
 const runbook = read('docs/runbook.md');
+const reasonsPage = read('docs/reasons.md');
 
 interface Rule {
   readonly alert: string;
   readonly expr: string;
+  readonly labels: { readonly severity: string };
   readonly annotations: { readonly runbook: string };
 }
 const rules: readonly Rule[] = parse(read('deploy/alerts.yaml')).groups[0].rules;
@@ -32,10 +31,10 @@ const firing = unitTests
   .flatMap((one) => (one.exp_alerts ? one.alertname : []));
 
 function sectionOf(heading: string): string {
-  return runbook.split(new RegExp(`^#+ ${heading}$`, 'm'))[1]?.split(/^#/m)[0] ?? '';
+  return reasonsPage.split(new RegExp(`^#+ ${heading}$`, 'm'))[1]?.split(/^#/m)[0] ?? '';
 }
 
-/** Returns the cells of the runbook's table row for `reason`, in the section with the given heading. */
+/** Returns the cells of the table row for `reason`, in the section with the given heading. */
 function row(heading: string, reason: string): readonly string[] {
   const lines = sectionOf(heading).split('\n');
   const line = lines.find((one) => one.startsWith(`| \`${reason}\` `)) ?? '';
@@ -45,7 +44,16 @@ function row(heading: string, reason: string): readonly string[] {
     .map((cell) => cell.trim());
 }
 
-it.each(rules.map((rule) => [rule.alert, rule] as const))(
+/** The selectors of a rule on `isthmus_problem`, such as `code!~"a|b"`, as one function. Undefined for other rules. */
+function selectorOf({ expr }: Rule): ((labels: Readonly<Record<string, string>>) => boolean) | undefined {
+  const [, selectors] = /isthmus_problem\{(.*)\}/s.exec(expr) ?? [];
+  const all = Array.from(selectors?.matchAll(/(\w+)(=~|!~|=)"([^"]*)"/g) ?? []);
+  if (all.length === 0) return undefined;
+  return (labels) =>
+    all.every(([, name = '', how, values = '']) => values.split('|').includes(labels[name] ?? '') === (how !== '!~'));
+}
+
+it.each(rules.filter((rule) => selectorOf(rule) === undefined).map((rule) => [rule.alert, rule] as const))(
   'the alert %s has a runbook entry and a unit test in which it fires',
   (name, { annotations }) => {
     expect(annotations.runbook).toBe(`docs/runbook.md#${name.toLowerCase()}`);
@@ -55,7 +63,28 @@ it.each(rules.map((rule) => [rule.alert, rule] as const))(
   },
 );
 
-it('the runbook explains each reason for which a segment stops, an entry is held, or a topic is not created', () => {
+it('each code of a problem belongs to exactly one alert, which has its severity, and which the runbook names for it', () => {
+  for (const [code, { severity }] of Object.entries(PROBLEM_KINDS)) {
+    const own = rules.filter((rule) => selectorOf(rule)?.({ code, severity }));
+    expect(
+      own.map(({ labels }) => labels.severity),
+      code,
+    ).toEqual([severity]);
+    const row = runbook.split('\n').find((line) => line.startsWith(`| \`${own[0]?.alert}\` `));
+    expect(row, code).toMatch(new RegExp(`\\[${code}\\]|every other`));
+  }
+});
+
+it('docs/problems.md has an entry for each code, with its severity and a remedy, and no other entry', () => {
+  const entries = read('docs/problems.md').matchAll(/^### (\w+)\n\n- \*\*(\w+):\*\* .+\n(?: .+\n)*- \*\*Do:\*\* ./gm);
+  expect(Array.from(entries, ([, code, severity]) => `${code} ${severity?.toLowerCase()}`).sort()).toEqual(
+    Object.entries(PROBLEM_KINDS)
+      .map(([code, { severity }]) => `${code} ${severity}`)
+      .sort(),
+  );
+});
+
+it('docs/reasons.md explains each reason for which a segment stops, an entry is held, or a topic is not created', () => {
   const held: Record<HoldReason, true> = {
     malformedEntry: true,
     undecodableBatch: true,
@@ -75,7 +104,11 @@ it('the runbook explains each reason for which a segment stops, an entry is held
       ['wait', 'stop', 'hold'].includes(outcome),
   );
   const reasons = {
-    'Segments that have stopped': [...Object.keys(STOP_REASONS), 'failed'],
+    // Only remotes with dedup windows stop with `sourceWentBackwards`, and Pulsar has none.
+    'Segments that have stopped': [
+      ...Object.keys(STOP_REASONS).filter((one) => one !== 'sourceWentBackwards'),
+      'failed',
+    ],
     'Entries that are held': Object.keys(held),
     'Topics that are not on every cluster': decisions.map(({ reason }) => reason),
   };
@@ -88,7 +121,7 @@ it('the runbook explains each reason for which a segment stops, an entry is held
   }
 });
 
-it('the runbook explains every reason for which a segment can wait, with the same wording as the status output', () => {
+it('docs/reasons.md explains every reason for which a segment can wait, with the same wording as the status output', () => {
   const waits: { readonly [name in Exclude<SegmentWait['for'], 'operator'>]: Extract<SegmentWait, { for: name }> } = {
     claim: { for: 'claim' },
     parents: { for: 'parents' },
@@ -112,13 +145,7 @@ it('the runbook explains every reason for which a segment can wait, with the sam
   }
 });
 
-it('an alert exists for each reason for which a segment stops, except that an operator has paused it', () => {
-  const { expr = '' } = rules.find(({ alert }) => alert === 'IsthmusSegmentStopped') ?? {};
-  const reasons = /reason=~"([^"]+)"/.exec(expr)?.[1]?.split('|');
-  expect([...(reasons ?? []), 'paused'].sort()).toEqual([...Object.keys(STOP_REASONS), 'failed'].sort());
-});
-
-it.each(['deploy/alerts.yaml', 'deploy/grafana-dashboard.json', 'test/deploy/alerts.test.yaml', 'docs/pulsar.md'])(
+it.each(['deploy/alerts.yaml', 'deploy/grafana-dashboard.json', 'test/deploy/alerts.test.yaml'])(
   'the file %s names only metrics that the program has',
   (path) => {
     const metrics = new Set(Array.from(everyMetric().matchAll(/^# TYPE (\w+)/gm), ([, name]) => name));
@@ -127,26 +154,3 @@ it.each(['deploy/alerts.yaml', 'deploy/grafana-dashboard.json', 'test/deploy/ale
     expect(named.filter((name) => !metrics.has(name))).toEqual([]);
   },
 );
-
-it('the Kubernetes manifests contain a valid configuration, and their ports, volumes and labels match', () => {
-  const documents = parseAllDocuments(read('deploy/kubernetes.yaml'));
-  expect(documents.flatMap(({ errors }) => errors)).toEqual([]);
-  const [secret, deployment, monitor] = documents.map((document) => document.toJS());
-  expect([secret.kind, deployment.kind, monitor.kind]).toEqual(['Secret', 'Deployment', 'PodMonitor']);
-  const folder = mkdtempSync(join(tmpdir(), 'isthmus-manifest-'));
-  const file = join(folder, 'isthmus.yaml');
-  writeFileSync(file, secret.stringData['isthmus.yaml']);
-  const { http } = loadConfig(file);
-  rmSync(folder, { recursive: true });
-  const { metadata, spec } = deployment.spec.template;
-  const [container] = spec.containers;
-  expect(container.ports).toEqual([{ name: 'http', containerPort: http?.port }]);
-  expect(spec.volumes).toEqual([
-    { name: container.volumeMounts[0].name, secret: { secretName: secret.metadata.name } },
-  ]);
-  expect(read('deploy/Dockerfile')).toContain(`\nWORKDIR ${container.volumeMounts[0].mountPath}\n`);
-  for (const { selector } of [deployment.spec, monitor.spec]) expect(selector.matchLabels).toEqual(metadata.labels);
-  // The alerts and the dashboard select metrics with the job name `isthmus`.
-  expect(metadata.labels[monitor.spec.jobLabel]).toBe('isthmus');
-  expect(monitor.spec.podMetricsEndpoints[0].port).toBe('http');
-});

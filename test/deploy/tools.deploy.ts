@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
 import { startStatusServer, statusDocument } from '../../src/cli/status/index.js';
+import { INCIDENTS, play } from '../cli/health-incidents.js';
 import { everyMetric, statusView } from '../cli/status-view.js';
+import { expectAlerts } from '../support/promtool.js';
 import { until } from '../support/until.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-deploy-'));
@@ -29,6 +31,21 @@ it('the alerts pass their unit tests', (context) => {
   execFileSync('promtool', ['check', 'rules', 'deploy/alerts.yaml']);
   execFileSync('promtool', ['test', 'rules', 'test/deploy/alerts.test.yaml']);
 });
+
+it.for(INCIDENTS.map((one) => [one.what, one] as const))(
+  'if %s, its alerts fire on the metrics of the program, and end with it',
+  async ([, incident], context) => {
+    needs(context, 'promtool', '--version');
+    const { scrapes, scrape, world, end } = await play(incident, 15);
+    expectAlerts(
+      scrapes,
+      incident.problems.map(([code, alert]) => `${alert} ${code}`),
+    );
+    end();
+    await world.timeline.advance(60_000);
+    expectAlerts([...scrapes, scrape()], []);
+  },
+);
 
 it('each Grafana dashboard query returns data from a Prometheus that has scraped the metrics of isthmus', async (context) => {
   needs(context, 'prometheus', '--version');
@@ -61,7 +78,6 @@ it('the container image runs isthmus', (context) => {
   const base = /^ARG BASE=(.+)$/m.exec(readFileSync('deploy/Dockerfile', 'utf8'))?.[1] ?? '';
   needs(context, 'docker', 'pull', base);
   copyFileSync('deploy/Dockerfile', join(folder, 'Dockerfile'));
-  execFileSync('npm', ['run', 'build']);
   execFileSync('npm', ['pack', '--pack-destination', folder]);
   const image = `isthmus-test-${process.pid}`;
   execFileSync('docker', ['build', '--tag', image, folder]);

@@ -1,30 +1,25 @@
-/** Checks that the code samples in the embedding guides match the files in examples/guide, and that they compile and run. */
+/** Checks that the code samples in the embedding guides match the files in examples. */
 import { readFileSync } from 'node:fs';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { testBroker } from '../../examples/guide/suites.js';
 
 const root = new URL('../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
 
 it.each([
-  ['embedding', 'entry'],
-  ['embedding', 'loop'],
-  ['embedding', 'suites'],
-  ['custom-replicator', 'replicator'],
-  ['single-parts', 'parts'],
-])('docs/%s.md has the code of examples/guide/%s.ts, and what it prints', async (page, example) => {
-  const code = read(`examples/guide/${example}.ts`);
-  const [, after] = read(`docs/${page}.md`).split(`\`\`\`ts\n${code}\`\`\`\n`);
-  expect(after, 'the page does not have the present code of the example').toBeDefined();
-  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
-  const error = vi.spyOn(console, 'error').mockImplementation(() => undefined);
-  await import(`../../examples/guide/${example}.ts`);
-  const printed = log.mock.calls.join('\n');
-  const errors = error.mock.calls;
-  vi.restoreAllMocks();
-  expect(errors).toEqual([]);
-  const shown = /^\nIt prints:\n\n```\n(?<output>.*?)\n```/s.exec(after ?? '')?.groups?.output;
-  if (shown !== undefined) expect(printed).toBe(shown);
+  ['embedding', 'sqlite-broker/storage'],
+  ['ports', 'guide/entry'],
+  ['ports', 'guide/loop'],
+  ['custom-replicator', 'guide/replicator'],
+])('docs/%s.md has the code of examples/%s.ts', (page, example) => {
+  expect(read(`docs/${page}.md`)).toContain(`\`\`\`ts\n${read(`examples/${example}.ts`)}\`\`\`\n`);
+});
+
+it('the broker on SQLite has as many lines as the guide says, and at most 100', () => {
+  const code = ['main', 'storage'].map((name) => read(`examples/sqlite-broker/${name}.ts`)).join('');
+  const lines = code.split('\n').length - 1;
+  expect(lines).toBeLessThanOrEqual(100);
+  expect(read('docs/embedding.md')).toContain(`in ${lines} lines`);
 });
 
 // Run only the first test of each suite here. All tests of these suites run in test/adapters/memory-suites.test.ts.

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { compare } from '../../examples/https-sender/compare.js';
 import { Life, MOST_DUPLICATES, runStory } from '../../examples/https-sender/story.js';
 
-it('the HTTPS sender loses no record and preserves key order when its target server goes down and its process is killed', async () => {
+it('the HTTPS sender loses no record and sends each key in order when its target server goes down and its process is killed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-https-sender-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const { duplicates, ...rest } = await runStory({ records: 6_000, kills: 1, folder, print: () => undefined });

@@ -14,44 +14,20 @@ it('package.json exports each entry point from the folder of the same name', () 
   expect(own).toBe('./package.json');
   for (const [name, files] of Object.entries(others)) {
     const folder = name.slice(2);
-    expect(files).toEqual({ types: `./dist/${folder}/index.d.ts`, default: `./dist/${folder}/index.js` });
+    // These two have deprecated names from folders that are above them in the layers.
+    const module = ['testing', 'drivers'].includes(folder) ? `compat/${folder}` : `${folder}/index`;
+    expect(files).toEqual({ types: `./dist/${module}.d.ts`, default: `./dist/${module}.js` });
+    if (folder === 'drivers') continue;
     expect(readFileSync(`${root}src/${folder}/index.ts`, 'utf8'), name).toContain('@packageDocumentation');
   }
 });
 
-it('isthmus exports only the functions and classes that hosts need; all others are in isthmus/core', async () => {
-  expect(Object.keys(await import('isthmus')).sort()).toEqual([
-    'DedupWindow',
-    'IsthmusError',
-    'SharedLimit',
-    'batchExchanges',
-    'canPrune',
-    'createExchangeHandler',
-    'createLayout',
-    'createLayoutController',
-    'createReplicator',
-    'createTopicCreator',
-    'defaultCodecs',
-    'formatCursor',
-    'formatLayout',
-    'hashKey',
-    'inheritedWindow',
-    'joinBuffers',
-    'laterSession',
-    'observeReplication',
-    'parseCursor',
-    'parseLayout',
-    'permittedRemote',
-    'planTransfer',
-    'pruneSegment',
-    'readEntry',
-    'systemClock',
-    'thresholdPolicy',
-    'topicShape',
-    'topicStatus',
-    'writeEntries',
-    'writeEntry',
-  ]);
+it('each entry point lists its exports by name, so that no helper becomes public by accident', () => {
+  const folders = Object.keys(exports).filter((name) => !['./package.json', './drivers'].includes(name));
+  for (const folder of folders) {
+    const text = readFileSync(`${root}src/${folder}/index.ts`, 'utf8');
+    expect(text.match(/^export (type )?\* from '(?!.*\/compat\/).*/gm), folder).toBeNull();
+  }
 });
 
 /** Bundles the code and its imports into one script for a browser. */

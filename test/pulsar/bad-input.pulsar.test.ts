@@ -17,7 +17,8 @@ const SPACE = `${TENANT}/data`;
 
 beforeAll(async () => {
   // Cluster `a` has TLS, tokens and permissions; cluster `b` has none of them.
-  brokers = await startBrokers(2, (i) => ({ secure: i === 0 }));
+  // A broker would merge idle segments after five minutes, which would look like a change by isthmus.
+  brokers = await startBrokers(2, (i) => ({ secure: i === 0, settings: { scalableTopicAutoScaleEnabled: false } }));
   [a, b] = brokers.all as [Broker, Broker];
   for (const [name, role] of [
     ['super', 'admin'],
@@ -29,15 +30,16 @@ beforeAll(async () => {
   }
   writeFileSync(join(folder, 'expired'), a.secure?.token('worker', { expiresInSeconds: -60 }) ?? '');
   writeFileSync(join(folder, 'garbled'), 'not a token');
+  // The topics have one segment, because a broker merges idle ones after five minutes, which would look like a change by isthmus.
   for (const broker of [a, b]) {
     await rest(broker, 'PUT', `tenants/${TENANT}`, { adminRoles: ['owner'], allowedClusters: [broker.name] });
     await rest(broker, 'PUT', `namespaces/${SPACE}`);
     await rest(broker, 'POST', `namespaces/${SPACE}/permissions/worker`, ['produce', 'consume']);
-    await rest(broker, 'PUT', `scalable/${SPACE}/good?numInitialSegments=2`, {});
+    await rest(broker, 'PUT', `scalable/${SPACE}/good?numInitialSegments=1`, {});
   }
-  await rest(a, 'PUT', `scalable/${SPACE}/here?numInitialSegments=2`, {});
-  await rest(a, 'PUT', `scalable/${SPACE}/classic?numInitialSegments=2`, {});
-  await rest(a, 'PUT', `scalable/${SPACE}/parts?numInitialSegments=2`, {});
+  await rest(a, 'PUT', `scalable/${SPACE}/here?numInitialSegments=1`, {});
+  await rest(a, 'PUT', `scalable/${SPACE}/classic?numInitialSegments=1`, {});
+  await rest(a, 'PUT', `scalable/${SPACE}/parts?numInitialSegments=1`, {});
   await rest(b, 'PUT', `persistent/${SPACE}/classic`);
   await rest(b, 'PUT', `persistent/${SPACE}/parts/partitions`, 2);
 });
@@ -206,6 +208,43 @@ describe('wrong tokens', () => {
   });
 });
 
+describe('missing rights', () => {
+  /** Creates a namespace in which the role `worker` has these rights, and returns a configuration for its topic. */
+  async function withRights(name: string, actions: readonly string[], path?: string, body?: unknown): Promise<Wrong> {
+    const namespace = `${TENANT}/${name}`;
+    for (const broker of [a, b]) {
+      await rest(broker, 'PUT', `namespaces/${namespace}`);
+      await rest(broker, 'PUT', `scalable/${namespace}/good?numInitialSegments=1`, {});
+    }
+    await rest(a, 'POST', `namespaces/${namespace}/permissions/worker`, actions);
+    if (path !== undefined) await rest(a, 'POST', `namespaces/${namespace}/${path}`, body);
+    const clusters = { a: cluster(a, { token: token('data'), layoutToken: token('layout') }) };
+    return { clusters, topics: [`${namespace}/good`], more: { stateNamespace: `${TENANT}/isthmus` } };
+  }
+
+  it('isthmus check reports a role that may only consume or only produce', async () => {
+    await expectFaults(await withRights('consume', ['consume']), 1, [
+      /fault: topic .* on cluster a: .*may not produce/,
+    ]);
+    await expectFaults(await withRights('produce', ['produce']), 1, [
+      /fault: topic .* on cluster a: .*may not consume/,
+    ]);
+  });
+
+  it('isthmus check reports a subscription that is reserved for another role', async () => {
+    const wrong = await withRights('reserved', ['produce', 'consume'], 'permissions/subscription/isthmus.b', ['other']);
+    await expectFaults(wrong, 1, [/fault: .*may not consume with the subscription isthmus\.b\n {2}remedy: grant/]);
+  });
+
+  it('with subscriptionAuthMode Prefix, isthmus check is ready only if subscriptionPrefix is the role', async () => {
+    const wrong = await withRights('prefix', ['produce', 'consume'], 'subscriptionAuthMode', 'Prefix');
+    await expectFaults(wrong, 1, [/fault: .*may not consume.*\n {2}remedy: set subscriptionPrefix/]);
+    const more = { ...wrong.more, clusters: { ...wrong.clusters, b: cluster(b) }, subscriptionPrefix: 'worker' };
+    const ended = await ReplicatorProcess.run({ clusters: [], topics: wrong.topics ?? [], more }, 'check');
+    expect(ended).toEqual({ code: 0, output: expect.stringContaining('ready to replicate') });
+  });
+});
+
 describe('wrong topics', () => {
   it('isthmus check reports configured topics that do not exist or are classic (non-scalable) topics', async () => {
     const topics = ['here', 'nowhere', 'classic', 'parts'].map((name) => `${SPACE}/${name}`);
@@ -233,7 +272,7 @@ it('the program exits with 2 for an invalid configuration, and reports every fau
     /topics\[0\]: "good" is not tenant\/namespace\/topic/,
     /budget\.slots: 0 is not a whole number/,
     /tpyo: there is no such setting/,
-    /defaults\.directions: c is not among the clusters/,
+    /defaults\.directions: .*c is not among the clusters/,
   ]);
   const clusters = { a: cluster(a, { caFile: join(folder, 'absent.pem') }) };
   await expectInvalid({ clusters }, [/absent\.pem/]);

@@ -34,7 +34,7 @@ async function freshTopic(segments = 2): Promise<string> {
 // lock. If a reconnecting producer is closed between these two steps, the message joins a batch that is never sent and never
 // times out. We reproduced this race on `ProducerImpl` alone. It is not proven that it caused the one hang of this test.
 it('a consumer reads all generated messages across a split, in the order of each key', {
-  retry: 1,
+  retry: { count: 1, condition: /Test timed out/ },
   timeout: 90_000,
 }, async () => {
   const topic = await freshTopic();

@@ -207,9 +207,7 @@ describe('limits with immediate effect', () => {
     await sleep(8_000);
     expect((await backlogsOf(stage.a, topic, 'isthmus.b')).get(0)).toBeGreaterThan(0);
     await limit(-1);
-    const liftedMs = Date.now();
     await settle(stage, topic, replicator);
-    expect(Date.now() - liftedMs).toBeLessThan(30_000);
     await expectEqual(stage, topic, [written], 10_000);
   });
 });

@@ -40,6 +40,10 @@ async function settleAll(sides: readonly Side[], topic: string): Promise<void> {
       await waitFor(`everything is replicated from ${from.broker.name} to ${to.broker.name}`, async () => {
         const subscription = expectOk(await from.admin.subscriptions(topic)).get(`isthmus.${to.broker.name}`);
         return subscription !== undefined && [...subscription.backlogs.values()].every((backlog) => backlog === 0);
+      }).catch(async (error: unknown) => {
+        const { backlogs = [] } =
+          expectOk(await from.admin.subscriptions(topic)).get(`isthmus.${to.broker.name}`) ?? {};
+        throw new Error(`${error}\nbacklogs: ${JSON.stringify([...backlogs])}\n${await stage.describeProcesses()}`);
       });
     }
   }

@@ -64,5 +64,5 @@ it('the packed package replicates between two clusters with npx isthmus init, ch
     program.kill('SIGTERM');
   }
   expect(await ended).toEqual([0, null]);
-  expect(log).toMatch(new RegExp(`^${topic} a -> b, segment \\d: > start$`, 'm'));
+  expect(log).toMatch(new RegExp(`^\\S+Z debug trace ${topic} a -> b, segment \\d: > start$`, 'm'));
 });

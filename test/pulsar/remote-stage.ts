@@ -29,6 +29,8 @@ export const SOURCE = 's';
 /** A TCP proxy in front of a broker. */
 export interface Wire {
   readonly serviceUrl: string;
+  /** The bytes that clients have sent to the broker, and have received from it. */
+  readonly bytes: { readonly sent: number; readonly received: number };
   /** Drops all current connections. New connections are still accepted. */
   cut(): void;
   close(): void;
@@ -37,8 +39,15 @@ export interface Wire {
 export async function layWire(serviceUrl: string): Promise<Wire> {
   const { hostname, port } = new URL(serviceUrl);
   const sockets = new Set<Socket>();
+  const bytes = { sent: 0, received: 0 };
   const server = createServer((near) => {
     const far = connect(Number(port), hostname);
+    near.on('data', ({ length }) => {
+      bytes.sent += length;
+    });
+    far.on('data', ({ length }) => {
+      bytes.received += length;
+    });
     for (const [from, to] of [[near, far] as const, [far, near] as const]) {
       sockets.add(from);
       from.on('error', () => undefined);
@@ -56,6 +65,7 @@ export async function layWire(serviceUrl: string): Promise<Wire> {
   };
   return {
     serviceUrl: `pulsar://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    bytes,
     cut,
     close() {
       cut();

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RemoteProducer, SendResult, SourcePosition } from 'isthmus';
 import { parseEntry } from 'isthmus/core';
 import { testRemoteTopic } from 'isthmus/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { type Cluster, type Clusters, openClusters, startBrokers } from '../../scripts/pulsar/brokers.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import type { PulsarRemote } from '../../src/adapters/pulsar/remote/index.js';
 import { chain, sendOf } from '../../src/testing/remote-lane.js';
@@ -216,7 +216,56 @@ describe('pulsarRemote on a real broker: interruptions while entries are sent', 
   });
 });
 
+describe('pulsarRemote on a real broker: barrier', () => {
+  it.each([true, false])(
+    'a barrier can be passed, and is not announced as the last message, for which readers would wait (transactions: %s)',
+    async (transactions) => {
+      const own = transactions ? await openClusters(1, { transactions }) : await startBrokers(1);
+      onTestFinished(() => own.stop());
+      const broker = own.all[0] as Cluster;
+      stage = new Stage(broker);
+      const topic = await Topic.create(broker);
+      const client = stage.client();
+      const remote = stage.remote(topic, client);
+      const { producer, results } = await openLane(remote, 0);
+      producer.send(sendOf('7:1'));
+      const from = await producer.barrier();
+      const reader = await client.subscribe(
+        { topic: await topic.segmentTopic(0), subscription: 'reader', durable: false, from },
+        { onEntry: () => undefined, onClosed: () => undefined },
+      );
+      if (reader.type !== 'subscribed') throw new Error(reader.type);
+      const { at: last } = results[0] as { at: SourcePosition };
+      expect(await reader.consumer.lastMessageId()).toMatchObject({ last });
+      const second = await producer.barrier();
+      expect(await reader.consumer.lastMessageId()).toMatchObject({ last });
+      expect(positionsOf(await readBack(remote, 0, second))).toEqual(['7:1']);
+      await producer.close();
+    },
+  );
+});
+
 describe('pulsarRemote on a real broker: pin', () => {
+  it('the remote knows whether the broker has deleted entries after a position', async () => {
+    stage = new Stage(cluster);
+    const namespace = `public/retains-${process.pid}`;
+    await rest(cluster, 'PUT', `namespaces/${namespace}`, {});
+    const remote = stage.remote(await Topic.create(cluster, 1, namespace), stage.client());
+    const twoBarriers = async () => {
+      const { producer } = await openLane(remote, 0);
+      await producer.barrier();
+      return producer.barrier().finally(() => producer.close());
+    };
+    const first = await twoBarriers();
+    await twoBarriers();
+    await rest(cluster, 'PUT', `namespaces/${namespace}/unload`);
+    const last = await twoBarriers();
+    expect(await remote.pin.retains?.(0, first)).toBe(true);
+    await remote.pin.move(0, last);
+    await until(async () => (await remote.pin.retains?.(0, first)) === false);
+    expect(await remote.pin.retains?.(0, last)).toBe(true);
+  });
+
   it('only one process at a time can use the pin of a remote segment', async () => {
     stage = new Stage(cluster);
     const topic = await Topic.create(cluster);

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { isConverged } from '../../scripts/pulsar/replicator.js';
-import { BOTH, backlogsOf, expectEqual, FORTH, settle, stored, waitFor, write } from './scenario.js';
-import { expectOk, Stage } from './stage.js';
+import { BOTH, expectEqual, FORTH, settle, stored, waitFor, write } from './scenario.js';
+import { expectOk, type Side, Stage } from './stage.js';
 
 let stage: Stage;
 beforeAll(async () => {
@@ -39,11 +39,13 @@ it('if applications write only on one cluster, the pins of both directions relea
   await waitFor(
     'the pins keep no entries',
     async () => {
-      const pins = [
-        await backlogsOf(stage.a, topic, 'isthmus.pin.b'),
-        await backlogsOf(stage.b, topic, 'isthmus.pin.a'),
-      ];
-      return pins.every((backlogs) => Math.max(...backlogs.values()) === 0);
+      const isEmpty = async ({ admin }: Side, pin: string) =>
+        [
+          ...(expectOk(await admin.subscriptions(topic))
+            .get(pin)
+            ?.backlogs.values() ?? []),
+        ].every((one) => one === 0);
+      return (await isEmpty(stage.a, 'isthmus.pin.b')) && isEmpty(stage.b, 'isthmus.pin.a');
     },
     180_000,
   );

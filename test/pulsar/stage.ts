@@ -70,6 +70,13 @@ export class Stage {
     return replicator;
   }
 
+  /** Returns the status and the end of the log of each process, for the message of a failed test. */
+  async describeProcesses(): Promise<string> {
+    const describe = async (one: ReplicatorProcess) =>
+      `${one.log.slice(-4_000)}\n${JSON.stringify(await one.status().catch(() => 'no status'))}`;
+    return (await Promise.all(this.replicators.map(describe))).join('\n');
+  }
+
   /** Stops the processes of the previous test. */
   async clear(): Promise<void> {
     await Promise.all(this.replicators.splice(0).map((replicator) => replicator.stop()));

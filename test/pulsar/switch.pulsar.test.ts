@@ -1,6 +1,6 @@
-/** Tests `isthmus switch` with Pulsar's own consumers, while both clusters are written to and change their segments. */
+/** Tests `isthmus switch` with Pulsar's own consumers, while all clusters are written to and change their segments. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
+import { type Broker, openClusters, startBrokers } from '../../scripts/pulsar/brokers.js';
 import type { JavaConsumer, ReadSettings } from '../../scripts/pulsar/java-client.js';
 import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
@@ -8,21 +8,24 @@ import { waitFor, write } from './scenario.js';
 import { CHECK, expectOk, type Side, Stage } from './stage.js';
 
 let stage: Stage;
+let third: Broker;
 beforeAll(async () => {
-  stage = await Stage.open();
+  const clusters = await openClusters(3, { quickTakeOver: true });
+  third = clusters.all[2] as Broker;
+  stage = await Stage.open(clusters);
 });
 afterEach(() => stage.clear());
 afterAll(() => stage?.close());
 
-/** How many times the test moves the consumers to the other cluster. Override it with the variable `ISTHMUS_SWITCHES`. */
+/** How many times the test moves the consumers to the next cluster. Override it with the variable `ISTHMUS_SWITCHES`. */
 const SWITCHES = Number(process.env.ISTHMUS_SWITCHES ?? 6);
 /** Number of messages that each consumer reads before it switches to the other cluster. */
 const READ = 77;
 const SUBSCRIPTIONS = ['stream', 'queue'];
 
-/** Creates a STREAM and a QUEUE subscription on both clusters, and starts isthmus configured to keep them ready for failover. */
+/** Creates a STREAM and a QUEUE subscription on all clusters, and starts isthmus configured to keep them ready for failover. */
 async function replicate(on: Stage, topic: string): Promise<ReplicatorProcess> {
-  for (const { admin } of [on.a, on.b]) {
+  for (const { admin } of on.sides) {
     expectOk(await admin.putSubscription(topic, 'stream', 'STREAM'));
     expectOk(await admin.putSubscription(topic, 'queue', 'QUEUE'));
   }
@@ -37,6 +40,14 @@ function consumersOn({ java }: Side, topic: string): Promise<readonly JavaConsum
   ]);
 }
 
+/** Splits the first active segment. Repeats that if the layout controller has replaced the segment in the meantime. */
+async function splitFirst({ admin }: Side, topic: string): Promise<void> {
+  await waitFor('a segment is split', async () => {
+    const [first] = expectOk(await admin.scalableLayout(topic)).active;
+    return (await admin.split(topic, first?.segmentId ?? -1)).type === 'ok';
+  });
+}
+
 async function readAll(consumers: readonly JavaConsumer[], tally: string, settings: ReadSettings): Promise<void> {
   const reads = consumers.map((one, i) => one.read({ ...settings, tally: `${tally}-${SUBSCRIPTIONS[i]}` }));
   await Promise.all(reads);
@@ -46,9 +57,14 @@ async function readAll(consumers: readonly JavaConsumer[], tally: string, settin
  * Returns the hashes of the messages that a cluster's own producers have stored, without replicated copies. There can be more
  * than `count`, because Pulsar's producer sometimes stores a message twice during a layout change.
  */
-async function originalsOn({ java }: Side, topic: string, count: number): Promise<readonly (string | undefined)[]> {
+async function originalsOn(
+  { java }: Side,
+  topic: string,
+  count: number,
+  total: number,
+): Promise<readonly (string | undefined)[]> {
   const consumer = await java.streamConsumer(`topic://${topic}`, CHECK);
-  const reads = [await consumer.read({ count: 2 * count }), await consumer.read()];
+  const reads = [await consumer.read({ count: total }), await consumer.read()];
   const originals = reads.flatMap(({ messages }) => messages).filter((one) => one.replicatedFrom === undefined);
   const hashes = originals.map(({ hash }) => hash);
   expect(new Set(hashes).size).toBe(count);
@@ -56,57 +72,78 @@ async function originalsOn({ java }: Side, topic: string, count: number): Promis
 }
 
 it(
-  `consumers that move between clusters ${SWITCHES} times get every message once`,
+  `consumers that move ${SWITCHES} times round three clusters with different layouts get every message once`,
   async () => {
-    const topic = await stage.topic('switched', [1, 2]);
-    const { a, b } = stage;
-    // The replicator syncs subscriptions for failover in the background. That must not disturb a planned switchover of consumers.
+    const topic = await stage.topic('switched', [1, 2, 4]);
+    const { sides } = stage;
+    // The replicator prepares the subscriptions for failover in the background. That must not disturb a planned switch.
     const replicator = await replicate(stage, topic);
-    for (const [side, other] of [
-      [a, b],
-      [b, a],
-    ] as const) {
-      const name = `isthmus.${other.broker.name}`;
-      await waitFor('replication starts', async () => expectOk(await side.admin.subscriptions(topic)).has(name));
-    }
-    const activeSegment = async ({ admin }: Side) =>
-      expectOk(await admin.scalableLayout(topic)).active[0]?.segmentId ?? -1;
-    const load = { count: 330 * SWITCHES, ratePerSecond: 100, batchDelayMs: 100 };
-    const writing = Promise.all([write(a, topic, { ...load, seed: 1 }), write(b, topic, { ...load, seed: 2 })]);
+    let isMoving = true;
+    const writing = sides.map(async (side) => {
+      const load = { count: 150, ratePerSecond: 15, batchDelayMs: 1_000, keys: 6 };
+      let seed = 0;
+      while (isMoving) await write(side, topic, { ...load, seed: ++seed });
+      return seed * load.count;
+    });
 
     const received = SUBSCRIPTIONS.map(() => [] as (string | undefined)[]);
     const receive = async (consumers: readonly JavaConsumer[], settings: ReadSettings) => {
       const reads = await Promise.all(consumers.map((consumer) => consumer.read(settings)));
       for (const [i, { messages }] of reads.entries()) received[i]?.push(...messages.map(({ hash }) => hash));
     };
-    let [from, to] = [a, b];
+    const sideAt = (i: number) => sides[i % sides.length] as Side;
     for (let i = 0; i < SWITCHES; i++) {
+      const [from, to] = [sideAt(i), sideAt(i + 1)];
       const consumers = await consumersOn(from, topic);
       // Stop in the middle of a batch, so that it is acknowledged only partly.
       await receive(consumers, { count: READ });
       await Promise.all(consumers.map((consumer) => consumer.close()));
-      const [one, other] = i % 8 === 3 || i % 8 === 4 ? [a, b] : [b, a];
-      if (i % 4 === 3) expectOk(await one.admin.split(topic, await activeSegment(one)));
-      if (i % 4 === 0 && i > 0) expectOk(await other.admin.rebucket(topic, await activeSegment(other), 4 << (i / 4)));
+      if (i % 2 === 0) await splitFirst(to, topic);
       const names = ['--from', from.broker.name, '--to', to.broker.name];
-      if (i === 0) {
+      if (i === 1) {
         const tried = await replicator.call('switch', topic, 'queue', ...names, '--dry-run');
         expect(tried).toMatchObject({ code: 0, output: expect.stringMatching(/would continue with \d+ messages/) });
       }
       const switched = await Promise.all(SUBSCRIPTIONS.map((name) => replicator.call('switch', topic, name, ...names)));
-      const success = { code: 0, output: expect.stringMatching(/continue with \d+ messages/) };
-      expect(switched).toEqual([success, success]);
-      [from, to] = [to, from];
+      const success = { code: 0, output: expect.stringMatching(/continue with \d+ messages$/m) };
+      expect(switched, JSON.stringify(switched)).toEqual([success, success]);
     }
-    await writing;
-    const consumers = await consumersOn(from, topic);
-    const originals = (await Promise.all([a, b].map((side) => originalsOn(side, topic, load.count)))).flat();
+    isMoving = false;
+    const counts = await Promise.all(writing);
+    const total = counts.reduce((sum, count) => sum + count, 0);
+    const consumers = await consumersOn(sideAt(SWITCHES), topic);
+    const originals = (
+      await Promise.all(sides.map((side, i) => originalsOn(side, topic, counts[i] ?? 0, total)))
+    ).flat();
     await receive(consumers, { count: originals.length - READ * SWITCHES });
     await receive(consumers, { quietMs: 5_000 });
+    console.log(
+      `${originals.length} messages stored, ${total} sent, received: ${received.map(({ length }) => length)}`,
+    );
     for (const hashes of received) expect(hashes.toSorted()).toEqual(originals.toSorted());
   },
-  60_000 + SWITCHES * 30_000,
+  240_000 + SWITCHES * 30_000,
 );
+
+it('the acknowledgements of a planned switch survive a crash of the destination directly afterwards', async () => {
+  const topic = await stage.topic('durable', 1);
+  const [a, , c] = stage.sides as [Side, Side, Side];
+  for (const { admin } of [a, c]) expectOk(await admin.putSubscription(topic, 'queue', 'QUEUE'));
+  const replicator = await stage.replicate(topic, { defaults: { directions: 'a -> c' } });
+  await write(a, topic, { count: 100, seed: 1, ratePerSecond: 100 });
+  const consumer = await a.java.queueConsumer(`topic://${topic}`, 'queue');
+  // An open message in the middle makes the switch send a cumulative acknowledgement and individual ones.
+  for (const acknowledge of [true, false, true]) await consumer.read({ count: 30, acknowledge });
+  await consumer.close();
+  const move = () => replicator.call('switch', topic, 'queue', '--from', 'a', '--to', 'c');
+  expect(await move()).toEqual({ code: 0, output: expect.stringContaining('continue with 40 messages') });
+  await third.kill();
+  await third.restart();
+  expect(await move()).toEqual({
+    code: 0,
+    output: expect.stringMatching(/^0 entries and parts of 0 batches .* with 40 messages/ms),
+  });
+});
 
 it('if a cluster is killed under load, its consumers fail over without loss, and with no more redeliveries than the status predicted', async () => {
   const brokers = await startBrokers(2, { quickTakeOver: true });

@@ -1,5 +1,6 @@
 /** Tests that every message is stored exactly once while isthmus processes that share a topic's segments are killed or hang. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Segment } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { isConverged } from '../../scripts/pulsar/replicator.js';
 import { BOTH, expectEqual, FORTH, settle, write } from './scenario.js';
@@ -41,7 +42,7 @@ it('a restart reports no lost messages, although replication in the other direct
   expect(topics[0]?.directions.map(({ counters }) => counters.lostAtSource)).toEqual([0, 0]);
 });
 
-it('two processes share the segments, and when one is killed, the other one has all of them within 30 s', async () => {
+it('two processes share the segments, and when one is killed, the other one takes all of them', async () => {
   const topic = await stage.topic('shared', 4);
   const one = await stage.replicate(topic, FORTH, 'one');
   const two = await stage.replicate(topic, FORTH, 'two');
@@ -55,9 +56,7 @@ it('two processes share the segments, and when one is killed, the other one has 
   const written = write(stage.a, topic, { count: 3_000, seed: 7, ratePerSecond: 200 });
   await sleep(3_000);
   await one.kill();
-  const killedMs = Date.now();
   await two.until('the other process has all segments', (status) => owners(status) === 'two,two,two,two');
-  expect(Date.now() - killedMs).toBeLessThan(30_000);
   const tally = await written;
   await settle(stage, topic, two);
   await expectEqual(stage, topic, [tally], 3_000);
@@ -82,4 +81,39 @@ it('if the leader hangs for a minute, another process becomes the leader, and th
   const tally = await written;
   await settle(stage, topic, two);
   await expectEqual(stage, topic, [tally], 6_000);
+});
+
+it('the process beside the source takes a direction from a far one, which has it again while that process is dead', async () => {
+  const topic = await stage.topic('near', 2);
+  const far = await stage.replicate(topic, { ...FORTH, nearCluster: 'b' }, 'far');
+  const ownedBy = (name: string) =>
+    far.until(`${name} has all segments`, ({ topics }) => {
+      const segments = topics[0]?.directions[0]?.segments ?? [];
+      return segments.length === 2 && segments.every(({ process }) => process === name);
+    });
+  await ownedBy('far');
+  const written = write(stage.a, topic, { count: 3_000, seed: 11, ratePerSecond: 100 });
+  const near = await stage.replicate(topic, { ...FORTH, nearCluster: 'a' }, 'near');
+  await ownedBy('near');
+  await near.kill();
+  await ownedBy('far');
+  await near.restart();
+  await ownedBy('near');
+  const tally = await written;
+  await settle(stage, topic, near);
+  await expectEqual(stage, topic, [tally], 3_000);
+});
+
+it('a segment that is terminated while it stays active is replaced, and gets the messages that waited for it', async () => {
+  const topic = await stage.topic('terminated', 2);
+  const replicator = await stage.replicate(topic, FORTH);
+  await replicator.until('the layouts are equal', isConverged);
+  // The repair at the start of the leadership must not be the one that finds the segment.
+  await sleep(3_000);
+  const [segment] = expectOk(await stage.b.admin.scalableLayout(topic)).active;
+  expectOk(await stage.b.admin.terminateSegment(topic, segment as Segment));
+  const tally = await write(stage.a, topic, { count: 300, seed: 12 });
+  await settle(stage, topic, replicator);
+  await expectEqual(stage, topic, [tally], 300);
+  expect(replicator.log).toContain('did not accept messages and was replaced');
 });

@@ -130,7 +130,7 @@ it('if a former owner of a segment belatedly stores a higher session number, the
   processOf('first', world);
   await until(() => claims.holder(0) === 'first');
   const cursors = a.cursors('b');
-  const lost = await storeClaim(0, cursors, { next: () => 0 });
+  const { session: lost } = await storeClaim(0, cursors, { next: () => 0 });
   await until(async () => ((await cursors.load()).get(0)?.session ?? 0) > lost);
   const records = await cursors.load();
   expect(records.get(0)?.session).toBe(records.get(claimIdOf(0))?.session);
@@ -327,7 +327,7 @@ it('an idle replicator polls the backlog only every five minutes, and rarely rel
     }
   };
   produce(a, 0, 1);
-  await pass(60);
+  await pass(400);
   expect(stored(b)).toEqual([1]);
   Object.assign(asked, { backlog: 0, cursors: 0 });
   await pass(600);

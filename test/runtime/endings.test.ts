@@ -106,8 +106,10 @@ it('a process that is stopped while it loads the cursor of a segment acknowledge
   };
   const claim = async () => ({ ending: new Promise<never>(() => undefined), release: async () => undefined });
   const acknowledge = vi.fn(async () => undefined);
+  // The last acknowledgement was lost, so the process claims the drained segment.
+  const source = { ...a.source('b'), claim, acknowledge, backlog: async () => 1 };
   const replicator = createReplicator(
-    { source: { ...a.source('b'), claim, acknowledge }, remote: b.remote('a'), cursors: { ...a.cursors('b'), load } },
+    { source, remote: b.remote('a'), cursors: { ...a.cursors('b'), load } },
     { codecs, drainDelayMs: 3_600_000 },
   );
   replicator.start();
@@ -116,6 +118,54 @@ it('a process that is stopped while it loads the cursor of a segment acknowledge
   answer();
   await stopped;
   expect(acknowledge).not.toHaveBeenCalled();
+});
+
+it('a process does not claim a segment that is drained and acknowledged, until its cursor moves back', async () => {
+  const [a, b] = pair();
+  let record = { session: 1, drained: true, skipped: [], checkpoints: new Map() };
+  let loads = 0;
+  const load = async () => {
+    loads++;
+    return new Map([[0, record]]);
+  };
+  const claims: AbortSignal[] = [];
+  const claim = (_: number, signal: AbortSignal) => {
+    claims.push(signal);
+    return new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  };
+  const source = { ...a.source('b'), claim, backlog: async () => 0 };
+  const replicator = createReplicator(
+    { source, remote: b.remote('a'), cursors: { ...a.cursors('b'), load } },
+    { codecs, drainDelayMs: 1 },
+  );
+  replicator.start();
+  await until(() => loads > 3);
+  expect([claims.length, replicator.status().segments[0]?.state]).toEqual([0, 'drained']);
+  record = { ...record, session: 2, drained: false };
+  await until(() => claims.length === 1);
+  record = { ...record, drained: true };
+  await until(() => claims[0]?.aborted === true);
+  await replicator.stop();
+  expect(claims).toHaveLength(1);
+});
+
+it('a process claims a segment although a deleted topic has left a drained cursor with the same id', async () => {
+  const [a, b] = pair();
+  const createdAtMs = (a.layout.segments.get(0)?.createdAtMs ?? 0) + 1;
+  const record = { session: 1, createdAtMs, drained: true, skipped: [], checkpoints: new Map() };
+  const claim = vi.fn(
+    (_: number, signal: AbortSignal) =>
+      new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
+  );
+  const cursors = { ...a.cursors('b'), load: async () => new Map([[0, record]]) };
+  const replicator = createReplicator(
+    { source: { ...a.source('b'), claim }, remote: b.remote('a'), cursors },
+    { codecs },
+  );
+  replicator.start();
+  await until(() => claim.mock.calls.length > 0);
+  expect(replicator.hasDrained(0)).not.toBe(true);
+  await replicator.stop();
 });
 
 it('leave() removes the pin, so that the remote can delete what its consumers have acknowledged', async () => {

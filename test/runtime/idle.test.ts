@@ -39,13 +39,19 @@ async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
   replicator.start();
   a.append(0, entry);
   await pass(400);
-  return { a, b, pin, clock, pass };
+  return { a, b, pin, clock, pass, replicator };
 }
 
 it('while its host watches an idle topic, a replicator sends no requests and sets no timers', async () => {
   const { clock, pass } = await idleReplicator({ whileIdle: (signal) => new Notifier().changed(signal) });
   expect(await pass(600)).toEqual({ backlog: 0, end: 0 });
   expect(clock.awaited).toEqual([]);
+});
+
+it('while its host watches an idle topic, the status says that all entries older than two minutes are replicated', async () => {
+  const { clock, pass, replicator } = await idleReplicator({ whileIdle: (signal) => new Notifier().changed(signal) });
+  await pass(200);
+  expect(replicator.status().segments[0]?.completeBeforeMs).toBe(clock.now() - 120_000);
 });
 
 it("when the host reports activity, the pin moves past the messages of the remote's own producers", async () => {
@@ -62,6 +68,15 @@ it('a new entry on the source ends the wait, even if the host has not reported i
   a.append(0, entry);
   expect((await pass(20)).backlog).toBeGreaterThan(0);
   expect(await pin.position(0)).toEqual(await pin.end(0));
+});
+
+it('after an entry, the polls slow down gradually, so that a marker which follows soon is found soon', async () => {
+  const { a, pass } = await idleReplicator({});
+  a.append(0, entry);
+  await pass(20);
+  expect((await pass(60)).backlog).toBeGreaterThan(0);
+  await pass(400);
+  expect((await pass(600)).backlog).toBe(2);
 });
 
 it('if the watch of the host fails, an idle replicator polls slowly', async () => {

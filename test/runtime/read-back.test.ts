@@ -263,6 +263,7 @@ describe('R15 (read-back): a second process', () => {
     await until(() => caughtUp(a));
     await first.stop();
     await a.cursors('b').write(new Map([[0, undefined]]));
+    produce(a, 0, 250);
     let go: () => void = () => undefined;
     const gate = new Promise<void>((resolve) => {
       go = resolve;
@@ -280,8 +281,8 @@ describe('R15 (read-back): a second process', () => {
     await until(() => second.status().segments[0]?.readingBack !== undefined);
     expect(second.status().segments[0]?.readingBack).toEqual({ segmentId: 0, entries: 100 });
     go();
-    await until(() => second.status().segments[0]?.readingBack === undefined);
-    expect(stored(b)).toHaveLength(250);
+    await until(() => caughtUp(a));
+    expect(stored(b)).toHaveLength(251);
   });
 });
 
@@ -295,10 +296,23 @@ it('a replaced process reports `superseded`, not `pinLost`, if its successor has
   const cursors = a.cursors('b');
   await cursors.write(new Map([[0, { session: 5, drained: true, skipped: [], checkpoints: new Map([[0, at(3n)]]) }]]));
   const found = await readBackSegment(
-    { remote, cursors, sourceCluster: 'a', sourceSegmentId: 0, session: 2 },
-    { segmentId: 0, checkpoint: at(1n), producer: undefined, layout: { ...b.layout, cluster: 'b' } },
-    new AbortController().signal,
-    () => undefined,
+    {
+      source: { cluster: 'a', lastPosition: async () => at(4n) },
+      remote,
+      cursors,
+      sourceSegmentId: 0,
+      session: 2,
+      laterSession: async () => 5,
+    },
+    {
+      segment: b.layout.segments.get(0) as Segment,
+      checkpoint: at(1n),
+      knowsCopies: false,
+      settled: undefined,
+      producer: undefined,
+      signal: new AbortController().signal,
+      onPiece: () => undefined,
+    },
   );
   expect(found).toMatchObject({ failure: { type: 'superseded' } });
 });

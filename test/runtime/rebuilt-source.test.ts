@@ -1,5 +1,6 @@
 /** A rebuilt source cluster reuses positions. The replicator must not mistake the new entries for already replicated ones. */
 import {
+  type CursorRecord,
   type CursorStore,
   createLayout,
   createReplicator,
@@ -207,6 +208,9 @@ it('after a classic remote topic is recreated, a restarted replicator does not d
   for (let i = 0; i < 10; i++) {
     source.append(0, { head: encodeEntry('single', ['-'], 2_000 + i), payload: new Uint8Array() });
   }
+  // The replicator has crashed: its checkpoints stay in force.
+  const record = (await cursors.load()).get(0) as CursorRecord;
+  await cursors.write(new Map([[0, { ...record, readBack: 'checkpoints' }]]));
   const second = remoteOf();
   // The cursor store fails after two writes, so the replicator can persist its session number, but no replication progress.
   let writes = 0;

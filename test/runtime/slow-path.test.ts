@@ -46,6 +46,23 @@ const settle = () => new Promise((resolve) => setTimeout(resolve, 20));
 const isThrottled = (replicator: Replicator) => replicator.status().segments[0]?.waitingFor.for === 'budget';
 
 describe('the slow-path budget', () => {
+  it('one permit covers many small batches, and the budget is charged for each of them', async () => {
+    const slowPath = new SharedLimit({ bytesPerSecond: 16 * 1024 * 1024, slots: 1 });
+    const permits: number[] = [];
+    const acquire = slowPath.acquire.bind(slowPath);
+    slowPath.acquire = (key, amount, onGranted) => {
+      permits.push(amount.bytes);
+      acquire(key, amount, onGranted);
+    };
+    const source = topicOf('a', coarse(), 200);
+    const bytes = source.entries(0).reduce((sum, entry) => sum + entry.bytes.length, 0);
+    const replicator = replicate(source, topicOf('b', fine(), 0), slowPath);
+    await until(() => replicator.status().counters.rebatchedEntries === 200);
+    expect(permits.reduce((sum, one) => sum + one)).toBe(bytes);
+    expect(Math.max(...permits)).toBeLessThanOrEqual(64 * 1024);
+    expect(permits.length).toBeLessThan(10);
+  });
+
   it('the re-batching budget does not delay verbatim batches, and is granted to waiting topics in turn (B53, starved requests)', async () => {
     const clock = new HandClock();
     // The re-batching budget is less than one entry per second. The first entry overdraws it, so the second entry must wait.

@@ -72,9 +72,9 @@ it('moving a subscription to another cluster counts the unconsumed messages, and
   const [from, to] = [a.lockSubscription('orders'), b.lockSubscription('orders')];
   const plan = () => planTransfer({ from, to, arrived: (cluster) => links[cluster as 'a' | 'b'].arrived(), codecs });
   const first = await plan();
-  expect(first).toMatchObject({ acknowledged: 1, divided: 1, remaining: 3, notDelivered: 1 });
+  expect(first).toMatchObject({ acknowledged: 1, divided: 1, remaining: 3, notDelivered: 2 });
   await first.apply();
-  expect(await plan()).toMatchObject({ acknowledged: 0, divided: 0, remaining: 3, notDelivered: 1 });
+  expect(await plan()).toMatchObject({ acknowledged: 0, divided: 0, remaining: 3, notDelivered: 2 });
 
   const unlinked = planTransfer({ from, to, arrived: async () => new Map(), codecs });
   await expect(unlinked).rejects.toMatchObject({ code: 'invalidOperation' });

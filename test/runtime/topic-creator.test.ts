@@ -14,7 +14,7 @@ import {
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CreationPolicy } from '../../src/core/topic-creation/index.js';
-import type { TopicAdmin } from '../../src/ports/index.js';
+import type { CreationResult, TopicAdmin } from '../../src/ports/index.js';
 import { policy } from '../core/topic-creation/shapes.js';
 import {
   createOn,
@@ -49,6 +49,7 @@ function startCreator(
   admins: MemoryTopicAdmins,
   allowed: CreationPolicy,
   ports: Partial<TopicCreatorPorts> = {},
+  more: { readonly copyAttributes?: boolean } = {},
 ): { creator: TopicCreator; replicators: IdleReplicator[]; events: TopicCreatorEvent[] } {
   const replicators: IdleReplicator[] = [];
   const events: TopicCreatorEvent[] = [];
@@ -63,7 +64,7 @@ function startCreator(
       },
       ...ports,
     },
-    { topic, cluster: 'b', policy: allowed, retryInitialMs: 1, retryMaxMs: 5, watchMs: 5, callLimitMs: 50 },
+    { topic, cluster: 'b', policy: allowed, retryInitialMs: 1, retryMaxMs: 5, watchMs: 5, callLimitMs: 50, ...more },
   );
   running.push(creator);
   void (async () => {
@@ -340,3 +341,59 @@ describe('the replicator of a topic creator', () => {
     expect(await remote.identity?.()).toBe(await topicOfB.source('a').identity?.());
   });
 });
+
+it('attributes that a created topic lacks are shown, and added again until the topic has all of them', async () => {
+  const admins = clusters();
+  await createOn(admins, 'a', PLAIN);
+  const lacking = (...names: string[]) => {
+    const subscriptions = Object.fromEntries(names.map((name) => [name, '']));
+    const missing = { properties: {}, policies: {}, subscriptions };
+    return { type: 'incomplete', reason: names.join(), missing } as const;
+  };
+  const asked: string[] = [];
+  let isRepaired = false;
+  const real = admins.admin('b', ISTHMUS);
+  const remote: TopicAdmin = {
+    lookUps: real.lookUps,
+    create: (...call) => real.create(...call).then(() => lacking('app', 'jobs')),
+    async addAttributes(_topic, _kind, { subscriptions }) {
+      asked.push(Object.keys(subscriptions).join());
+      return isRepaired ? { type: 'done' } : lacking('jobs');
+    },
+  };
+  const { creator } = startCreator(admins, policy({}), { remote: () => remote });
+  await until(() => asked.length >= 2 && creator.status().creation.state === 'running');
+  expect([asked.slice(0, 2), creator.status().creation.missingAttributes]).toEqual([['app,jobs', 'jobs'], 'jobs']);
+  isRepaired = true;
+  await until(() => creator.status().creation.missingAttributes === undefined);
+  expect(creator.status().creation.answer).toBe('done');
+});
+
+it.each([
+  ['is never answered', () => new Promise<never>(() => undefined), 1],
+  ['fails without a clear outcome', async () => ({ type: 'failed', reason: '500' }) as const, 1],
+  ['meets the topic of another client', async () => ({ type: 'conflict', reason: '409' }) as const, 0],
+])(
+  'if the request that creates a topic %s, its attributes are added only if the topic may be ours',
+  async (_, answer, times) => {
+    const admins = clusters();
+    const attributes = { properties: {}, policies: {}, subscriptions: { app: '' } };
+    await createOn(admins, 'a', PLAIN, { attributes });
+    const added: unknown[] = [];
+    const real = admins.admin('b', ISTHMUS);
+    const remote: TopicAdmin = {
+      lookUps: real.lookUps,
+      create: (name, creation, signal) => real.create(name, creation, signal).then<CreationResult>(answer),
+      async addAttributes(_topic, _kind, given) {
+        added.push(given);
+        return { type: 'done' };
+      },
+    };
+    const { creator } = startCreator(admins, policy({}), { remote: () => remote }, { copyAttributes: true });
+    await until(() => {
+      const { state, missingAttributes } = creator.status().creation;
+      return state === 'running' && missingAttributes === undefined;
+    });
+    expect(added).toEqual(Array(times).fill(attributes));
+  },
+);

@@ -1,9 +1,9 @@
-/** Reads and writes the table of mutants (deliberately injected bugs) in docs/testing.md, one row per mutant. */
+/** Reads and writes the table of mutants (deliberately injected bugs) in docs/mutants.md, one row per mutant. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS, type Mutant } from './mutants.js';
 
-const page = fileURLToPath(new URL('../../docs/testing.md', import.meta.url));
+const page = fileURLToPath(new URL('../../docs/mutants.md', import.meta.url));
 const BEGIN = '<!-- mutants: npm run mutants -- --write -->\n\n';
 const END = '\n\n<!-- end of mutants -->';
 const HEAD: Row = ['error', 'file', 'caught by', 'at seed'];
@@ -43,7 +43,7 @@ function splitPage(): { readonly before: string; readonly table: string; readonl
   const text = readFileSync(page, 'utf8');
   const begin = text.indexOf(BEGIN);
   const end = text.indexOf(END);
-  if (begin < 0 || end < 0) throw new Error('docs/testing.md does not have the marks of its table of mutants');
+  if (begin < 0 || end < 0) throw new Error('docs/mutants.md does not have the marks of its table of mutants');
   const table = text.slice(begin + BEGIN.length, end);
   return { before: text.slice(0, begin), table, after: text.slice(end + END.length) };
 }

@@ -1,5 +1,5 @@
 /**
- * Checks that the list of mutants and the table in docs/testing.md are up to date, and runs a few mutants. `npm run mutants` runs
+ * Checks that the list of mutants and the table in docs/mutants.md are up to date, and runs a few mutants. `npm run mutants` runs
  * all of them.
  */
 import { readdirSync } from 'node:fs';
@@ -23,11 +23,11 @@ describe('the list of mutants', () => {
   });
 
   it('every file of src/runtime except index.ts has a mutant', () => {
-    const names = readdirSync(new URL('../../src/runtime', import.meta.url));
+    const names = readdirSync(new URL('../../src/runtime', import.meta.url)).filter((name) => name.endsWith('.ts'));
     expect(names.filter((name) => !ALL_MUTANTS.some(({ file }) => file === `runtime/${name}`))).toEqual(['index.ts']);
   });
 
-  it('the list of mutants agrees with the table in docs/testing.md, where every mutant is caught', () => {
+  it('the list of mutants agrees with the table in docs/mutants.md, where every mutant is caught', () => {
     expect([...rows.keys()]).toEqual(MUTANTS.map(({ what }) => what));
     for (const mutant of MUTANTS) {
       const [, , invariant = '', found = ''] = rows.get(mutant.what) ?? [];

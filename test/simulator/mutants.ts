@@ -2,10 +2,16 @@
  * Mutants: copies of the sources with one deliberate error each. They prove that the simulator finds errors. `npm run mutants`
  * runs all of them, and prints which invariant has caught each one, and at which seed.
  */
+
 import type { SimulateOptions } from 'isthmus/simulator';
+import { AUDIT_MUTANTS } from './audit-mutants.js';
+import { HEALTH_MUTANTS } from './health-mutants.js';
+import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
+import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
+import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
 export interface SourceChange {
-  /** Describes the injected bug, as in the table of docs/testing.md. */
+  /** Describes the injected bug, as in the table of docs/mutants.md. */
   readonly what: string;
   /** The file into which the bug is injected, relative to src. */
   readonly file: string;
@@ -25,6 +31,8 @@ export interface Mutant extends SourceChange {
   readonly breaks: readonly string[];
   /** The maximum number of seeds that the simulator needs to detect the injected bug. */
   readonly seeds: number;
+  /** Default: the simulation of single replicators and controllers. */
+  readonly world?: 'supervisor';
   readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults'>;
 }
 
@@ -36,9 +44,9 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a segment does not wait for its parents to drain',
     file: 'runtime/replicator.ts',
-    from: 'if (!parentIds.every(isDrained)) continue;',
+    from: 'if (!areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;',
     to: '',
-    breaks: ['order'],
+    breaks: ['order', 'reading'],
     seeds: 200,
   },
   {
@@ -72,7 +80,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/lane.ts',
     from: 'for (const send of waiting) this.queue.push(send);\n    }\n    this.previous = undefined;',
     to: 'for (const send of waiting) this.queue.push(send);\n    }',
-    breaks: ['progress', 'order', 'cursor'],
+    breaks: ['progress', 'order', 'cursor', 'consumers'],
     seeds: 300,
     options: WINDOW,
   },
@@ -95,15 +103,15 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a process does not release its claim on a segment',
     file: 'runtime/claims.ts',
-    from: "await host.again('the claims', signal, () => claim.release()).catch(() => undefined);",
+    from: "await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);",
     to: '',
     breaks: ['progress'],
     seeds: 600,
   },
   {
     what: 'the sends of a producer that throws an error get no result',
-    file: 'runtime/segment.ts',
-    from: "for (; open.unanswered > 0; open.unanswered--) this.dispatch({ type: 'result', laneId, result });",
+    file: 'runtime/segment-producers.ts',
+    from: 'for (; open.unanswered > 0; open.unanswered--) this.onResult(laneId, result);',
     to: '',
     breaks: ['progress'],
     seeds: 200,
@@ -357,7 +365,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'the checkpoint is the position of the last stored copy (R15, read-back)',
     file: 'core/replication/lane.ts',
-    from: 'this.copies.push({ position, at, isForeign: false });',
+    from: 'this.candidates.push({ at, until: position });',
     to: 'this.settledAt = at;',
     breaks: ['checkpoint'],
     seeds: 100,
@@ -366,8 +374,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a checkpoint is higher than copies of unsettled entries (R15, read-back)',
     file: 'core/replication/lane.ts',
-    from: 'if (copy.isForeign || comparePositions(copy.position, position) > 0) break;',
-    to: 'if (copy.isForeign) break;',
+    from: 'if (!hasReached(position, first.until)) return;',
+    to: 'if (position === undefined && first.until !== undefined) return;',
     breaks: ['checkpoint'],
     seeds: 100,
     options: READ_BACK,
@@ -375,7 +383,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'copies that are read back are ignored (R15, read-back)',
     file: 'runtime/read-back.ts',
-    from: 'if (copy !== undefined) copies.push(copy);',
+    from: 'request.onPiece(copies.filter(isWanted), lastPosition, entries);',
     to: '',
     breaks: ['duplicates', 'order'],
     seeds: 200,
@@ -391,12 +399,84 @@ export const MUTANTS: readonly Mutant[] = [
     options: READ_BACK,
   },
   {
+    what: 'the pin is released although a segment sends (R17, only while sending)',
+    file: 'core/replication/pin-places.ts',
+    from: "record?.readBack === 'nothing' && !record.drained",
+    to: 'record !== undefined',
+    breaks: ['checkpoint'],
+    seeds: 100,
+    options: READ_BACK,
+  },
+  {
+    what: 'a lane closes before its copies are settled (R17, only while sending)',
+    file: 'core/replication/lane.ts',
+    from: ' && this.candidates.size === 0 && hasReached(settled, this.lastSent)',
+    to: '',
+    breaks: ['checkpoint', 'duplicates'],
+    seeds: 200,
+    options: READ_BACK,
+  },
+  {
+    what: 'the pin waits for a producer that its quota refuses (R18, the pin gives way)',
+    file: 'core/replication/lanes.ts',
+    from: "if (lane?.failure?.type === 'throttled') checkpoints.letPinPass(segmentId, end);",
+    to: '',
+    breaks: ['progress'],
+    seeds: 400,
+    options: { ...READ_BACK, faults: ['quota', 'crash'] },
+  },
+  {
+    what: 'copies that were found without a producer are forgotten (R18, the pin gives way)',
+    file: 'runtime/segment.ts',
+    from: 'if (early?.until !== undefined) onPiece(early.copies, early.until, 0);',
+    to: '',
+    breaks: ['duplicates', 'checkpoint'],
+    seeds: 400,
+    options: { ...READ_BACK, faults: ['quota', 'crash'] },
+  },
+  {
+    what: 'a refused entry is not tried again (R5, held entries)',
+    file: 'core/replication/segment-state.ts',
+    from: 'REFUSALS.has(reason) ?',
+    to: 'false ?',
+    breaks: ['progress'],
+    seeds: 200,
+    options: { ...READ_BACK, faults: ['reject', 'lift'] },
+  },
+  {
     what: 'the pin keeps the entries of other producers while the replicator sends nothing (R15, read-back)',
     file: 'runtime/segment.ts',
     from: 'await endOf(segmentId)',
     to: 'undefined',
     breaks: ['garbage'],
     seeds: 50,
+    options: READ_BACK,
+  },
+  {
+    what: 'a new source segment searches remote segments to which it has never sent (R16, bounded read-back)',
+    file: 'core/replication/resume.ts',
+    from: ': segmentId >= firstNewSegmentId);',
+    to: ': false);',
+    breaks: ['reading'],
+    seeds: 100,
+    options: READ_BACK,
+  },
+  {
+    what: 'a remote segment without a checkpoint is searched from its start (R16, bounded read-back)',
+    file: 'core/replication/lanes.ts',
+    from: 'return this.checkpoints.get(segmentId) === undefined && this.touchesSource(segment);',
+    to: 'return false;',
+    breaks: ['reading'],
+    seeds: 100,
+    options: READ_BACK,
+  },
+  {
+    what: 'a sealed segment is not searched although a send to it has an unknown outcome (R16, bounded read-back)',
+    file: 'core/replication/lanes.ts',
+    from: "return lane.state === 'recovering' && !lane.hasUnknownOutcome;",
+    to: "return lane.state === 'recovering';",
+    breaks: ['duplicates', 'order', 'checkpoint'],
+    seeds: 300,
     options: READ_BACK,
   },
   // Mutants in the filtering and routing of entries, and in the re-batching budget.
@@ -427,7 +507,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a payload is opened without asking the budget',
     file: 'core/replication/planner.ts',
-    from: 'if (bytes === 0) return true;',
+    from: 'if (cost === 0) return true;',
     to: 'return true;',
     breaks: ['budget'],
     seeds: 50,
@@ -606,16 +686,16 @@ export const MUTANTS: readonly Mutant[] = [
   // Mutants in the transfer of a subscription.
   {
     what: 'a message that Pulsar itself has replicated counts as acknowledged on the other cluster',
-    file: 'core/subscriptions/unacknowledged.ts',
-    from: "if (replicatedFrom !== undefined && sourcePosition === undefined) return 'all';",
+    file: 'core/subscriptions/arrivals.ts',
+    from: 'if (replicatedFrom !== undefined && sourcePosition === undefined) return false;',
     to: '',
     breaks: ['consumers'],
     seeds: 100,
   },
   {
     what: 'an entry that was skipped instead of replicated counts as acknowledged',
-    file: 'core/subscriptions/unacknowledged.ts',
-    from: 'skipped.some((one) => isSameEntry(one, original))',
+    file: 'core/subscriptions/arrivals.ts',
+    from: 'isSameEntry(omission, position)',
     to: 'false',
     breaks: ['consumers'],
     seeds: 400,
@@ -623,31 +703,40 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'unacknowledged messages in the first parts of a divided batch count as acknowledged',
     file: 'core/subscriptions/unacknowledged.ts',
-    from: 'this.rests.get(identity) ?? new Set();',
-    to: 'new Set();',
+    from: 'const rest = this.rests.get(identity) ?? {',
+    to: 'const rest = {',
     breaks: ['consumers'],
     seeds: 400,
   },
   {
     what: 'entries that arrive while consumers move are acknowledged',
-    file: 'runtime/subscription-transfer.ts',
-    from: 'end === undefined || comparePositions(entry.position, end) > 0',
+    file: 'runtime/subscriptions/transfer.ts',
+    from: '!hasReached(ends.get(segmentId), entry.position)',
     to: 'false',
     breaks: ['consumers'],
     seeds: 100,
   },
   {
     what: 'consumers move before their new cluster has all messages',
-    file: 'runtime/subscription-transfer.ts',
+    file: 'runtime/subscriptions/transfer.ts',
     from: 'if (!(await arrived(to.cluster)).has(from.cluster)) {',
     to: 'if (false) {',
     breaks: ['consumers'],
     seeds: 400,
   },
+  ...SIMULATED_SUPERVISOR_MUTANTS,
+  ...SIMULATED_LOSS_MUTANTS,
 ];
 
 /** Mutants in code that the simulator does not run. A test file catches each of them. */
 export const TESTED_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'the metrics show a direction of unknown lag as up to date',
+    file: 'runtime/health-metrics.ts',
+    from: "state === 'upToDate'",
+    to: "state !== 'behind'",
+    test: 'cli/health.test.ts',
+  },
   {
     what: 'a producer is permitted without a new look-up of the topic',
     file: 'runtime/topic-creator.ts',
@@ -670,6 +759,20 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/topic-creator.test.ts',
   },
   {
+    what: 'the lag stays 0 while the source has entries that it does not deliver',
+    file: 'runtime/segment-backlog.ts',
+    from: 'Math.max(waitedMs, Math.min(',
+    to: 'Math.max(0, Math.min(',
+    test: 'runtime/figures.test.ts',
+  },
+  {
+    what: 'a process that stops with unsettled copies leaves nothing to read back (R16, bounded read-back)',
+    file: 'core/replication/lanes.ts',
+    from: ' && hasReached(cursor.settled, this.highestSent)',
+    to: '',
+    test: 'runtime/bounded-read-back.test.ts',
+  },
+  {
     what: 'verbatim entries are missing from the metrics',
     file: 'runtime/metrics.ts',
     from: 'counters.verbatimEntries',
@@ -685,4 +788,12 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
   },
 ];
 
-export const ALL_MUTANTS = [...MUTANTS, ...TESTED_MUTANTS];
+export const ALL_MUTANTS = [
+  ...MUTANTS,
+  ...TESTED_MUTANTS,
+  ...SWITCHING_MUTANTS,
+  ...TESTED_SUPERVISOR_MUTANTS,
+  ...HEALTH_MUTANTS,
+  ...AUDIT_MUTANTS,
+  ...TESTED_LOSS_MUTANTS,
+];

@@ -8,6 +8,7 @@ import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
+type Supervision = typeof import('../../src/simulator/supervision/index.js');
 export type Simulator = typeof import('../../src/simulator/index.js');
 
 /** Counts the occurrences of the source text that a mutant replaces. Any count other than 1 means that the mutant is outdated. */
@@ -16,15 +17,26 @@ export function timesFound({ file, from }: SourceChange): number {
 }
 
 /** The first failure that a mutant causes; undefined if no seed fails. */
-export async function firstCaught(mutant: Mutant, seeds: readonly number[]): Promise<SimulationFailure | undefined> {
+export async function firstCaught(
+  mutant: Mutant,
+  seeds: readonly number[],
+): Promise<Pick<SimulationFailure, 'seed' | 'invariant' | 'message'> | undefined> {
+  if (mutant.world === 'supervisor') {
+    const { simulateSupervisors } = await buildModule<Supervision>('src/simulator/supervision/index.ts', mutant);
+    return (await simulateSupervisors({ seeds })).failure;
+  }
   const { simulate } = await buildSimulator(mutant);
   const { failure } = await simulate({ ...mutant.options, seeds, shrinks: false });
   return failure;
 }
 
+/** The test files that were seen to pass without a mutant. */
+const passing = new Set<string>();
+
 /** Returns the title of the first test that an injected bug breaks; undefined if none fails, or if tests already fail. */
 export async function caughtByTest(mutant: TestedMutant): Promise<string | undefined> {
-  if ((await firstFailedTest(mutant.test, [])) !== undefined) return undefined;
+  if (!passing.has(mutant.test) && (await firstFailedTest(mutant.test, [])) !== undefined) return undefined;
+  passing.add(mutant.test);
   return firstFailedTest(mutant.test, [changing(mutant)]);
 }
 
@@ -51,12 +63,16 @@ function changing({ file, from, to }: Omit<SourceChange, 'what'>): Plugin {
 }
 
 /** Builds the simulator as a new module each time, so that mutants share no state. */
-export async function buildSimulator(change?: Omit<SourceChange, 'what'>): Promise<Simulator> {
+export function buildSimulator(change?: Omit<SourceChange, 'what'>): Promise<Simulator> {
+  return buildModule('src/simulator/index.ts', change);
+}
+
+async function buildModule<Module>(entry: string, change?: Omit<SourceChange, 'what'>): Promise<Module> {
   const output = await build({
     configFile: false,
     root,
     logLevel: 'error',
-    build: { ssr: 'src/simulator/index.ts', write: false, minify: false, target: 'node20' },
+    build: { ssr: entry, write: false, minify: false, target: 'node20' },
     plugins: change === undefined ? [] : [changing(change)],
   });
   const [chunk] = (output as Rolldown.RolldownOutput).output;
@@ -65,7 +81,7 @@ export async function buildSimulator(change?: Omit<SourceChange, 'what'>): Promi
   const path = join(folder, `${process.pid}-${++built}.mjs`);
   writeFileSync(path, chunk.code);
   try {
-    return (await import(pathToFileURL(path).href)) as Simulator;
+    return (await import(pathToFileURL(path).href)) as Module;
   } finally {
     rmSync(path);
   }

@@ -1,12 +1,14 @@
 /** Simulates whole clusters with production replicators and layout controllers. `npm run simulate` runs more simulations. */
 import type { SimulateOptions } from 'isthmus/simulator';
 import { describe, expect, it } from 'vitest';
+import { cases } from '../support/cases.js';
 import { buildSimulator } from './mutated.js';
 
 // A bundle runs much faster than the same modules in the test runner.
 const { describeFailure, runSimulation, SIMULATION_FAULTS, simulate } = await buildSimulator();
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 400_000;
+const SEEDS = cases(100);
 
 /** Coverage thresholds: for each kind of simulated event, the minimum number of occurrences in 100 simulations. */
 type Witnesses = Readonly<Record<string, number>>;
@@ -32,8 +34,6 @@ const WITH_CONTROLLERS: Witnesses = {
   ...ALWAYS,
   layoutWritten: 100,
   changeFailed: 10,
-  controllerPortThrew: 10,
-  controllerClockSetBack: 2,
   askedTooMuch: 1,
   readBack: 50,
   shapesMet: 40,
@@ -47,6 +47,9 @@ const WITHOUT_CONTROLLERS: Witnesses = {
   restart: 2,
   sealedInFlight: 3,
 };
+
+/** Among all kinds of faults, these are too rare, so they have simulations of their own. */
+const OF_LEADERS: readonly (typeof SIMULATION_FAULTS)[number][] = ['leaderClock', 'leaderThrows'];
 
 function rareIn(counts: ReadonlyMap<string, number>, witnesses: Witnesses): string[] {
   const rare = Object.entries(witnesses).filter(([what, least]) => (counts.get(what) ?? 0) < least);
@@ -65,26 +68,38 @@ describe('simulated clusters', () => {
     expect(lines).toContainEqual(expect.stringMatching(/^\d+ \S+ stores \d+:\d+/));
   });
 
-  it('clusters break no invariant in 100 random simulations with all kinds of faults', {
+  it('clusters break no invariant in random simulations with all kinds of faults', {
     timeout: TIMEOUT_MS,
   }, async () => {
-    const { failure, counts, faults } = await simulate({ seeds: 100, steps: 25 });
+    const { failure, counts, faults } = await simulate({ seeds: SEEDS, steps: 25 });
     expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+    // Fewer simulations need not contain the rare events.
+    if (SEEDS < 100) return;
     expect(rareIn(counts, WITH_CONTROLLERS)).toEqual([]);
-    expect(SIMULATION_FAULTS.filter((fault) => !faults.has(fault))).toEqual([]);
+    expect(SIMULATION_FAULTS.filter((fault) => !faults.has(fault) && !OF_LEADERS.includes(fault))).toEqual([]);
+  });
+
+  it('layout controllers break no invariant if their ports throw and their clocks jump', {
+    timeout: TIMEOUT_MS,
+  }, async () => {
+    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 25, faults: [...OF_LEADERS, 'elect'] });
+    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+    if (SEEDS < 100) return;
+    expect(rareIn(counts, { controllerPortThrew: 10, controllerClockSetBack: 2 })).toEqual([]);
   });
 
   it.each([
     ['detect duplicates', 'window', { 'answered duplicate': 5 }],
     ['do not detect duplicates', 'readBack', { readBack: 200, pinMoved: 50 }],
   ] as const)(
-    'clusters without layout controllers break no invariant in 100 random simulations with remotes that %s',
+    'clusters without layout controllers break no invariant in random simulations with remotes that %s',
     {
       timeout: TIMEOUT_MS,
     },
     async (_what, remotes, witnesses) => {
-      const { failure, counts } = await simulate({ seeds: 100, steps: 25, hosts: 'none', remotes });
+      const { failure, counts } = await simulate({ seeds: SEEDS, steps: 25, hosts: 'none', remotes });
       expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+      if (SEEDS < 100) return;
       expect(rareIn(counts, { ...WITHOUT_CONTROLLERS, ...witnesses })).toEqual([]);
     },
   );

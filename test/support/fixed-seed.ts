@@ -1,6 +1,6 @@
 /**
- * Gives all property tests of `npm test` the same seed, so that each run tests the same cases. `npm run test:random` uses a new
- * seed, which is printed with each failure.
+ * Gives all property tests of `npm test` the same seed, so that each run tests the same cases. `npm run test:random` sets another
+ * seed.
  */
 import fc from 'fast-check';
 

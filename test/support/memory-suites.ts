@@ -30,6 +30,8 @@ function entry(body: string) {
 export function sourceSetup(topic = newTopic()): EntrySourceSetup {
   return {
     source: topic.source('b'),
+    reopen: () => topic.source('b'),
+    otherRemote: () => topic.source('c'),
     append: (segmentId, count) => {
       for (let i = 0; i < count; i++) topic.append(segmentId, entry(`entry ${i}`));
     },
@@ -39,7 +41,12 @@ export function sourceSetup(topic = newTopic()): EntrySourceSetup {
 }
 
 export function cursorSetup(topic = newTopic()): CursorStoreSetup {
-  return { store: topic.cursors('b'), reopen: () => topic.cursors('b'), patienceMs };
+  return {
+    store: topic.cursors('b'),
+    reopen: () => topic.cursors('b'),
+    otherRemote: () => topic.cursors('c'),
+    patienceMs,
+  };
 }
 
 export function heldSubscriptionSetup(topic = newTopic()): LockedSubscriptionSetup {

@@ -7,6 +7,7 @@ import { type MemoryRemoteOptions, MemoryTopic } from '../../src/adapters/memory
 import type { SegmentIdentity } from '../../src/core/dedup/index.js';
 import type { SourcePosition } from '../../src/core/entry/index.js';
 import { type Layout, splitSegment } from '../../src/core/layout/index.js';
+import type { FoundCopy } from '../../src/core/replication/index.js';
 import {
   newCounters,
   type Recovery,
@@ -106,6 +107,8 @@ function isAfter(a: SourcePosition, b: SourcePosition): boolean {
 
 /** Everything that still exists after a process has crashed: the source, the remote and the stored progress. */
 export class SegmentStage {
+  /** If set, processes start as under `createReplicator`, which records where the remote has to be searched. */
+  search: Pick<CursorRecord, 'readBack'> | undefined;
   nowMs = START_MS;
   readonly lines: string[] = [];
   readonly source = new SourceLog();
@@ -247,6 +250,7 @@ export class Process {
       skipped: [],
       checkpoints: new Map(),
       ...stored,
+      ...(stage.search === undefined ? {} : { ...stage.search, firstNewSegmentId: 1 }),
       session: (stored?.session ?? 0) + 1,
     };
     this.session = record.session;
@@ -416,10 +420,15 @@ export class Process {
     this.later({ type: 'read', readId: read.readId, ...brought });
   }
 
-  private async open({ laneId, segmentId, checkpoint }: Effect<'open'>, label: string): Promise<void> {
+  private async open({ laneId, segmentId, checkpoint, unlessEmpty }: Effect<'open'>, label: string): Promise<void> {
     const { stage } = this;
     const lane = this.producers.get(laneId);
     if (lane === undefined) return;
+    if (unlessEmpty && (await stage.remote.pin?.end(segmentId)) === undefined) {
+      this.producers.delete(laneId);
+      this.say(`${label}: empty`);
+      return this.later({ type: 'empty', laneId });
+    }
     const opened = await stage.remote.open(stage.identity, segmentId, (result) => lane.onResult?.(result));
     if (opened.type !== 'opened') {
       this.producers.delete(laneId);
@@ -433,24 +442,41 @@ export class Process {
       this.say(`${label}: opened${watermark === undefined ? '' : `, has ${position(watermark)}`}`);
       return this.later({ type: 'opened', laneId, watermark, lastPosition });
     }
-    const found = await this.readBack(segmentId, checkpoint, opened.producer);
+    const found = (await this.readBack(segmentId, checkpoint, opened.producer)) ?? { copies: [], lastPosition };
     if ('failure' in found) {
       await this.close(laneId);
       this.say(`${label}: ${found.failure.type}`);
       return this.later({ type: 'openFailed', laneId, failure: found.failure });
     }
     this.say(`${label}: opened, ${foundText(found.copies)}`);
-    this.later({ type: 'opened', laneId, lastPosition, ...found });
+    this.later({ type: 'opened', laneId, ...found });
   }
 
-  private readBack(segmentId: number, checkpoint: SourcePosition | undefined, producer: RemoteProducer | undefined) {
-    const { remote, cursors, remoteLayout: layout, segment } = this.stage;
-    return readBackSegment(
-      { remote, cursors, sourceCluster: SOURCE_CLUSTER, sourceSegmentId: segment.segmentId, session: this.session },
-      { segmentId, checkpoint, producer, layout },
-      new AbortController().signal,
-      () => undefined,
+  private async readBack(segmentId: number, checkpoint: SourcePosition | undefined, producer?: RemoteProducer) {
+    const { remote, cursors, remoteLayout, segment, source } = this.stage;
+    const searched = remoteLayout?.segments.get(segmentId);
+    if (searched === undefined) return undefined;
+    const copies: FoundCopy[] = [];
+    const found = await readBackSegment(
+      {
+        source: { cluster: SOURCE_CLUSTER, lastPosition: async () => source.lastPosition },
+        remote,
+        cursors,
+        sourceSegmentId: segment.segmentId,
+        session: this.session,
+        laterSession: async () => undefined,
+      },
+      {
+        segment: searched,
+        checkpoint,
+        knowsCopies: false,
+        settled: undefined,
+        producer,
+        signal: new AbortController().signal,
+        onPiece: (piece) => copies.push(...piece),
+      },
     );
+    return 'failure' in found ? found : { ...found, copies };
   }
 
   private async recover({ segmentId, checkpoint }: Effect<'recover'>, label: string): Promise<void> {
@@ -463,14 +489,10 @@ export class Process {
       const has = known.type === 'pruned' ? 'pruned' : `has ${position(known.watermark)}`;
       this.say(`${label}: ${has}`);
     } else {
-      const found = await this.readBack(segmentId, checkpoint, undefined);
-      if ('failure' in found) throw new Error(found.failure.reason);
-      const { lastPosition } = this.stage.source;
-      recovery =
-        found.copies === undefined
-          ? { type: 'pruned' }
-          : { type: 'copies', copies: found.copies, end: found.end, lastPosition };
-      this.say(`${label}: ${found.copies === undefined ? 'pruned' : foundText(found.copies)}`);
+      const found = await this.readBack(segmentId, checkpoint);
+      if (found !== undefined && 'failure' in found) throw new Error(found.failure.reason);
+      recovery = found === undefined ? { type: 'pruned' } : { type: 'copies', ...found };
+      this.say(`${label}: ${found === undefined ? 'pruned' : foundText(found.copies)}`);
     }
     this.later({ type: 'recovered', segmentId, recovery });
   }

@@ -17,10 +17,10 @@ export interface TokenServer {
   stop(): Promise<void>;
 }
 
-/** Starts an OAuth2 server. `endpoint` overrides the token URL in its discovery document. */
+/** Starts an OAuth2 server. `description` overrides fields of its discovery document. */
 export async function startTokenServer(
-  answer: (form: Readonly<Record<string, string>>) => TokenAnswer,
-  endpoint?: string,
+  answer: (form: Readonly<Record<string, string>>, authorization?: string) => TokenAnswer | Promise<TokenAnswer>,
+  description: Readonly<Record<string, unknown>> = {},
 ): Promise<TokenServer> {
   const requests: Readonly<Record<string, string>>[] = [];
   const server = createServer(async (request, response) => {
@@ -28,13 +28,13 @@ export async function startTokenServer(
       response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify(body));
     };
     if (request.url === '/realm/.well-known/openid-configuration') {
-      return send({ body: { token_endpoint: endpoint ?? `${url}/token` } });
+      return send({ body: { token_endpoint: `${url}/token`, ...description } });
     }
     const isForm = request.headers['content-type']?.startsWith('application/x-www-form-urlencoded');
     if (request.method !== 'POST' || request.url !== '/realm/token' || !isForm) return send({ status: 404, body: {} });
     const form = Object.fromEntries(new URLSearchParams(await text(request)));
     requests.push(form);
-    send(answer(form));
+    send(await answer(form, request.headers.authorization));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -6,9 +6,11 @@ import fc from 'fast-check';
 import { createLayout, formatLayout, parseLayout, readEntry } from 'isthmus';
 import {
   comparePositions,
+  DedupWindow,
   effectiveCaps,
   formatSourcePosition,
   parsePeerState,
+  parseRange,
   parseShape,
   parseSourcePosition,
   shapeOf,
@@ -58,6 +60,15 @@ const ROWS: readonly Row[] = [
     return session > 0 && places.every((at, i) => i === 0 || comparePositions(places[i - 1] ?? at, at) < 0);
   }),
   row('arbEntry', testing.arbEntry(), 420, ({ messages, bytes }) => readEntry(bytes, {}).length === messages.length),
+  row('arbHashRange', testing.arbHashRange(), 30, (range) => parseRange(range, 'range')),
+  row('arbStamp', testing.arbStamp(), 30, ({ min, max }) => min <= max && max <= 0xffff),
+  row('arbOffer', testing.arbOffer(), 160, (offer) => {
+    const { type } = new DedupWindow().offer('a', offer);
+    return offer.previous === undefined ? type === 'accept' : comparePositions(offer.previous, offer.position) < 0;
+  }),
+  row('arbDedupSnapshot', testing.arbDedupSnapshot(), 30, (snapshot) =>
+    expect(DedupWindow.restore(json(snapshot)).snapshot()).toEqual(snapshot),
+  ),
   row('arbSimulationSchedule', testing.arbSimulationSchedule(), 300, ({ happenings }) => happenings.length <= 60),
 ];
 

@@ -4,7 +4,7 @@
  */
 import type { Offer, SegmentIdentity } from '../../core/dedup/index.js';
 import { formatSourcePosition, joinBuffers, parseSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { parseRange } from '../../core/ring/index.js';
 import type { Send } from '../../ports/index.js';
 import { parseJson } from './body.js';
@@ -33,6 +33,8 @@ export interface CopySend extends Offer {
 }
 
 const HEADER_LENGTH_BYTES = 4;
+/** The format version of a request, which also determines the format of its response. */
+const VERSION = 1;
 
 export function formatCopyCall(topic: string, call: Exclude<CopyCall, { type: 'store' }>): Uint8Array {
   return frame({ topic, ...call }, []);
@@ -56,7 +58,7 @@ export function formatStoreCall(
 }
 
 function frame(header: object, entries: readonly Uint8Array[]): Uint8Array {
-  const text = new TextEncoder().encode(JSON.stringify(header));
+  const text = new TextEncoder().encode(JSON.stringify({ version: VERSION, ...header }));
   const length = new Uint8Array(HEADER_LENGTH_BYTES);
   new DataView(length.buffer).setUint32(0, text.length);
   return Buffer.concat([length, text, ...entries]);
@@ -69,6 +71,7 @@ export function readCopyCall(body: Uint8Array): { readonly topic: string; readon
   if (start > body.length) throw invalid('body', `${body.length} bytes`, 'as long as its header says');
   const header = parseJson(body.subarray(HEADER_LENGTH_BYTES, start));
   if (!isRecord(header)) throw invalid('header', header, 'an object');
+  checkVersion('the request', header.version, VERSION);
   const { topic, type, source, producer, sends } = header;
   if (typeof topic !== 'string') throw invalid('topic', topic, 'a text');
   const optional = (name: string) => (header[name] === undefined ? undefined : integer(header[name], name));

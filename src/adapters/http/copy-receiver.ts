@@ -1,5 +1,5 @@
 /** Deduplicates and stores the entries that replicators of other clusters send. */
-import { DedupWindow, producerKey } from '../../core/dedup/index.js';
+import { type DedupSnapshot, DedupWindow, producerKey } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
 import { formatLayout } from '../../core/layout/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
@@ -54,16 +54,24 @@ export class CopyReceiver {
       if (snapshot === GONE.window) return { type: 'pruned' };
       return { type: 'known', ...watermarkOf(window.handedOn(name)) };
     }
+    // With several receiving processes, this one may have missed the `close` of an earlier producer. So a producer that any of them
+    // has opened may store here; `update` keeps its entries from being stored twice.
+    if (call.type === 'store' && store.update !== undefined) this.producers.delete(place);
     const refusal = sealed ? SEALED : this.claim(place, call.producer) ? undefined : FENCED;
     if (call.type === 'store')
-      return refusal ? call.sends.map(() => refusal) : storeNew(store, segmentId, window, name, call.sends);
+      return refusal ? call.sends.map(() => refusal) : storeNew(store, segmentId, snapshot, name, call.sends);
     return refusal ?? { type: 'opened', ...watermarkOf(window.watermark(name)) };
   }
 
   private claim(place: string, id: string): boolean {
     const now = performance.now();
-    const present = this.producers.get(place);
-    if (present !== undefined && present.id !== id && now - present.calledAt < PRODUCER_EXPIRES_MS) return false;
+    // The map is in the order of the last requests, so the expired producers come first.
+    for (const [other, { calledAt }] of this.producers) {
+      if (now - calledAt < PRODUCER_EXPIRES_MS) break;
+      this.producers.delete(other);
+    }
+    if ((this.producers.get(place)?.id ?? id) !== id) return false;
+    this.producers.delete(place);
     this.producers.set(place, { id, calledAt: now });
     return true;
   }
@@ -83,23 +91,40 @@ export class CopyReceiver {
 async function storeNew(
   store: CopyStore,
   segmentId: number,
-  window: DedupWindow,
+  snapshot: DedupSnapshot,
   name: string,
   sends: readonly CopySend[],
 ): Promise<object[]> {
+  if (store.update === undefined) {
+    const { entries, window, results } = judge(snapshot, name, sends, store.maxEntryBytes);
+    if (entries.length === 0 || (await store.store(segmentId, entries, window)) === 'stored') return results;
+    return results.map((result) => (result.type === 'stored' ? SEALED : result));
+  }
+  // Another process may have moved the window since it was read, so judge the entries while the segment is locked.
+  let results: object[] = [];
+  const outcome = await store.update(segmentId, (locked) => {
+    const judged = judge(locked, name, sends, store.maxEntryBytes);
+    results = judged.results;
+    return judged;
+  });
+  return outcome === 'stored' ? results : sends.map(() => SEALED);
+}
+
+/** Returns the new entries, the window that includes them, and the result of each send once both are stored. */
+function judge(snapshot: DedupSnapshot, name: string, sends: readonly CopySend[], maxEntryBytes: number) {
+  const window = DedupWindow.restore(snapshot);
   const entries: Uint8Array[] = [];
   const results = sends.map((send) => {
     const size = send.bytes.length;
-    if (size > store.maxEntryBytes)
-      return { type: 'tooLarge', reason: `an entry of ${size} bytes; the limit is ${store.maxEntryBytes}` };
+    if (size > maxEntryBytes)
+      return { type: 'tooLarge', reason: `an entry of ${size} bytes; the limit is ${maxEntryBytes}` };
     const answer = window.offer(name, send);
     if (answer.type !== 'accept') return answer;
     answer.commit();
     entries.push(send.bytes);
     return { type: 'stored' };
   });
-  if (entries.length === 0 || (await store.store(segmentId, entries, window.snapshot())) === 'stored') return results;
-  return results.map((result) => (result.type === 'stored' ? SEALED : result));
+  return { entries, window: window.snapshot(), results };
 }
 
 async function isRecreated(store: CopyStore, call: LaneCall, signal: AbortSignal): Promise<boolean> {

@@ -1,9 +1,9 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
 import { randomUUID } from 'node:crypto';
 import type { SegmentIdentity } from '../../core/dedup/index.js';
-import { IsthmusError, isRecord } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isRecord } from '../../core/errors.js';
 import { type Layout, parseLayout } from '../../core/layout/index.js';
-import { withSignals } from '../../platform/index.js';
+import { after, systemClock, withSignals } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
@@ -18,28 +18,58 @@ export interface HttpRemoteTopicOptions {
   readonly peer: Pick<HttpPeer, 'url' | 'token'>;
   /** The largest entry that the other cluster stores, in bytes; default 5 MiB. */
   readonly maxEntryBytes?: number;
+  /**
+   * The slowest expected link, in bytes per second; default 16,384. A request may take 10 seconds, plus the time that its bytes
+   * need at this rate.
+   */
+  readonly minBytesPerSecond?: number;
   readonly fetch?: typeof globalThis.fetch;
 }
 
-/** Request timeout in milliseconds. It must be longer than the server's long poll for a new layout. */
+/** Timeout of a small request in milliseconds. It must be longer than the server's long poll for a new layout. */
 const TIMEOUT_MS = 10_000;
-/** Maximum total size of the entries in one request, in bytes. A larger entry is sent alone. */
-const CALL_BYTES = 4 * 1024 * 1024;
+/** The limits for the total size of the entries in one request, in bytes. A larger entry is sent alone. */
+const CALL_BYTES = { least: 64 * 1024, most: 4 * 1024 * 1024 };
+/** Requests get smaller if they take longer than this, in milliseconds, so that a broken link is noticed soon. */
+const SLOW_CALL_MS = 3_000;
 const CALL_ENTRIES = 1_000;
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /**
  * Writes to a topic of another cluster, which must use `createHttpExchangeHandler` with the option `copies`. Throws
- * `invalidArgument` for an invalid URL or token.
+ * `invalidArgument` for an invalid URL, token or rate.
  */
 export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTopic {
   const { cluster, topic, maxEntryBytes = 5 * 1024 * 1024 } = options;
   const { url, token } = checkedPeer(cluster, options.peer);
 
-  const post = (body: Uint8Array, signal?: AbortSignal) =>
-    withSignals([AbortSignal.timeout(TIMEOUT_MS), ...(signal === undefined ? [] : [signal])], (either) =>
-      postUntil(body, either),
-    );
+  const minBytesPerSecond = checkInteger('minBytesPerSecond', options.minBytesPerSecond ?? 16 * 1024, 1);
+  let callBytes = CALL_BYTES.least;
+
+  function post(body: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+    const limitMs = TIMEOUT_MS + Math.floor(body.length / minBytesPerSecond) * 1000;
+    const timeout = new AbortController();
+    const cancel = after(systemClock, limitMs, () => timeout.abort());
+    return withSignals([timeout.signal, ...(signal === undefined ? [] : [signal])], (either) => postUntil(body, either))
+      .catch((error: unknown) => {
+        const isTimeout = timeout.signal.aborted || (error instanceof Error && error.name === 'TimeoutError');
+        throw isTimeout ? new Error(`no answer within ${limitMs / 1000} s`) : error;
+      })
+      .finally(cancel);
+  }
+
+  /** Sends entries, and adapts the size of the next requests to the time that this one has taken. */
+  async function store(body: Uint8Array): Promise<unknown> {
+    const startMs = systemClock.now();
+    try {
+      return await post(body);
+    } finally {
+      const fitting = (body.length * SLOW_CALL_MS) / Math.max(1, systemClock.now() - startMs);
+      // The time of a small request is mostly latency, so a fast one never lowers the size.
+      const next = fitting < body.length ? fitting : Math.max(callBytes, fitting);
+      callBytes = Math.min(CALL_BYTES.most, Math.max(CALL_BYTES.least, next));
+    }
+  }
 
   async function postUntil(body: Uint8Array, signal: AbortSignal): Promise<unknown> {
     const { fetch = globalThis.fetch } = options;
@@ -65,14 +95,14 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
     const sendAll = async () => {
       isSending = true;
       while (isOpen && waiting.length > 0) {
-        const sends = waiting.slice(0, callLength(waiting));
+        const sends = waiting.slice(0, callLength(waiting, callBytes));
         let results: readonly SendResult[];
         try {
-          results = resultsOf(await post(formatStoreCall(topic, lane, sends)), sends.length);
+          results = resultsOf(await store(formatStoreCall(topic, lane, sends)), sends.length);
         } catch (error) {
           // It is unknown whether the remote stored the entries of the failed request. Fail all queued sends too, so that entries
           // are not stored out of order.
-          results = waiting.map(() => ({ type: 'ambiguous', reason: reasonOf(error) }));
+          results = waiting.map(() => ({ type: 'ambiguous', reason: describe(error) }));
         }
         waiting = waiting.slice(results.length);
         for (const result of results) if (isOpen) onResult(result);
@@ -109,7 +139,7 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
         const call = { type: 'layout', epoch: last?.epoch, createdAtMs: last?.active[0]?.createdAtMs } as const;
         const answer = await post(formatCopyCall(topic, call), signal).catch((error: unknown) => {
           if (!signal.aborted)
-            throw new Error(`the layout of ${cluster} could not be read from ${url.host}: ${reasonOf(error)}`);
+            throw new Error(`the layout of ${cluster} could not be read from ${url.host}: ${describe(error)}`);
         });
         if (answer === undefined) continue;
         last = parseLayout(answer);
@@ -141,20 +171,14 @@ class CallError extends Error {
 }
 
 function failureOf(error: unknown): { type: CallError['type']; reason: string } {
-  return { type: error instanceof CallError ? error.type : 'unavailable', reason: reasonOf(error) };
+  return { type: error instanceof CallError ? error.type : 'unavailable', reason: describe(error) };
 }
 
-/** Returns the error message of a failed request. For a timeout, the message states the time limit. */
-function reasonOf(error: unknown): string {
-  const isTimeout = error instanceof Error && error.name === 'TimeoutError';
-  return isTimeout ? `no answer within ${TIMEOUT_MS / 1000} s` : describe(error);
-}
-
-function callLength(waiting: readonly Send[]): number {
+function callLength(waiting: readonly Send[], maxBytes: number): number {
   let bytes = 0;
   const end = waiting.slice(0, CALL_ENTRIES).findIndex(({ buffers: { head, payload } }, i) => {
     bytes += head.length + payload.length;
-    return i > 0 && bytes > CALL_BYTES;
+    return i > 0 && bytes > maxBytes;
   });
   return end === -1 ? Math.min(waiting.length, CALL_ENTRIES) : end;
 }

@@ -4,9 +4,9 @@
  */
 import { type Database, open, type RootDatabase } from 'lmdb';
 import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { messageOf, show } from '../../core/errors.js';
+import { checkVersion, messageOf, show } from '../../core/errors.js';
+import { preparedFolder, syncFolder } from '../../platform/index.js';
 import { refuse } from './checks.js';
-import { preparedFolder, syncFolder } from './folder.js';
 
 export interface TopicRow {
   readonly id: number;
@@ -158,6 +158,7 @@ function checkFormat(folder: string, root: RootDatabase<unknown, string>): void 
   const meta = root.openDB<number, string>('meta', { encoding: 'json' });
   const format = meta.get('format');
   if (format === FORMAT) return;
+  if (Number.isSafeInteger(format)) checkVersion(`the store ${show(folder)}`, format, FORMAT, 'invalidArgument');
   // Treat a store with no format version and no data tables as new: its creation may have been interrupted.
   if (format !== undefined || strange !== undefined) {
     refuse('store', folder, `it is of format ${show(format)}, and this version reads format ${FORMAT}`);

@@ -1,7 +1,6 @@
 /**
  * Changes a topic's layout. One transaction stores the layout, seals the replaced segments and copies their dedup state, which
- * detects duplicates, to the new segments. So the new segments recognise every entry that the old ones have stored (R13,
- * inherited dedup).
+ * detects duplicates, to the new segments. So the new segments recognise every entry that the old ones have stored.
  */
 import { IsthmusError, show } from '../../core/errors.js';
 import { formatLayout, type Layout, type Segment } from '../../core/layout/index.js';

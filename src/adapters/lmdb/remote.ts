@@ -6,6 +6,7 @@ import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize, sizeOf } from './append.js';
+import { adoptOldProducer, hasOldProducer } from './old-producer-names.js';
 import type { TopicState } from './topic-state.js';
 import { StoreStopped } from './write-queue.js';
 import type { WriteTransaction } from './write-transaction.js';
@@ -19,7 +20,16 @@ interface Opening {
 }
 
 export function remoteTopic(topic: TopicState, sourceCluster: string): RemoteTopic {
-  const nameOf = (source: SegmentIdentity) => producerKey(sourceCluster, source);
+  const adopted = new Set<string>();
+  /** Runs `work` with the producer name of a source segment, after its dedup state is stored under that name. */
+  const withName = async <T>(source: SegmentIdentity, work: (producer: string) => Promise<T>): Promise<T> => {
+    const producer = producerKey(sourceCluster, source);
+    if (!adopted.has(producer) && hasOldProducer(topic, sourceCluster, source)) {
+      await topic.queue.transact(() => adoptOldProducer(topic, sourceCluster, source));
+      adopted.add(producer);
+    }
+    return work(producer);
+  };
   return {
     cluster: topic.cluster,
     identity: async () => topic.identity,
@@ -27,11 +37,12 @@ export function remoteTopic(topic: TopicState, sourceCluster: string): RemoteTop
     supports: { dedup: 'window', failStop: true },
     layouts: (signal) =>
       topic.layouts(signal, ({ epoch, active, segments }) => ({ cluster: topic.cluster, epoch, active, segments })),
-    open(source, segmentId, onResult) {
-      const producer = nameOf(source);
-      return open({ topic, segmentId, producer, lock: `${segmentId}/${producer}`, onResult }).catch(unavailable);
-    },
-    watermark: (source, segmentId) => watermark(topic, segmentId, nameOf(source)).catch(unavailable),
+    open: (source, segmentId, onResult) =>
+      withName(source, (producer) =>
+        open({ topic, segmentId, producer, lock: `${segmentId}/${producer}`, onResult }),
+      ).catch(unavailable),
+    watermark: (source, segmentId) =>
+      withName(source, (producer) => watermark(topic, segmentId, producer)).catch(unavailable),
     // biome-ignore lint/correctness/useYield: this generator always throws.
     async *readBack() {
       withoutReadBack();

@@ -18,7 +18,7 @@ export class TopicState {
   readonly id: number;
   readonly cluster: string;
   readonly layoutChanged = new Notifier();
-  /** The (segment id, producer name) pairs in use. A segment allows one open producer per name; see R14 (one producer). */
+  /** The (segment id, producer name) pairs in use. A segment allows one open producer per name. */
   readonly producers = new Set<string>();
   private readonly segmentsChanged = new Map<number, Notifier>();
   private parsed: { readonly text: string; readonly layout: Layout } | undefined;

@@ -25,7 +25,7 @@ import { loadWindow } from './windows.js';
 
 /** The producer name and source position of a replicated entry, used for deduplication. */
 export interface AppendOffer extends Offer {
-  /** The name of the producer. Each segment of each source cluster has its own producer (R14, one producer). */
+  /** The name of the producer. Each segment of each source cluster has its own producer. */
   readonly producer: string;
 }
 

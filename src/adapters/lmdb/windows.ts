@@ -8,13 +8,14 @@ export function loadWindow({ windows }: Tables, topicId: number, segmentId: numb
   const all = <T>(part: (row: DedupSnapshot) => Readonly<Record<string, T>> | undefined) =>
     Object.fromEntries(rows.flatMap((row) => Object.entries(part(row) ?? {})));
   return DedupWindow.restore({
+    version: rows.reduce((highest, { version = 1 }) => Math.max(highest, version), 1),
     producers: all((row) => row.producers),
     completeTo: all((row) => row.completeTo),
     sourceRanges: all((row) => row.sourceRanges),
   });
 }
 
-/** Stores the dedup state that a new segment inherits from the segments that it replaces. See R13 (inherited dedup). */
+/** Stores the dedup state that a new segment inherits from the segments that it replaces. */
 export function inheritWindow(tables: Tables, topicId: number, layout: Layout, child: Segment): void {
   const window = inheritedWindow(child.parentIds, layout, (id) => loadWindow(tables, topicId, id));
   for (const producer of Object.keys(window.snapshot().producers)) {

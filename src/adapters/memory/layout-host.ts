@@ -1,3 +1,4 @@
+import { checkInteger } from '../../core/errors.js';
 import type { AtomicSegmentHost, LayoutStore } from '../../ports/index.js';
 import type { TopicStore } from './store.js';
 
@@ -9,6 +10,7 @@ export function layoutHost(store: TopicStore): { readonly store: LayoutStore; re
       watch: (signal) => store.watch(signal),
       commit: async (expectedEpoch, layout) => {
         if (store.layout.epoch !== expectedEpoch) return { type: 'conflict' };
+        checkInteger('the epoch of the new layout', layout.epoch, expectedEpoch + 1);
         store.record(layout);
         return { type: 'committed' };
       },

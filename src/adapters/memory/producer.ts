@@ -47,7 +47,7 @@ export class MemoryProducer implements RemoteProducer, NameHolder {
 
   /**
    * Stores an entry. Each send names the entry sent before it. A dedup window refuses the send with the result `gap` if the
-   * segment lacks that entry, see R12b (previous send). Without a window, the option `failStop` does so after a failed send.
+   * segment lacks that entry. Without a window, the option `failStop` does so after a failed send.
    */
   private store(send: Send): SendResult {
     const { log, name, supports, maxEntryBytes } = this.place;

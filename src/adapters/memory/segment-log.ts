@@ -23,13 +23,15 @@ export class SegmentLog {
   sealed = false;
   /** True if the segment was removed from the topic. Only reads that began before the removal still use this log. */
   pruned = false;
-  /** The open producers by name. Two open producers cannot have the same name (R14, one producer). */
+  /** The open producers by name. Two open producers cannot have the same name. */
   readonly producers = new Map<string, NameHolder>();
   /** Notifies waiting readers when an entry is stored, and when the segment is sealed. */
   readonly changed = new Notifier();
   nextWriteFails = false;
   /** Number of entries that were deleted from the start of the segment. */
   start = 0;
+  /** The offset after the last entry, other than a barrier, that was deleted by force. */
+  forcedEnd = 0;
   /** The offsets of all barriers (markers that consumers never see). */
   private readonly barriers: number[] = [];
   /** How far each subscription has acknowledged this segment, by the name of the subscription. */
@@ -49,6 +51,11 @@ export class SegmentLog {
 
   get last(): SourcePosition | undefined {
     return this.positionBefore(this.end);
+  }
+
+  /** The position of the last deleted entry; undefined if there is none. */
+  get lastDeleted(): SourcePosition | undefined {
+    return this.positionBefore(this.start);
   }
 
   /** Stores an entry, and copies its bytes. Throws if a test has called `failNextWrite` before. */
@@ -133,6 +140,7 @@ export class SegmentLog {
       else to = Math.min(to, this.place(subscription));
     }
     const dropped = Math.max(0, to - this.start);
+    for (let at = this.start; force && at < to; at++) if (!this.barriers.includes(at)) this.forcedEnd = at + 1;
     this.entries.splice(0, dropped);
     this.start += dropped;
     return dropped;

@@ -21,11 +21,14 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
       const log = store.log(segmentId);
       return log.end - Math.max(log.start, log.place(name));
     },
-    read: async (segmentId, after, { signal, ...limits }) => {
+    read: async (segmentId, after, { signal, reportsGaps, ...limits }) => {
       const log = store.log(segmentId);
       signal.throwIfAborted();
-      const from = Math.max(log.placeAfter(after), log.start);
-      while (log.end <= from && !log.sealed) await log.changed.changed(signal);
+      const next = () => Math.max(log.placeAfter(after), log.start);
+      const hasGap = () => reportsGaps === true && log.placeAfter(after) < log.forcedEnd;
+      while (log.end <= next() && !log.sealed && !hasGap()) await log.changed.changed(signal);
+      const [from, upTo] = [next(), log.lastDeleted];
+      if (hasGap() && upTo !== undefined) return { entries: [], ended: false, gap: { upTo, held: 'entries' } };
       const entries = firstEntries(log.slice(from, from + Math.max(1, limits.maxEntries)), limits);
       return { entries, ended: log.sealed && from + entries.length >= log.end };
     },

@@ -16,6 +16,8 @@ export class TopicStore {
   readonly logs = new Map<number, SegmentLog>();
   readonly subscriptions = new Map<string, SubscriptionKind>();
   readonly cursors = new Map<string, Map<number, CursorRecord>>();
+  /** The progress of each audit as JSON text, by remote cluster. */
+  readonly audits = new Map<string, string>();
   /** The exclusive consumer of each locked subscription, by subscription name. */
   readonly holders = new Map<string, LockedSubscription>();
   private readonly changed = new Notifier();
@@ -36,7 +38,7 @@ export class TopicStore {
   }
 
   /**
-   * Makes a layout the current one. New segments inherit the dedup state of those that they replace (R13, inherited dedup),
+   * Makes a layout the current one. New segments inherit the dedup state of those that they replace,
    * sealed ones accept no more writes, and segments that are no longer in the layout are deleted.
    */
   record(next: Layout): void {

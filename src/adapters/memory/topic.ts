@@ -8,6 +8,8 @@ import { IsthmusError, show } from '../../core/errors.js';
 import { findActiveSegment, type Layout, type Segment } from '../../core/layout/index.js';
 import type {
   AtomicSegmentHost,
+  AuditedTopic,
+  AuditStore,
   CopyStore,
   CursorStore,
   EntrySource,
@@ -16,6 +18,7 @@ import type {
   RemoteTopic,
   StoredEntry,
 } from '../../ports/index.js';
+import { memoryAudited, memoryAuditStore } from './audited.js';
 import { memoryCursors } from './cursors.js';
 import { layoutHost } from './layout-host.js';
 import { lockSubscription } from './locked-subscription.js';
@@ -49,7 +52,7 @@ export class MemoryTopic {
   }
 
   /**
-   * Applies a layout mutation. New segments inherit the dedup state of those that they replace (R13, inherited dedup), sealed
+   * Applies a layout mutation. New segments inherit the dedup state of those that they replace, sealed
    * ones accept no more writes, and the entries of segments that are no longer in the layout are deleted.
    */
   change(mutation: (layout: Layout) => Layout): void {
@@ -144,6 +147,16 @@ export class MemoryTopic {
 
   cursors(remoteCluster: string): CursorStore {
     return memoryCursors(this.store, remoteCluster);
+  }
+
+  /** The topic as one side of a comparison. */
+  audited(): AuditedTopic {
+    return memoryAudited(this.store);
+  }
+
+  /** Keeps the progress of the continuous audit of the replication to one remote. */
+  auditStore(remoteCluster: string): AuditStore {
+    return memoryAuditStore(this.store, remoteCluster);
   }
 
   /**

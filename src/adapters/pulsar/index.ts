@@ -4,22 +4,124 @@
  *
  * @packageDocumentation
  */
-export * from './admin/index.js';
-export * from './layout/index.js';
+export {
+  type AdminFailure,
+  type AdminOptions,
+  type AdminReply,
+  type AdminResult,
+  type AutoScalePolicy,
+  type BacklogQuota,
+  deleteOldSegments,
+  type Known,
+  type NamespaceLimits,
+  namespaceLimits,
+  PulsarAdmin,
+  pulsarTopicAdmin,
+  replaceTerminated,
+  restoreSegments,
+  type TopicSubscription,
+} from './admin/index.js';
+export { type PulsarClusterOptions, type PulsarConnectionOptions, pulsarCluster } from './cluster/index.js';
+export {
+  allowAutomaticMerges,
+  type PulsarHostOptions,
+  PulsarLayouts,
+  type PulsarLayoutsOptions,
+  pulsarHost,
+  stopAutomaticMerges,
+} from './layout/index.js';
 export { type LeaderOptions, type Leadership, leaderships } from './leader.js';
 export { type OAuth2Credentials, type OAuth2Options, oauth2Token } from './oauth2.js';
-export * from './protocol/index.js';
-export * from './remote/index.js';
+export {
+  type AckPosition,
+  type AckType,
+  type BrokerRefusal,
+  CLIENT_VERSION,
+  type ClientCertificate,
+  type Closed,
+  type ConnectionEnd,
+  type Consumer,
+  type ConsumerEvents,
+  createPulsarClient,
+  type EntryPosition,
+  type GetSchemaResult,
+  type LastMessageIdResult,
+  type LayoutUpdate,
+  type OpenProducerResult,
+  type Producer,
+  type ProducerEvents,
+  type ProducerOptions,
+  type PulsarClient,
+  type PulsarClientOptions,
+  type ReceivedEntry,
+  type Refusal,
+  type RegisterSchemaResult,
+  SERVER_ERROR,
+  type SendError,
+  type SendReceipt,
+  type Session,
+  type StreamEvents,
+  type StreamResult,
+  type SubscribeOptions,
+  type SubscribeResult,
+  type TokenProvider,
+  type TopicSchema,
+  type TopicsUpdate,
+  type Unsupported,
+} from './protocol/index.js';
+export {
+  type PulsarRemote,
+  type PulsarRemoteOptions,
+  pulsarRemote,
+  type ReadBackWait,
+  readSegment,
+  type SegmentAccess,
+} from './remote/index.js';
 export { SegmentTopics, segmentTopic } from './remote/segment-topics.js';
 export { RequestError, type TopicRequests, topicRequests } from './requests.js';
 export { type SchemaDestination, type SchemaSource, schemaTranslator } from './schema.js';
-export * from './source/index.js';
-export * from './state/index.js';
+export { type PulsarSource, type PulsarSourceOptions, pulsarSource } from './source/index.js';
+export {
+  type Answerer,
+  answerPeers,
+  type Members,
+  type PausableMembers,
+  type PrepareStateOptions,
+  type ProcessPlacement,
+  prepareState,
+  type StateAdmin,
+  type StatePreparation,
+  StateTopic,
+  type StateTopicOptions,
+  type StoreName,
+  type SubscriptionRecord,
+  statePeerChannel,
+  type UnreadableRecord,
+} from './state/index.js';
 export {
   backlogsOf,
   endsOf,
   lockSubscription,
   type PulsarSubscriptionOptions,
+  type PulsarSubscriptionsOptions,
   type PulsarTopicOptions,
-} from './subscription.js';
+  pulsarSubscriptions,
+} from './subscriptions/index.js';
 export { TopicCounter } from './topic-counter.js';
+
+// Helpers that a release exported by accident. They stay for programs that use them, and are left out of the reference.
+
+// Deprecated names of earlier releases.
+export * from '../../compat/pulsar.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  reasonOf,
+} from './protocol/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  addEntry,
+} from './remote/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  lastPositionOf,
+} from './source/index.js';

@@ -4,7 +4,7 @@
  * long, it resigns before the broker gives the lock to another process.
  */
 import { checkInteger } from '../../core/errors.js';
-import { callHost, deferred, systemClock } from '../../platform/index.js';
+import { Backoff, callHost, deferred, sleepOrAbort, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import {
   type Closed,
@@ -44,13 +44,13 @@ export interface Leadership {
   readonly ended: Promise<string>;
   /**
    * True while this process is the leader. Each call checks how long the broker has been silent, so a process that resumes after
-   * a long pause gets false immediately, even before the promise `ended` resolves.
+   * a long pause gets false immediately, even before the promise `ended` resolves. It is also false between a
+   * disconnect and the reconnect, because the broker may have given the lock to another process.
    */
   holds(): boolean;
 }
 
-const RETRY_INITIAL_MS = 500;
-const RETRY_MAX_MS = 10_000;
+const RETRY = { initialMs: 500, maxMs: 10_000 };
 const RETURN_MS = 250;
 const CHECK_MS = 500;
 
@@ -61,7 +61,7 @@ const CHECK_MS = 500;
 export async function* leaderships(options: LeaderOptions, signal: AbortSignal): AsyncIterable<Leadership> {
   const { clock = systemClock, silenceMs = 20_000 } = options;
   checkInteger('silenceMs', silenceMs, 1_000, 29_000);
-  let retryMs = RETRY_INITIAL_MS;
+  const backoff = new Backoff(clock, RETRY);
   while (!signal.aborted) {
     const attempt = new LockAttempt(options, clock, silenceMs);
     const stop = () => attempt.end('this process stops leading');
@@ -69,7 +69,7 @@ export async function* leaderships(options: LeaderOptions, signal: AbortSignal):
     try {
       const term = await attempt.begin();
       if (term !== undefined) {
-        retryMs = RETRY_INITIAL_MS;
+        backoff.reset();
         yield { term, ended: attempt.ended, holds: () => attempt.holds() };
         await attempt.ended;
       }
@@ -78,8 +78,7 @@ export async function* leaderships(options: LeaderOptions, signal: AbortSignal):
       await attempt.close();
     }
     if (signal.aborted) return;
-    await clock.sleep(retryMs, signal).catch(() => undefined);
-    retryMs = Math.min(RETRY_MAX_MS, retryMs * 2);
+    await backoff.wait(signal);
   }
 }
 
@@ -89,6 +88,7 @@ class LockAttempt {
   private producer: Producer | undefined;
   /** The term of this leader. Undefined until the process has the lock. */
   private epoch: bigint | undefined;
+  private isReturning = false;
   private readonly over = new AbortController();
 
   constructor(
@@ -115,7 +115,7 @@ class LockAttempt {
 
   holds(): boolean {
     this.checkSilence();
-    return this.epoch !== undefined && !this.over.signal.aborted;
+    return this.epoch !== undefined && !this.isReturning && !this.over.signal.aborted;
   }
 
   end(reason: string): void {
@@ -138,7 +138,7 @@ class LockAttempt {
   ): Promise<Refusal | undefined> {
     const { client, topic, name } = this.options;
     const result = await client.openProducer(
-      { topic, name, connection: 'control', ...access },
+      { topic, name, connection: 'lock', ...access },
       {
         onReceipt: () => undefined,
         onSendError: () => undefined,
@@ -168,15 +168,17 @@ class LockAttempt {
    * broker has sent nothing for too long.
    */
   private async comeBack(epoch: bigint): Promise<void> {
+    this.isReturning = true;
     while (!this.over.signal.aborted) {
       const refusal = await this.open({ access: 'exclusive', topicEpoch: epoch }, () => undefined);
       if (refusal === undefined) {
         const granted = this.producer?.topicEpoch;
         if (granted !== epoch) this.end(`the lock has another epoch: ${granted} instead of ${epoch}`);
+        this.isReturning = false;
         return;
       }
       if (isFinal(refusal)) return this.end(`the lock is lost: ${reasonOf(refusal)}`);
-      await this.clock.sleep(RETURN_MS, this.over.signal).catch(() => undefined);
+      await sleepOrAbort(this.clock, RETURN_MS, this.over.signal);
     }
   }
 
@@ -188,7 +190,7 @@ class LockAttempt {
 
   private async watchSilence(): Promise<void> {
     while (!this.over.signal.aborted) {
-      await this.clock.sleep(CHECK_MS, this.over.signal).catch(() => undefined);
+      await sleepOrAbort(this.clock, CHECK_MS, this.over.signal);
       if (!this.over.signal.aborted) this.checkSilence();
     }
   }

@@ -3,6 +3,7 @@
 import { messageOf } from '../../core/errors.js';
 import { parseUrl, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
+import type { TokenProvider } from './protocol/index.js';
 
 export interface OAuth2Options {
   /** The OAuth2 issuer URL. The discovery document is fetched from `<issuerUrl>/.well-known/openid-configuration`. */
@@ -25,67 +26,96 @@ const TIMEOUT_MS = 10_000;
 const DEFAULT_LIFETIME_MS = 60_000;
 /** A token is replaced when this share of its lifetime has passed. */
 const RENEW_AFTER = 0.8;
+/** The delay after a failed renewal in the background, and the least age at which a refused token is replaced. */
+const MIN_INTERVAL_MS = 5_000;
 
 /**
- * Returns a function that provides tokens, for the option `token` of a client. It gets a new token before the last one expires,
- * and rejects if there is no valid one.
+ * Returns a function that provides tokens, for the option `token` of a client. It gets a new token in the background before the
+ * last one expires, and after a cluster has refused it. It waits for the OAuth2 server only if it has no valid token.
  */
-export function oauth2Token(options: OAuth2Options): () => Promise<string> {
+export function oauth2Token(options: OAuth2Options): TokenProvider & (() => Promise<string>) {
   const { clock = systemClock } = options;
-  let last = { token: '', renewAtMs: 0, expiresAtMs: 0 };
+  let last = { token: '', askedAtMs: 0, renewAtMs: 0, expiresAtMs: 0 };
   let request: Promise<string> | undefined;
 
   async function renew(): Promise<string> {
-    const startedAtMs = clock.now();
+    const askedAtMs = clock.now();
     try {
       const { token, lifetimeMs } = await requestToken(options);
-      last = { token, renewAtMs: startedAtMs + lifetimeMs * RENEW_AFTER, expiresAtMs: startedAtMs + lifetimeMs };
+      last = { token, askedAtMs, renewAtMs: askedAtMs + lifetimeMs * RENEW_AFTER, expiresAtMs: askedAtMs + lifetimeMs };
       return token;
     } catch (error) {
-      if (clock.now() < last.expiresAtMs) return last.token;
+      last.renewAtMs = clock.now() + MIN_INTERVAL_MS;
       throw new Error(`no token from ${options.issuerUrl}: ${messageOf(error)}`);
     }
   }
 
-  return async () => {
-    if (clock.now() < last.renewAtMs) return last.token;
+  async function provide(): Promise<string> {
+    const isValid = clock.now() < last.expiresAtMs;
+    if (isValid && clock.now() < last.renewAtMs) return last.token;
     request ??= renew().finally(() => {
       request = undefined;
     });
-    return request;
-  };
+    if (!isValid) return request;
+    // A failure is reported only when the last token has expired.
+    request.catch(() => undefined);
+    return last.token;
+  }
+
+  function onRefused(token: string): void {
+    if (token === last.token) last.expiresAtMs = Math.min(last.expiresAtMs, last.askedAtMs + MIN_INTERVAL_MS);
+  }
+
+  return Object.assign(provide, { onRefused });
 }
 
+type Json = Readonly<Record<string, unknown>>;
+
+class Refused extends Error {}
+
 async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2Options) {
-  const description = await ask(`${issuerUrl.replace(/\/+$/, '')}/.well-known/openid-configuration`, {});
+  const description = await ask(`${issuerUrl.replace(/\/+$/, '')}/.well-known/openid-configuration`);
   const endpoint = String(description.token_endpoint);
   if (parseUrl(endpoint)?.protocol !== new URL(issuerUrl).protocol) {
     throw new Error(`its token_endpoint is ${endpoint}: a URL with the protocol of the issuer is needed`);
   }
   const { clientId, clientSecret } = await credentials();
-  const body = new URLSearchParams({
+  const grant = {
     grant_type: 'client_credentials',
-    client_id: clientId,
-    client_secret: clientSecret,
     ...(audience === undefined ? {} : { audience }),
     ...(scope === undefined ? {} : { scope }),
+  };
+  const inForm = () => ask(endpoint, { ...grant, client_id: clientId, client_secret: clientSecret });
+  // RFC 6749, 2.3.1: both parts are URL-encoded before they are joined.
+  const pair = `${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`;
+  const asBasic = () => ask(endpoint, grant, { authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
+  // A server may offer both methods, and still allow each client only one of them.
+  const offered = description.token_endpoint_auth_methods_supported;
+  const isBasicFirst = Array.isArray(offered) && !offered.includes('client_secret_post');
+  const [first, second] = isBasicFirst ? [asBasic, inForm] : [inForm, asBasic];
+  const { access_token: token, expires_in: seconds } = await first().catch(async (error: unknown) => {
+    if (!(error instanceof Refused)) throw error;
+    return second().catch((other: unknown) => {
+      throw messageOf(other) === error.message ? error : new Error(`${error.message}; then ${messageOf(other)}`);
+    });
   });
-  // Do not follow redirects, because a redirect could send the secret to another host.
-  const { access_token: token, expires_in: seconds } = await ask(endpoint, { method: 'POST', body, redirect: 'error' });
   if (typeof token !== 'string' || token === '') throw new Error(`${endpoint} answered without an access_token`);
   const lifetimeMs = Number(seconds) * 1_000;
   return { token, lifetimeMs: lifetimeMs > 0 ? lifetimeMs : DEFAULT_LIFETIME_MS };
 }
 
-async function ask(url: string, request: RequestInit): Promise<Readonly<Record<string, unknown>>> {
-  const headers = { accept: 'application/json' };
-  const response = await fetch(url, { ...request, headers, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+/** Gets a JSON document, or posts a form. Throws `Refused` for the statuses with which OAuth2 refuses a client. */
+async function ask(url: string, form?: Record<string, string>, more: Record<string, string> = {}): Promise<Json> {
+  const headers = { accept: 'application/json', ...more };
+  // Do not follow redirects of a form, because a redirect could send the secret to another host.
+  const post = form && ({ method: 'POST', body: new URLSearchParams(form), redirect: 'error' } as const);
+  const response = await fetch(url, { ...post, headers, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
     (error: Error) => {
       throw new Error(`${url}: ${messageOf(error.cause ?? error)}`);
     },
   );
   const text = await response.text();
-  let answer: Readonly<Record<string, unknown>> = {};
+  let answer: Json = {};
   try {
     answer = Object(JSON.parse(text));
   } catch {
@@ -93,5 +123,6 @@ async function ask(url: string, request: RequestInit): Promise<Readonly<Record<s
   }
   if (response.ok) return answer;
   const reason = [answer.error, answer.error_description].filter((part) => typeof part === 'string').join(': ');
-  throw new Error(`${url} answered with status ${response.status}${reason === '' ? '' : ` (${reason})`}`);
+  const message = `${url} answered with status ${response.status}${reason === '' ? '' : ` (${reason})`}`;
+  throw response.status === 400 || response.status === 401 ? new Refused(message) : new Error(message);
 }

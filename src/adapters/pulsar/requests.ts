@@ -1,7 +1,10 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
+import { isLegacy } from '../../core/layout/index.js';
+import { systemClock } from '../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
+  objectOf,
   type PulsarAdmin,
   restoreSegments,
   type TopicSubscription,
@@ -21,13 +24,20 @@ export interface TopicRequests {
    * missing Pulsar topic of a segment, so this also serves as a repair.
    */
   ensureSubscription(name: string): Promise<void>;
+  /** Does only the repair of `ensureSubscription`. */
+  restore?(): Promise<void>;
   /**
    * Deletes the subscription on the scalable topic, and on the given partitions of a classic topic (legacy segments). Does
-   * nothing if the subscription does not exist.
+   * nothing if the subscription does not exist. Rejects if it remains, because a consumer is still connected.
    */
   deleteSubscription(name: string, legacyTopics: readonly string[]): Promise<void>;
   /** Returns the number of unacknowledged entries in a segment. */
   backlog(name: string, segmentId: number): Promise<number>;
+  /**
+   * Returns whether a segment is sealed and stores nothing. A subscription must start at the end of such a segment: after an unload,
+   * a broker of 5.0.1 fails to create one at its start, and then answers no further request for that subscription.
+   */
+  isSealedEmpty?(segmentId: number): Promise<boolean>;
   /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
@@ -64,17 +74,23 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       return result.type === 'notFound' ? undefined : required(result, `the identity of ${topic}`);
     },
     hasSubscription: async (name) => (await subscriptions()).has(name),
+    restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreSegments(admin, topic), `the segments of ${topic}`);
       required(await admin.putSubscription(topic, name), `subscription ${name}`);
     },
     async deleteSubscription(name, legacyTopics) {
-      const deleted = await admin.deleteSubscription(topic, name);
-      if (deleted.type !== 'notFound') required(deleted, `deleting subscription ${name}`);
       for (const legacy of legacyTopics) {
         const result = await admin.deletePersistentSubscription(legacy, name);
         if (result.type !== 'notFound') required(result, `deleting subscription ${name} of ${legacy}`);
       }
+      await deleteEverywhere(admin, topic, name);
+    },
+    async isSealedEmpty(segmentId) {
+      const segment = required(await admin.scalableLayout(topic), `the layout of ${topic}`).segments.get(segmentId);
+      if (segment?.state !== 'sealed' || isLegacy(segment)) return false;
+      const size = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (stats) => objectOf(stats).storageSize);
+      return size.type !== 'notFound' && required(size, `the statistics of segment ${segmentId}`) === 0;
     },
     async backlog(name, segmentId) {
       const backlog = (await subscriptions()).get(name)?.backlogs.get(segmentId);
@@ -82,6 +98,29 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       return backlog;
     },
   };
+}
+
+/** The delays before a deletion is repeated. A broker needs a moment to notice that a consumer has gone. */
+const DELETE_AGAIN_MS = [100, 400, 1_000, 2_000];
+
+/** The broker reports success although it keeps the cursor on each segment with a consumer, so look whether it is gone. */
+async function deleteEverywhere(admin: PulsarAdmin, topic: string, name: string): Promise<void> {
+  for (let tries = 0; ; tries++) {
+    const deleted = await admin.deleteSubscription(topic, name);
+    if (deleted.type !== 'notFound') required(deleted, `deleting subscription ${name}`);
+    const found = await admin.subscriptions(topic);
+    const left = found.type === 'notFound' ? undefined : required(found, 'the statistics').get(name);
+    if (left === undefined) return;
+    const delayMs = DELETE_AGAIN_MS[tries];
+    if (delayMs === undefined) {
+      const what = `subscription ${name} remains on segment ${[...left.backlogs.keys()].join(', ')}`;
+      throw new RequestError(
+        'conflict',
+        `${what}, because a consumer is still connected. End its process, and try again`,
+      );
+    }
+    await systemClock.sleep(delayMs, new AbortController().signal);
+  }
 }
 
 function required<T>(result: AdminResult<T>, what: string): T {

@@ -19,35 +19,34 @@ export interface SchemaDestination {
 
 /**
  * Returns the schema version of the destination for a schema version of the source. If necessary, the schema is registered on
- * the destination. Successful results are cached. `incompatible` means that the destination refuses the schema, or that the
- * source does not have it. After any other failure, the replicator tries again.
+ * the destination. Each call asks both clusters, because a deleted schema's version can be given to a new one; concurrent calls
+ * share their answer. `incompatible` means that the destination refuses the schema, or that the source never had it.
  */
 export function schemaTranslator(source: SchemaSource, destination: SchemaDestination): SchemaTranslator {
-  const known = new Map<string, Promise<SchemaTranslation>>();
+  const running = new Map<string, Promise<SchemaTranslation>>();
+  const latest = new Map<string, SchemaTranslation>();
+  const translate = async (key: string, version: Uint8Array): Promise<SchemaTranslation> => {
+    const found = await source.client.getSchema(source.topic, version);
+    if (found.type !== 'found') {
+      const failure = refused(found, SERVER_ERROR.topicNotFound, 'the source does not have this schema version');
+      // Producers that were connected when their schema was deleted go on using its version.
+      return (failure.type === 'incompatible' ? latest.get(key) : undefined) ?? failure;
+    }
+    const registered = await destination.client.getOrCreateSchema(await destination.topic(), found.schema);
+    if (registered.type !== 'registered') {
+      latest.delete(key);
+      return refused(registered, SERVER_ERROR.incompatibleSchema, 'the destination refuses the schema');
+    }
+    const translation = { type: 'translated', version: registered.version } as const;
+    latest.set(key, translation);
+    return translation;
+  };
   return {
     translate(version) {
       const key = Buffer.from(version).toString('hex');
-      return getOrCreate(known, key, () => {
-        const translating = translate(source, destination, version);
-        const forget = () => known.delete(key);
-        void translating.then((translation) => translation.type === 'translated' || forget(), forget);
-        return translating;
-      });
+      return getOrCreate(running, key, () => translate(key, version).finally(() => running.delete(key)));
     },
   };
-}
-
-async function translate(
-  source: SchemaSource,
-  destination: SchemaDestination,
-  version: Uint8Array,
-): Promise<SchemaTranslation> {
-  const found = await source.client.getSchema(source.topic, version);
-  if (found.type !== 'found')
-    return refused(found, SERVER_ERROR.topicNotFound, 'the source does not have this schema version');
-  const registered = await destination.client.getOrCreateSchema(await destination.topic(), found.schema);
-  if (registered.type === 'registered') return { type: 'translated', version: registered.version };
-  return refused(registered, SERVER_ERROR.incompatibleSchema, 'the destination refuses the schema');
 }
 
 function refused(refusal: Refusal, incompatible: number, what: string): SchemaTranslation {

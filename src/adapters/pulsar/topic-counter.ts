@@ -3,18 +3,18 @@
  * also count entries that consumers never see.
  */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { comparePositions } from '../../core/dedup/index.js';
 import { countMessages } from '../../core/entry/index.js';
 import type { SegmentContent, SegmentCounts } from '../../core/subscriptions/index.js';
+import { pollUntil, systemClock } from '../../platform/index.js';
 import { type Closed, type Consumer, type EntryPosition, reasonOf } from './protocol/index.js';
 import { lastPositionOf } from './source/index.js';
 import { FIRST, LATEST } from './source/positions.js';
-import { type PulsarTopicOptions, segmentTopicsOf } from './subscription.js';
+import { type PulsarTopicOptions, segmentTopicsOf } from './subscriptions/index.js';
 
 /** Maximum number of prefetched messages. */
 const FLOW_MESSAGES = 1_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Timeout for reading a segment's stored entries, in milliseconds. An open transaction can block their delivery. */
 const WAIT_MS = 60_000;
 
@@ -41,11 +41,14 @@ class CountedSegment {
   async hasReceived(end: EntryPosition): Promise<boolean> {
     if (this.closed !== undefined) throw new Error(reasonOf(this.closed));
     if (this.last !== undefined) this.consumer?.ack('cumulative', [this.last]);
-    const told = await this.consumer?.lastMessageId();
-    return told?.type === 'answered' && told.markDelete !== undefined && comparePositions(told.markDelete, end) >= 0;
+    const answer = await this.consumer?.lastMessageId();
+    return (
+      answer?.type === 'answered' && answer.markDelete !== undefined && comparePositions(answer.markDelete, end) >= 0
+    );
   }
 }
 
+/** @deprecated Use `SubscriptionFollower` with `pulsarSubscriptions`. */
 export class TopicCounter {
   private readonly segments = new Map<number, CountedSegment>();
   private isFirst = true;
@@ -80,10 +83,9 @@ export class TopicCounter {
       const topic = topics.get(segmentId);
       if (topic === undefined) continue;
       const end = await lastPositionOf(this.options.client, topic, this.name);
-      for (let waitedMs = 0; !(await segment.hasReceived(end)); waitedMs += LOOK_MS) {
-        if (waitedMs > WAIT_MS) throw new Error(`segment ${segmentId} delivers no more entries`);
-        await sleep(LOOK_MS, undefined, { signal });
-      }
+      const polling = { intervalMs: POLL_MS, timeoutMs: WAIT_MS, signal };
+      const isComplete = await pollUntil(systemClock, () => segment.hasReceived(end), polling);
+      if (!isComplete) throw new Error(`segment ${segmentId} delivers no more entries`);
       const { entries, messages } = segment;
       contents.set(segmentId, { entries, messages, end });
     }

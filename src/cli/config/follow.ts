@@ -1,52 +1,81 @@
 /** Applies changes of the configuration file while the program runs. */
-import { readFileSync } from 'node:fs';
-import { systemClock } from '../../platform/index.js';
+import { statSync } from 'node:fs';
+import { sleepOrAbort, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
-import { loadConfig } from './parse.js';
-import { ConfigError } from './reader.js';
-import type { ClusterConfig, Config } from './types.js';
+import { ConfigError } from './faults.js';
+import { type Config, loadConfig, readConfigText } from './parse.js';
+import type { ClusterConfig } from './schema.js';
 
 /** The polling interval for the configuration file. File system notifications do not work on all kinds of mounts. */
 const INTERVAL_MS = 1_000;
 
 export interface FollowOptions {
   readonly onChange: (config: Config) => void;
-  readonly say: (text: string) => void;
-  readonly signal: AbortSignal;
+  /** Gets the errors of a file that is not applied, and undefined for each file that is valid. */
+  readonly onChecked: (faults: readonly string[] | undefined) => void;
   readonly clock?: Clock;
 }
 
-/** Polls the configuration file and calls `onChange` for each valid change. `running` is the configuration at startup. */
-export async function followConfig(file: string, running: Config, options: FollowOptions): Promise<void> {
-  const { onChange, say, signal, clock = systemClock } = options;
-  let last = asText(running);
-  let handled: string | undefined;
-  let seen: string | undefined;
-  while (!signal.aborted) {
-    const text = textOf(file);
-    // Apply a changed file only when two reads in a row have found the same text. Otherwise an editor may still be writing it.
-    const isComplete = text === seen;
-    seen = text;
-    if (isComplete && text !== handled) {
-      handled = text;
-      try {
-        const config = loadConfig(file);
-        if (asText(config) !== last) onChange(config);
-        last = asText(config);
-      } catch (error) {
-        if (!(error instanceof ConfigError)) throw error;
-        say(`the changed configuration has errors and is not applied:\n${error.message}`);
+export class ConfigFollower {
+  private applied: string;
+  /** A pipe can be read only once. */
+  private readonly isFile: boolean;
+
+  /** `running` is the configuration at startup. */
+  constructor(
+    private readonly file: string,
+    running: Config,
+    private readonly options: FollowOptions,
+  ) {
+    this.applied = asText(running);
+    this.isFile = statSync(file, { throwIfNoEntry: false })?.isFile() ?? true;
+  }
+
+  /** Polls the file until the signal aborts. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const { clock = systemClock } = this.options;
+    let handled: string | undefined;
+    let seen: string | undefined;
+    while (!signal.aborted) {
+      const found = this.isFile ? this.read() : undefined;
+      const text = found instanceof ConfigError ? found.message : found;
+      // Apply a changed file only when two reads in a row have found the same text. Otherwise an editor may still be writing it.
+      if (found !== undefined && text === seen && text !== handled) {
+        handled = text;
+        this.apply(found);
       }
+      seen = text;
+      await sleepOrAbort(clock, INTERVAL_MS, signal);
     }
-    await clock.sleep(INTERVAL_MS, signal).catch(() => undefined);
+  }
+
+  /** Reads the file at once. */
+  reload(): 'changed' | 'unchanged' | 'refused' {
+    return this.isFile ? this.apply(this.read()) : 'unchanged';
+  }
+
+  private read(): string | ConfigError {
+    return orFaults(() => readConfigText(this.file));
+  }
+
+  private apply(text: string | ConfigError): 'changed' | 'unchanged' | 'refused' {
+    const config = text instanceof ConfigError ? text : orFaults(() => loadConfig(this.file, text));
+    this.options.onChecked(config instanceof ConfigError ? config.faults : undefined);
+    if (config instanceof ConfigError) return 'refused';
+    const before = this.applied;
+    this.applied = asText(config);
+    if (this.applied === before) return 'unchanged';
+    this.options.onChange(config);
+    return 'changed';
   }
 }
 
-function textOf(file: string): string {
+function orFaults<T>(read: () => T): T | ConfigError {
   try {
-    return readFileSync(file, 'utf8');
+    return read();
   } catch (error) {
-    return String(error);
+    if (error instanceof ConfigError) return error;
+    throw error;
   }
 }
 
@@ -57,7 +86,7 @@ export interface ConfigChange {
   readonly waiting: readonly string[];
 }
 
-const FIXED = ['name', 'stateNamespace', 'subscriptionPrefix', 'budget', 'http'] as const;
+const FIXED = ['name', 'nearCluster', 'stateNamespace', 'subscriptionPrefix', 'budget', 'http'] as const;
 
 export function changeOf(running: Config, wanted: Config): ConfigChange {
   const waiting: string[] = FIXED.filter((key) => asText(running[key]) !== asText(wanted[key]));

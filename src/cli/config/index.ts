@@ -1,8 +1,6 @@
 /** The configuration file of the program, in YAML or JSON, and the settings of each topic. */
-export { EXAMPLE } from './example.js';
-export { changeOf, followConfig } from './follow.js';
-export { loadConfig, parseConfig } from './parse.js';
-export { ConfigError } from './reader.js';
+
+export type { Direction, NamespacePolicies, Rate, TopicSettings } from '../../core/selection/index.js';
 export {
   allSettings,
   clustersOf,
@@ -14,15 +12,14 @@ export {
   namespaceOf,
   settingsFor,
   watchedNamespaces,
-} from './settings.js';
-export type {
-  ClusterConfig,
-  Config,
-  Direction,
-  NamespacePolicies,
-  OAuth2Config,
-  Rate,
-  SecretSource,
-  TokenSource,
-  TopicSettings,
-} from './types.js';
+} from '../../core/selection/index.js';
+export { initialFile } from './example.js';
+export { ConfigError, withoutSecrets } from './faults.js';
+export { ConfigFollower, changeOf } from './follow.js';
+export { jsonSchema, referenceTables } from './json-schema.js';
+export { translateCall } from './old-settings.js';
+export { type Config, loadConfig, parseConfig } from './parse.js';
+export type { ClusterConfig } from './schema.js';
+export type { OAuth2Config, SecretSource, TokenSource } from './secret-sources.js';
+export { readTextFile } from './text-file.js';
+export { seconds } from './units.js';

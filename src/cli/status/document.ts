@@ -2,6 +2,14 @@
  * The status document: the state of the program as plain JSON. The status page, the progress line and `/status.json` show only
  * this. Positions are text, times are in milliseconds, and ranges consist of segment hashes (the high half of a key's hash).
  */
+import {
+  type DirectionAudit,
+  type DirectionLag,
+  type LossFacts,
+  type Problem,
+  remedyForStop,
+  type StoppedPlace,
+} from '../../core/health/index.js';
 import type {
   ControllerStatus,
   HashRange,
@@ -11,14 +19,21 @@ import type {
   ReplicatorCounters,
   Segment,
 } from '../../core/index.js';
+import type { Finding } from '../../ports/index.js';
 import { type ReplicatorStatus, type SegmentLine, topicStatus } from '../../runtime/index.js';
-import type { Finding } from '../finding.js';
+import { type Suggest, suggester } from '../suggest.js';
+import { VERSION } from '../version.js';
 import { type Convergence, compareLayouts } from './compare.js';
-import { remedyOf, type SegmentPlace } from './remedy.js';
+import { remedyText } from './remedy.js';
+
+/** The format version of the status document. New members do not change it. */
+export const STATUS_FORMAT = 1;
 
 /** One of the processes that replicate the topics together. */
 export interface MemberView {
   readonly name: string;
+  /** The version of isthmus that the process runs. Absent if the process did not answer, or does not report its version. */
+  readonly version?: string;
   /** Milliseconds since the last heartbeat of the process. */
   readonly lastSeenMsAgo: number;
   /** The uptime of the process. Absent if the process did not answer; the status then also omits the segments that it owns. */
@@ -66,12 +81,27 @@ export interface TopicView {
   readonly directions: readonly DirectionView[];
 }
 
+export interface ProblemLine extends Problem {
+  /** The command, quoted for a shell, with the configuration file of the process that has reported the problem. */
+  readonly commandLine?: string;
+}
+
 export interface StatusDocument {
+  /** Absent means 1. */
+  readonly formatVersion?: number;
   readonly process: string;
+  /** The version of isthmus that `process` runs. */
+  readonly version?: string;
   /** When this status was created, in milliseconds since the epoch. */
   readonly atMs: number;
   readonly uptimeMs: number;
   readonly members: readonly MemberView[];
+  /** All problems, the worst first. Absent in the document of an earlier release. */
+  readonly problems?: readonly ProblemLine[];
+  /** The lag of each direction, also of one that has not started. Absent in the document of an earlier release. */
+  readonly lags?: readonly DirectionLag[];
+  /** The continuous comparison of each direction that has one. */
+  readonly audits?: readonly DirectionAudit[];
   readonly budget?: BudgetLine;
   readonly topics: readonly TopicLine[];
   /** The problems that keep clusters and topics from being replicated. The program rechecks them periodically. */
@@ -138,6 +168,8 @@ export interface DirectionLine {
   readonly backlog?: number;
   /** Age of the oldest message that is not replicated yet. Absent if no segment reports an age. */
   readonly lagMs?: number;
+  /** The stored reports of entries that the source has deleted before they were replicated. Absent if there is none. */
+  readonly losses?: readonly LossFacts[];
   /** Sealed segments that the source keeps only because they are not fully replicated. */
   readonly pinnedSegments: readonly number[];
   /** The segments, in ascending order of their ids. */
@@ -153,21 +185,34 @@ export interface DirectionSegment extends SegmentLine {
   readonly readBackEntries?: number;
 }
 
-export function statusDocument({ topics, obstacles = [], ...status }: StatusView): StatusDocument {
+export function statusDocument(
+  { topics, obstacles = [], ...status }: StatusView,
+  suggest = suggester(),
+): StatusDocument {
   return {
+    formatVersion: STATUS_FORMAT,
+    version: VERSION,
     ...status,
-    topics: topics.map((topic) => topicLine(topic, status.process)),
+    ...(status.problems && {
+      problems: status.problems.map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
+    }),
+    members: status.members.map((one) => (one.name === status.process ? { ...one, version: VERSION } : one)),
+    topics: topics.map((topic) => topicLine(topic, status.process, suggest)),
     obstacles: obstacles.map(({ where, what, remedy }) => ({ where, what, remedy })),
   };
 }
 
-function topicLine({ topic, subscriptions = [], clusters, directions }: TopicView, process: string): TopicLine {
+function topicLine(
+  { topic, subscriptions = [], clusters, directions }: TopicView,
+  process: string,
+  suggest: Suggest,
+): TopicLine {
   return {
     topic,
     subscriptions,
     convergence: compareLayouts(...clusters),
     clusters: clusters.map((cluster) => clusterLine(cluster, process)),
-    directions: directions.map((direction) => directionLine(topic, direction, process)),
+    directions: directions.map((direction) => directionLine(topic, direction, process, suggest)),
   };
 }
 
@@ -217,7 +262,12 @@ function peerNotes({ cluster, condition, mismatches, leftOut, wentBack, lastErro
   ];
 }
 
-function directionLine(topic: string, { from, status }: DirectionView, process: string): DirectionLine {
+function directionLine(
+  topic: string,
+  { from, status }: DirectionView,
+  process: string,
+  suggest: Suggest,
+): DirectionLine {
   const [remote] = topicStatus({ topic, replicators: [{ status: () => status }] }).remotes;
   const lines = new Map(remote?.segments.map((line) => [line.segmentId, line]));
   const { failure, counters, pinnedSegments, state } = status;
@@ -228,11 +278,15 @@ function directionLine(topic: string, { from, status }: DirectionView, process: 
     ...(failure === undefined ? {} : { failure }),
     counters,
     ...lagOf(status.segments),
+    ...(status.losses && { losses: status.losses.map(({ from: _, to: __, ...loss }) => loss) }),
     pinnedSegments,
     segments: status.segments.flatMap((segment) => {
       const line = lines.get(segment.segmentId);
-      const place = { topic, segmentId: segment.segmentId, from, to: status.remote };
-      return line === undefined ? [] : [directionSegment(line, segment, place, process)];
+      const { segmentId, waitingFor } = segment;
+      // A pause of the whole direction is not ended by resuming one segment.
+      const isWhole = state === 'paused' && waitingFor.for === 'operator' && waitingFor.reason === 'paused';
+      const place = { topic, from, to: status.remote, ...(isWhole ? {} : { segmentId }) };
+      return line === undefined ? [] : [directionSegment(line, segment, place, process, suggest)];
     }),
   };
 }
@@ -255,13 +309,16 @@ export function lagOf(
 
 function directionSegment(
   line: SegmentLine,
-  { waitingFor, error, readingBack }: ReplicatorStatus['segments'][number],
-  place: SegmentPlace,
+  { waitingFor, error, readingBack, held }: ReplicatorStatus['segments'][number],
+  place: StoppedPlace,
   process: string,
+  suggest: Suggest,
 ): DirectionSegment {
   return {
     ...line,
-    ...(waitingFor.for === 'operator' ? { remedy: remedyOf(waitingFor.reason, place) } : {}),
+    ...(waitingFor.for === 'operator'
+      ? { remedy: remedyText(remedyForStop(waitingFor.reason, place, held?.reason), suggest) }
+      : {}),
     ...(waitingFor.for === 'claim' ? {} : { process }),
     needsOperator: waitingFor.for === 'operator' || error !== undefined,
     ...(readingBack === undefined ? {} : { readBackEntries: readingBack.entries }),

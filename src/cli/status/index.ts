@@ -9,8 +9,9 @@ export {
 } from './document.js';
 export { joinStatus, statusOf } from './join.js';
 export { metricsText } from './metrics.js';
+export { readableStatus } from './other-versions.js';
 export { Progress } from './progress.js';
-export { remedyOf } from './remedy.js';
+export { remedyText } from './remedy.js';
 export { type StatusServer, type StatusServerOptions, startStatusServer } from './server.js';
 export { statusText } from './text.js';
-export { plural, printable } from './words.js';
+export { duration, plural, printable } from './words.js';

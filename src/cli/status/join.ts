@@ -1,6 +1,10 @@
 /** Merges the status documents of several isthmus processes into one. */
+import type { Problem } from '../../core/health/index.js';
 import type { ReplicatorCounters } from '../../core/index.js';
+import { matches, namespaceOf } from '../../core/selection/index.js';
 import { type ClusterLine, type DirectionLine, lagOf, type StatusDocument, type TopicLine } from './document.js';
+import { type Group, grouped } from './grouped.js';
+import { joinHealth } from './join-health.js';
 
 /** Merges the status documents of several processes. Fields that describe a single process are taken from `first`. */
 export function joinStatus(first: StatusDocument, ...others: readonly StatusDocument[]): StatusDocument {
@@ -17,9 +21,11 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
     all.flatMap((one) => one.topics),
     ({ topic }) => topic,
   );
-  return {
+  const joined = {
     ...first,
-    members: members.map((same) => same.find(({ uptimeMs }) => uptimeMs !== undefined) ?? same[0]),
+    members: members.map(
+      (same) => same.find(({ uptimeMs, version }) => (uptimeMs ?? version) !== undefined) ?? same[0],
+    ),
     topics: topics.map(joinTopic),
     obstacles: obstacles.map((same) => {
       const [{ where, what, remedy }] = same;
@@ -27,25 +33,30 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
       return { where, what: `${what}${some}`, remedy };
     }),
   };
+  return { ...joined, ...joinHealth(joined, all) };
 }
 
-/** The status of one topic; undefined if the program does not have it. */
-export function statusOf(name: string, status: StatusDocument): StatusDocument | undefined {
-  const topics = status.topics.filter(({ topic }) => topic === name);
-  const obstacles = status.obstacles.filter(({ where }) => `${where} `.startsWith(`topic ${name} `));
-  return topics.length + obstacles.length > 0 ? { ...status, topics, obstacles } : undefined;
-}
-
-type Group<T> = readonly [T, ...T[]];
-
-function grouped<T>(items: readonly T[], keyOf: (item: T) => string): readonly Group<T>[] {
-  const groups = new Map<string, [T, ...T[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return [...groups.values()];
+/** The status of one topic, or of those that a function selects. Undefined if the program has none of them. */
+export function statusOf(
+  selected: string | ((topic: string) => boolean),
+  status: StatusDocument,
+): StatusDocument | undefined {
+  const { problems = [], lags = [], audits = [] } = status;
+  const selects = typeof selected === 'string' ? (topic: string) => topic === selected : selected;
+  const known = [...status.topics, ...lags, ...problems.map(({ place }) => place)].flatMap(({ topic }) => topic ?? []);
+  const namespaces = [...new Set(known.filter(selects).map(namespaceOf))];
+  const obstacles = status.obstacles.filter(({ where }) => {
+    const [, topic] = /^topic (.+?)(?: on cluster \S+| from \S+ to \S+)?$/s.exec(where) ?? [];
+    return topic !== undefined && selects(topic);
+  });
+  if (namespaces.length + obstacles.length === 0) return undefined;
+  const own = <T extends { readonly topic: string }>(lines: readonly T[]) =>
+    lines.filter(({ topic }) => selects(topic));
+  // A problem of a cluster or of a process concerns every topic.
+  const concerns = ({ place: { topic, namespace } }: Problem) =>
+    topic === undefined ? namespace === undefined || namespaces.some((one) => matches(namespace, one)) : selects(topic);
+  const health = status.problems && { problems: problems.filter(concerns), lags: own(lags), audits: own(audits) };
+  return { ...status, topics: own(status.topics), obstacles, ...health };
 }
 
 function joinTopic(same: Group<TopicLine>): TopicLine {
@@ -82,24 +93,27 @@ function joinDirection(same: Group<DirectionLine>): DirectionLine {
   );
   const segments = found.map((lines) => lines.find(({ process }) => process !== undefined) ?? lines[0]);
   const failure = same.find((one) => one.failure !== undefined)?.failure;
+  const losses = grouped(
+    same.flatMap((one) => one.losses ?? []),
+    ({ segmentId, atMs }) => `${segmentId} ${atMs}`,
+  );
   const { backlog: _, lagMs: __, ...first } = same[0];
   return {
     ...first,
     ...(failure === undefined ? {} : { failure }),
     ...lagOf(segments),
-    counters: same.map(({ counters }) => counters).reduce(added),
+    ...(losses.length === 0 ? {} : { losses: losses.map(([one]) => one) }),
+    counters: same.map(({ counters }): Counts => ({ ...counters })).reduce(added) as unknown as ReplicatorCounters,
     segments: segments.sort((a, b) => a.segmentId - b.segmentId),
   };
 }
 
-type Counts = Readonly<Record<string, number>>;
+type Counts = number | { readonly [name: string]: Counts };
 
-function added(a: Readonly<ReplicatorCounters>, b: Readonly<ReplicatorCounters>): Readonly<ReplicatorCounters> {
-  const sums = Object.entries(a).map(([name, count]: [string, number | Counts]) => {
-    const other = b[name as keyof ReplicatorCounters] as number | Counts;
-    if (typeof count === 'number') return [name, count + Number(other)];
-    const names = Object.keys({ ...count, ...(other as Counts) });
-    return [name, Object.fromEntries(names.map((one) => [one, (count[one] ?? 0) + ((other as Counts)[one] ?? 0)]))];
-  });
-  return Object.fromEntries(sums) as ReplicatorCounters;
+/** Adds counters name by name. A process of another version may lack some. */
+function added(a: Counts | undefined, b: Counts | undefined): Counts {
+  if (typeof a !== 'object' || typeof b !== 'object') {
+    return typeof a === 'number' && typeof b === 'number' ? a + b : (a ?? b ?? 0);
+  }
+  return Object.fromEntries(Object.keys({ ...a, ...b }).map((name) => [name, added(a[name], b[name])]));
 }

@@ -4,7 +4,9 @@
  */
 import { getOrCreate, type MetricCallback, type MetricMeter, observeMetrics } from '../../platform/index.js';
 import { type ObservedReplication, observeReplication } from '../../runtime/index.js';
+import { VERSION } from '../version.js';
 import type { SubscriptionLine } from './document.js';
+import { OLD_METRICS } from './other-versions.js';
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -12,6 +14,8 @@ interface Instrument {
   readonly name: string;
   readonly kind: 'counter' | 'gauge';
   readonly help: string;
+  /** The same metric under its deprecated name, with the label that it had in place of `remote_cluster`. */
+  readonly old?: Instrument & { readonly label: string };
 }
 
 /** Metrics exported under Pulsar's names, so that existing dashboards and alerts for Pulsar's geo-replication keep working. */
@@ -21,6 +25,11 @@ const PULSAR_NAMES: Readonly<Record<string, string>> = {
 };
 
 const PROGRAM_METRICS = {
+  version: [
+    'gauge',
+    '{process}',
+    'Always 1. The attribute `version` is the version of isthmus that this process runs.',
+  ],
   obstacles: ['gauge', '{obstacle}', 'Clusters and topics that cannot be replicated yet. The status has the reasons.'],
   'subscription.repeats': [
     'gauge',
@@ -47,6 +56,7 @@ export function metricsText(observed: ObservedProgram): () => string {
   const meter = new TextMeter();
   observeReplication(meter, observed);
   observeMetrics(meter, PROGRAM_METRICS, (observe) => {
+    observe('version', 1, { version: VERSION });
     for (const where of observed.obstacles?.() ?? []) observe('obstacles', 1, { where });
     for (const { topic, subscription, from, to, repeats, failure } of observed.subscriptions?.() ?? []) {
       const count = failure === undefined ? repeats : undefined;
@@ -77,8 +87,15 @@ class TextMeter implements MetricMeter {
     // both.
     const samples = new Map<Instrument, Map<string, number>>();
     const observer = {
-      observe(instrument: Instrument, value: number, attributes: Readonly<Record<string, string | number>>) {
-        getOrCreate(samples, instrument, () => new Map<string, number>()).set(labels(attributes), value);
+      observe(instrument: Instrument, value: number, attributes: Readonly<Record<string, string | number>>): void {
+        // Pulsar writes a topic with its scheme. A second series with that form would double every sum, so it is a further label.
+        const isPulsars = instrument.name.startsWith('pulsar_');
+        const all = isPulsars ? { ...attributes, full_topic: `topic://${attributes.topic}` } : attributes;
+        getOrCreate(samples, instrument, () => new Map<string, number>()).set(labels(all), value);
+        const { old } = instrument;
+        if (old === undefined) return;
+        const { remote_cluster: remote, ...others } = attributes;
+        observer.observe(old, value, remote === undefined ? others : { ...others, [old.label]: remote });
       },
     };
     for (const callback of this.callbacks) callback(observer);
@@ -90,8 +107,11 @@ class TextMeter implements MetricMeter {
       name: string,
       { description, unit }: { readonly description: string; readonly unit: string },
     ): Instrument => {
-      const instrument = { name: PULSAR_NAMES[name] ?? openMetricsName(name, kind, unit), kind, help: description };
-      this.instruments.push(instrument);
+      const written = PULSAR_NAMES[name] ?? openMetricsName(name, kind, unit);
+      const renamed = OLD_METRICS[written];
+      const old = renamed && { name: renamed[0], kind, help: `Deprecated: use ${written}.`, label: renamed[1] };
+      const instrument = { name: written, kind, help: description, ...(old && { old }) };
+      this.instruments.push(instrument, ...(old ? [old] : []));
       return instrument;
     };
   }

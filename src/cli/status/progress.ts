@@ -1,4 +1,5 @@
 /** Shows the progress in the last line of a terminal. Messages appear above it. */
+import { problemPlaceText } from '../../core/health/index.js';
 import type { StatusDocument } from './document.js';
 import { plural, printable } from './words.js';
 
@@ -28,7 +29,7 @@ export class Progress {
     this.draw();
   }
 
-  say(text: string): void {
+  log(text: string): void {
     this.terminal.write(`${CLEAR}${printable(text)}\n`);
     this.draw();
   }
@@ -56,23 +57,19 @@ export class Progress {
   }
 }
 
-function progressText({ topics, obstacles }: StatusDocument, perSecond: number): string {
+function progressText({ topics, problems = [] }: StatusDocument, perSecond: number): string {
   const directions = topics.flatMap((topic) => topic.directions);
-  const segments = directions.flatMap((direction) => direction.segments);
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
   const verbatim = sum(directions.map(({ counters }) => counters.verbatimEntries));
   const rebatched = sum(directions.map(({ counters }) => counters.rebatchedEntries));
   const backlog = sum(directions.map((direction) => direction.backlog ?? 0));
-  const stuck = segments.filter(({ needsOperator }) => needsOperator).length;
-  const failed = directions.find(({ failure }) => failure !== undefined);
+  const [worst] = problems;
   return [
+    ...(worst ? [`${plural(problems.length, 'problem')}: ${worst.code} ${problemPlaceText(worst.place)}`.trim()] : []),
     `${converged} of ${plural(topics.length, 'topic')} converged`,
     `${Math.round(perSecond)} entries/s`,
     `${verbatim} verbatim, ${rebatched} re-batched`,
     `backlog ${backlog}`,
-    ...(stuck === 0 ? [] : [`${plural(stuck, 'segment needs', 'segments need')} an operator`]),
-    ...(obstacles.length === 0 ? [] : [`not everything is replicated yet: ${obstacles[0]?.where}`]),
-    ...(failed === undefined ? [] : [`${failed.from} to ${failed.to}: ${failed.failure}`]),
   ].join(' · ');
 }
 

@@ -9,6 +9,7 @@ import { isIP } from 'node:net';
 import { messageOf } from '../../core/errors.js';
 import type { StatusDocument } from './document.js';
 import { METRICS_CONTENT_TYPE } from './metrics.js';
+import { withOldMembers } from './other-versions.js';
 
 export interface StatusServerOptions {
   /** The port to listen at. With 0, the system selects a free one. */
@@ -98,7 +99,7 @@ async function answer(
       case '/':
         return page;
       case '/status.json':
-        return { status: 200, type: 'application/json', body: JSON.stringify(await status()) };
+        return { status: 200, type: 'application/json', body: JSON.stringify(withOldMembers(await status())) };
       case '/metrics':
         return { status: 200, type: METRICS_CONTENT_TYPE, body: metrics() };
       case '/healthz':

@@ -1,59 +1,91 @@
 /** The status as text for a terminal. */
-import type {
-  ClusterLine,
-  DirectionLine,
-  DirectionSegment,
-  StatusDocument,
-  SubscriptionLine,
-  TopicLine,
-} from './document.js';
+import type { DirectionLag } from '../../core/health/index.js';
+import { type Suggest, suggester } from '../suggest.js';
+import type { Convergence } from './compare.js';
+import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument, SubscriptionLine } from './document.js';
+import { grouped } from './grouped.js';
+import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
 import { duration, plural, printable } from './words.js';
 
-/** Returns the status as text. Segments in which everything is replicated are left out, unless `isDetailed` is set. */
-export function statusText(status: StatusDocument, isDetailed = false): string {
-  const { members, topics, obstacles } = status;
+/** More topics than this are shown as a table. */
+const MAX_PARAGRAPHS = 5;
+
+export interface TextOptions {
+  /** Also list the segments in which everything is replicated. */
+  readonly isDetailed?: boolean;
+  /** Show only the first rows of the table, and the first problems of each code. */
+  readonly isShort?: boolean;
+  readonly suggest?: Suggest;
+}
+
+/** The problems come first, then the topics, the worst first. */
+export function statusText(status: StatusDocument, options: TextOptions = {}): string {
+  const { isDetailed = false, isShort = false, suggest = suggester() } = options;
+  const rows = topicRows(status);
   return [
-    ...members.map(({ name, uptimeMs }) => {
+    summaryLine(status),
+    ...problemLines(status, suggest, isShort),
+    '',
+    ...status.members.map(({ name, version, uptimeMs }) => {
       const isMissing = 'does not answer, so what it replicates is not shown';
-      return `process ${name} ${uptimeMs === undefined ? isMissing : `has been running for ${duration(uptimeMs)}`}`;
+      const running = uptimeMs === undefined ? isMissing : `has been running for ${duration(uptimeMs)}`;
+      return `process ${name} ${running}${version === undefined ? '' : ` (isthmus ${version})`}`;
     }),
-    ...(topics.length + obstacles.length === 0 ? ['no topic is replicated yet'] : []),
-    ...topics.flatMap((topic) => ['', ...topicLines(topic, isDetailed)]),
-    ...obstacles.flatMap(({ where, what, remedy }) => ['', `${where}: ${what}`, `    to do: ${remedy}`]),
+    ...(rows.length === 0 ? ['no topic is replicated yet'] : []),
+    ...(rows.length > MAX_PARAGRAPHS
+      ? ['', ...tableLines(rows, suggest, isShort)]
+      : rows.flatMap((row) => ['', ...topicLines(row, isDetailed)])),
   ]
     .map(printable)
     .join('\n');
 }
 
-function* topicLines(line: TopicLine, isDetailed: boolean): Iterable<string> {
-  const { topic, subscriptions, convergence, clusters, directions } = line;
-  const differing = convergence.state === 'diverged' ? convergence.ranges.filter(({ same }) => !same) : [];
-  const layouts = {
-    converged: 'the layouts are equal',
-    diverged: `the layouts differ on ${plural(differing.length, 'range')}`,
-    unknown: `the layouts are not compared: ${convergence.state === 'unknown' ? convergence.reason : ''}`,
-  }[convergence.state];
-  yield `${topic}: ${layouts}`;
-  const width = Math.max(...directions.map(({ from, to }) => from.length + to.length));
-  for (const direction of directions) yield* directionLines(direction, width, isDetailed);
+function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean): Iterable<string> {
+  const { subscriptions = [], convergence, clusters = [], directions = [] } = line ?? {};
+  yield `${topic}: ${convergence === undefined ? 'has not started' : layoutsText(convergence)}`;
+  const pairs = grouped([...directions, ...lags], arrowOf).map(([first]) => arrowOf(first));
+  const width = Math.max(...pairs.map((pair) => pair.length));
+  for (const pair of pairs) {
+    const isHere = (one: Pair) => arrowOf(one) === pair;
+    const [direction, audit] = [directions.find(isHere), audits.find(isHere)];
+    yield `  ${pair.padEnd(width)}  ${progressText(direction, lags.find(isHere))}`;
+    if (direction?.failure !== undefined) yield `    does not continue: ${direction.failure}`;
+    if (audit !== undefined) yield `    verified up to: ${verifiedText([audit])}`;
+    for (const segment of direction?.segments ?? []) if (isDetailed || isBusy(segment)) yield* segmentLines(segment);
+  }
   for (const subscription of subscriptions) yield* subscriptionLines(subscription);
   for (const cluster of clusters) yield* clusterLines(cluster, isDetailed);
+}
+
+type Pair = Pick<DirectionLine, 'from' | 'to'>;
+
+function arrowOf({ from, to }: Pair): string {
+  return `${from} -> ${to}`;
+}
+
+function layoutsText(convergence: Convergence): string {
+  if (convergence.state === 'converged') return 'the layouts are equal';
+  if (convergence.state === 'unknown') return `the layouts are not compared: ${convergence.reason}`;
+  return `the layouts differ on ${plural(convergence.ranges.filter(({ same }) => !same).length, 'range')}`;
+}
+
+/** Only a measured lag shows that a direction is up to date. Processes of earlier releases do not measure it. */
+function progressText(direction: DirectionLine | undefined, lag: DirectionLag | undefined): string {
+  const { state = 'not started' } = direction ?? {};
+  const { lagMs = 0 } = lag ?? direction ?? {};
+  const backlog = lag?.backlog ?? direction?.backlog;
+  const behind = `lags ${lag?.state === 'unknown' ? 'at least ' : ''}${duration(lagMs)}`;
+  return [
+    ...(state === 'running' ? [] : [state]),
+    lag?.state === 'upToDate' ? 'up to date' : lagMs === 0 ? 'lag unknown' : behind,
+    backlog === undefined ? 'backlog unknown' : `${plural(backlog, 'entry', 'entries')} left`,
+  ].join(', ');
 }
 
 function* subscriptionLines({ subscription, from, to, repeats, failure }: SubscriptionLine): Iterable<string> {
   const count = repeats === undefined ? 'an unknown number of messages' : plural(repeats, 'message');
   yield `  subscription ${subscription}: if ${from} was lost now, ${count} would come again on ${to}`;
   if (failure !== undefined) yield `    not up to date: ${failure}`;
-}
-
-function* directionLines(direction: DirectionLine, width: number, isDetailed: boolean): Iterable<string> {
-  const { from, to, state, failure, backlog, lagMs, segments } = direction;
-  const names = `${from} -> ${to}`.padEnd(width + 4);
-  const lag = lagMs === undefined ? 'lag unknown' : lagMs === 0 ? 'up to date' : `lags ${duration(lagMs)}`;
-  const left = backlog === undefined ? 'backlog unknown' : `${plural(backlog, 'entry', 'entries')} left`;
-  yield `  ${names}  ${[...(state === 'running' ? [] : [state]), lag, left].join(', ')}`;
-  if (failure !== undefined) yield `    does not continue: ${failure}`;
-  for (const segment of segments) if (isDetailed || isBusy(segment)) yield* segmentLines(segment);
 }
 
 function isBusy({ state, process, needsOperator, backlog = 0, lagMs = 0 }: DirectionSegment): boolean {

@@ -1,23 +1,32 @@
 /**
  * First pass of comparing a topic with its copy on another cluster: finds the source entries with missing or duplicated messages.
- * To save memory, it keeps only a message count and a checksum per entry (8 bytes). The second pass, `Examination`, rereads the
+ * To save memory, it keeps only a message count, a checksum and a time per entry. The second pass, `Examination`, rereads the
  * entries that differ and identifies the affected messages.
  */
-import { type Codecs, entryKey, parseEntry, type SourcePosition } from '../entry/index.js';
+import { type Codecs, type Entry, entryKey, parseEntry, type SourcePosition } from '../entry/index.js';
+import { IsthmusError } from '../errors.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
-import { contains } from '../ring/index.js';
-import { skipReason } from '../routing/index.js';
-import { type Copy, CopyReader, eachMessage } from './copies.js';
-import { Kept } from './kept.js';
+import { contains, type SegmentHash } from '../ring/index.js';
+import { Absences } from './absences.js';
+import { type Copy, CopyReader, eachComparedMessage } from './copies.js';
+import { IGNORED, Ledger } from './ledger.js';
+import { LeftOut, whyLeftOut } from './left-out.js';
+import { isAtOrAfter, Retention, type SegmentPlace } from './retention.js';
 
 export interface ComparisonOptions {
   /** The names of the source cluster and the destination cluster. */
   readonly from: string;
   readonly to: string;
+  /** The names under which a producer may list the destination. Default: only the name of its cluster. */
+  readonly toNames?: readonly string[] | undefined;
+  /** Messages that were published before this time are left out. */
+  readonly sinceMs?: number | undefined;
   /** The layout of the source. */
   readonly layout: Pick<Layout, 'segments'>;
   readonly codecs: Codecs;
+  /** As in `EntrySource`. */
+  readonly segmentHash?: SegmentHash | undefined;
   /** The message TTL of the topic in milliseconds, or 0 if it has none. Older messages may be missing on the destination. */
   readonly ttlMs: number;
   readonly nowMs: number;
@@ -26,22 +35,25 @@ export interface ComparisonOptions {
 }
 
 export interface ComparisonCounts {
+  /** Number of source messages of which it is known whether the destination has them. */
   compared: number;
   /** Number of source messages that the destination does not have. */
   missing: number;
+  /** Number of source messages whose copy has another content. */
+  changed?: number;
   /** Number of extra copies on the destination, usually duplicates. */
   extra: number;
   /** Number of copies that the destination has stored out of order. */
   moved: number;
-  /** Number of source entries that differ from their copies, but were not examined in detail because too many entries differ. */
+  /** Number of source entries that differ from their copies, but were not examined: too many differ, or the source has deleted them. */
   unexamined: number;
-  /** Number of source messages that are older than the message TTL. */
+  /** Number of source messages without a copy that are older than the message TTL. */
   expired: number;
-  /** Number of source messages that operators have skipped. */
+  /** Number of source messages without a copy that operators have skipped. */
   skipped: number;
   /** Number of copies whose original message the source has already deleted. */
   gone: number;
-  /** Number of messages that retention has probably deleted on the destination: they are older than its oldest copy. */
+  /** Number of source messages without a copy, if the destination may have deleted that copy. */
   deleted: number;
   /** Number of copies that `isthmus verify` has resent to replace missing ones. */
   sentAgain: number;
@@ -72,21 +84,7 @@ export interface ComparedEntry {
   readonly isDifferent: boolean;
 }
 
-/** Comparison state of one source ledger. The arrays are indexed by entry id. */
-interface Ledger {
-  readonly segment: Segment;
-  /** This ledger's offset in the topic-wide order of source entries: an entry's sequence number is `base + entryId`. */
-  readonly base: number;
-  /** For each source entry: its message count minus the copies found on the destination. Negative if there are extra copies. */
-  missing: Int32Array;
-  /** For each source entry: the sum of its message checksums, minus the checksums of the copies found on the destination. */
-  sums: Uint32Array;
-}
-
-/** Sentinel message count for an entry that is excluded from the comparison. */
-const IGNORED = -0x8000_0000;
-const FIRST_ENTRIES = 1_024;
-/** Source entries are ordered by `n * LEDGER_ORDER + entryId`, where n counts ledgers. Must exceed every entry id. */
+/** Source entries are ordered by `n * LEDGER_ORDER + index`, where n counts ledgers. Must exceed the entries of a ledger. */
 const LEDGER_ORDER = 2 ** 32;
 /** Maximum number of out-of-order copies that a comparison lists. Further ones are only counted. */
 const MAX_MOVED = 1_000;
@@ -95,15 +93,30 @@ export class Comparison {
   /** The copies that were stored out of order, at most 1,000. */
   readonly moved: MovedCopy[] = [];
   readonly counts: ComparisonCounts = {
-    ...{ compared: 0, missing: 0, extra: 0, moved: 0, unexamined: 0 },
-    ...{ expired: 0, skipped: 0, gone: 0, deleted: 0, sentAgain: 0 },
+    compared: 0,
+    missing: 0,
+    changed: 0,
+    extra: 0,
+    moved: 0,
+    unexamined: 0,
+    expired: 0,
+    skipped: 0,
+    gone: 0,
+    deleted: 0,
+    sentAgain: 0,
   };
+  /** @internal */
+  readonly leftOut = new LeftOut();
+  /** @internal */
+  readonly absences: Absences;
+  private readonly retention: Retention;
   private readonly ledgers = new Map<bigint, Ledger>();
   private newestLedger = -1n;
   private readonly reader: CopyReader;
-  private readonly kept: Kept;
+  /** The chunks of the source messages that are not complete yet, by segment and message. */
+  private readonly chunks = new Map<string, { readonly ids: Set<number>; readonly positions: SourcePosition[] }>();
   /** Detects reordering: maps each 16-bit key hash to the highest source sequence number seen on the destination so far. */
-  private readonly last = new Float64Array(0x10000);
+  private last: Float64Array | undefined;
   /**
    * Detects reordering of messages without a readable key. Maps each source segment id to the highest source sequence number seen
    * so far. Covers only the destination segment that is being read.
@@ -113,35 +126,92 @@ export class Comparison {
 
   constructor(readonly options: ComparisonOptions) {
     this.reader = new CopyReader(options.from);
-    this.kept = new Kept(options.layout);
+    this.retention = new Retention(options.layout);
+    this.absences = new Absences(options, this.retention);
   }
 
   /** Adds an entry of the source. Add the segments in ascending order of their ids, and all entries of each in stored order. */
   addEntry(segment: Segment, { position, bytes }: StoredEntry): void {
-    const { ledgerId } = position;
-    const ledger = this.ledgers.get(ledgerId) ?? newLedger(segment, (this.ledgers.size + 1) * LEDGER_ORDER);
-    this.ledgers.set(ledgerId, ledger);
-    if (ledgerId > this.newestLedger) this.newestLedger = ledgerId;
-    const at = Number(position.entryId);
-    if (at >= ledger.missing.length) grow(ledger, at + 1);
-    const entry = parseEntry(bytes);
-    const messages = entry.metadata.numMessagesInBatch ?? 1;
-    const reason = skipReason(entry, this.options.to, this.options);
-    if (reason === 'expired') this.counts.expired += messages;
-    if (reason !== undefined) return;
-    if (this.options.skipped.has(entryKey(position))) {
-      this.counts.skipped += messages;
+    const ledger = this.ledgerOf(segment, position);
+    let entry: Entry;
+    try {
+      entry = parseEntry(bytes);
+    } catch {
+      if (this.options.skipped.has(entryKey(position))) this.counts.skipped++;
+      else this.leftOut.add({ reason: 'unreadable' }, 1);
       return;
     }
+    const { markerType, numMessagesInBatch = 1, chunk } = entry.metadata;
+    if (markerType !== undefined) return;
+    const cause = whyLeftOut(entry, this.options);
+    if (cause !== undefined) return this.leftOut.add(cause, numMessagesInBatch);
     let count = 0;
     let sum = 0;
-    eachMessage(entry, this.options.codecs, (checksum) => {
+    eachComparedMessage(entry, this.options, (checksum) => {
       count++;
       sum += checksum;
     });
-    ledger.missing[at] = count;
-    ledger.sums[at] = sum;
+    ledger.set(ledger.indexOf(position.entryId), count, sum, entry.publishedAtMs);
     this.counts.compared += count;
+    if (chunk === undefined) return;
+    const key = `${segment.segmentId} ${chunk.uuid}`;
+    const chunks = this.chunks.get(key) ?? { ids: new Set(), positions: [] };
+    chunks.positions.push(position);
+    if (chunks.ids.add(chunk.chunkId).size < chunk.numChunks) this.chunks.set(key, chunks);
+    else this.chunks.delete(key);
+  }
+
+  private ledgerOf(segment: Segment, position: SourcePosition): Ledger {
+    const { ledgerId, entryId } = position;
+    let ledger = this.ledgers.get(ledgerId);
+    if (ledger === undefined) {
+      ledger = new Ledger(segment, ledgerId, entryId, (this.ledgers.size + 1) * LEDGER_ORDER);
+      this.ledgers.set(ledgerId, ledger);
+      if (ledgerId > this.newestLedger) this.newestLedger = ledgerId;
+    }
+    const index = ledger.indexOf(entryId);
+    if (ledger.segment.segmentId !== segment.segmentId && (index < 0 || ledger.isCompared(index))) {
+      const what = `segments ${ledger.segment.segmentId} and ${segment.segmentId} both have the position ${entryKey(position)}`;
+      throw new IsthmusError('invalidState', `${what}: a comparison needs positions that are unique in the topic`);
+    }
+    return ledger;
+  }
+
+  /** Leaves out the chunks of incomplete messages, because a sealed segment need not keep their copies. @internal */
+  endSource(): void {
+    for (const { positions } of this.chunks.values()) {
+      for (const position of positions) this.ignore(position);
+      this.counts.compared -= positions.length;
+      this.leftOut.add({ reason: 'incomplete' }, positions.length);
+    }
+    this.chunks.clear();
+  }
+
+  /** The first and the last compared entry of each ledger. @internal */
+  spans(): readonly DifferingSpan[] {
+    return [...this.ledgers.values()].flatMap((ledger) => {
+      let index = ledger.length - 1;
+      while (index >= 0 && !ledger.isCompared(index)) index--;
+      return index < 0 ? [] : { segment: ledger.segment, first: ledger.positionAt(0), last: ledger.positionAt(index) };
+    });
+  }
+
+  /** Leaves out the entries that are not replicated yet. Call this before the first `addCopy`. @internal */
+  stopAt(cursorOf: (segment: Segment) => SegmentPlace): void {
+    for (const ledger of this.ledgers.values()) {
+      const cursor = cursorOf(ledger.segment);
+      for (let index = ledger.length - 1; index >= 0 && !isAtOrAfter(cursor, ledger.positionAt(index)); index--) {
+        if (ledger.isCompared(index)) this.leftOut.add({ reason: 'pending' }, this.drop(ledger, index));
+      }
+    }
+  }
+
+  /** Takes the messages of an entry that have no copy out of the comparison, and returns their number. */
+  private drop(ledger: Ledger, index: number): number {
+    const messages = ledger.missing[index] as number;
+    ledger.missing[index] = IGNORED;
+    this.counts.compared -= messages;
+    return messages;
   }
 
   /**
@@ -156,18 +226,18 @@ export class Comparison {
 
   private count(segment: Segment, { entry, source, at, isSentAgain }: Copy): void {
     const ledger = this.ledgers.get(source.ledgerId);
-    // The original of this copy was deleted from the source if its ledger is missing there while newer ledgers exist.
-    if (ledger === undefined && source.ledgerId < this.newestLedger) {
+    const index = ledger?.indexOf(source.entryId) ?? -1;
+    // The source has deleted the original if it has later entries, or if the segment was pruned while it was read.
+    const isAfterEnd = ledger?.segment.state === 'sealed' && index >= ledger.length;
+    if (isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger))
       this.counts.gone += entry.metadata.numMessagesInBatch ?? 1;
-    }
-    const index = Number(source.entryId);
-    const missing = ledger?.missing[index] ?? IGNORED;
-    if (ledger === undefined || missing === IGNORED) return;
+    if (ledger === undefined || !ledger.isCompared(index)) return;
+    const missing = ledger.missing[index] as number;
     const order = ledger.base + index;
     let left = missing;
     let sum = ledger.sums[index] as number;
     let isMoved = false;
-    eachMessage(entry, this.options.codecs, (checksum, keyHash) => {
+    eachComparedMessage(entry, this.options, (checksum, keyHash) => {
       left--;
       sum -= checksum;
       // If all messages of the source entry already have copies, this copy is a duplicate, and its order does not matter.
@@ -175,11 +245,12 @@ export class Comparison {
     });
     ledger.missing[index] = left;
     ledger.sums[index] = sum;
+    ledger.hasCopy[index] = 1;
     if (isSentAgain) {
       this.counts.sentAgain += missing - left;
       return;
     }
-    this.kept.add(segment, ledger.segment, order);
+    this.retention.add(segment, at, { segment: ledger.segment, order });
     if (!isMoved || ++this.counts.moved > MAX_MOVED) return;
     const { segmentId } = ledger.segment;
     this.moved.push({ segmentId, position: source, copySegmentId: segment.segmentId, at });
@@ -193,57 +264,73 @@ export class Comparison {
       if (order > last) this.lastUnkeyed.set(source.segmentId, order);
       return order < last;
     }
+    this.last ??= new Float64Array(0x10000);
     const last = this.last[hash] as number;
     if (order > last) this.last[hash] = order;
     return order < last;
   }
 
   /**
-   * Returns, per source segment, the range of entries with missing or duplicated messages. A message that the destination's
-   * retention may have deleted is counted as deleted, not as missing.
+   * Returns, per source segment, the range of entries with missing, changed or duplicated messages. An entry without any copy is
+   * only counted if it has expired or was skipped, or if the destination may have deleted its copies.
    */
   differences(): readonly DifferingSpan[] {
     const spans = new Map<Segment, DifferingSpan>();
-    for (const [ledgerId, { segment, base, missing, sums }] of this.ledgers) {
-      const keptAfter = this.kept.after(segment, segment.range);
-      for (const [index, count] of missing.entries()) {
-        if (count === IGNORED || (count === 0 && sums[index] === 0)) continue;
-        if (count > 0 && base + index <= keptAfter) {
-          this.counts.deleted += count;
-          missing[index] = IGNORED;
-          continue;
-        }
-        const last = { ledgerId, entryId: BigInt(index) };
-        spans.set(segment, { segment, first: spans.get(segment)?.first ?? last, last });
+    for (const [ledger, index] of this.differing()) {
+      const reasons = ledger.hasCopy[index] === 0 ? this.explain(ledger, index) : [];
+      const [reason] = reasons;
+      if (reason !== undefined && !reasons.includes(undefined)) {
+        this.counts[reason] += this.drop(ledger, index);
+        continue;
       }
+      const { segment } = ledger;
+      const last = ledger.positionAt(index);
+      spans.set(segment, { segment, first: spans.get(segment)?.first ?? last, last });
     }
     return [...spans.values()];
+  }
+
+  /** @internal */
+  get hasDifferences(): boolean {
+    return !this.differing().next().done;
+  }
+
+  /** True if an entry that differs has copies. Only then does an `Examination` need the entries of the destination. @internal */
+  get hasDifferingCopies(): boolean {
+    for (const [ledger, index] of this.differing()) if (ledger.hasCopy[index] === 1) return true;
+    return false;
+  }
+
+  /** Counts the entries that differ and were not examined, because the source has deleted them meanwhile. @internal */
+  endExamination(): void {
+    for (const [ledger, index] of this.differing()) {
+      const reason = (ledger.missing[index] as number) > 0 ? this.explain(ledger, index).find(Boolean) : undefined;
+      if (reason === undefined) this.counts.unexamined++;
+      else this.counts[reason] += this.drop(ledger, index);
+    }
+  }
+
+  private *differing(): Generator<readonly [Ledger, number], void, undefined> {
+    for (const ledger of this.ledgers.values()) {
+      for (let index = 0; index < ledger.length; index++) if (ledger.isDifferent(index)) yield [ledger, index];
+    }
+  }
+
+  private explain(ledger: Ledger, index: number) {
+    const { segment, base, seconds } = ledger;
+    const original = { segment, order: base + index, publishedAtMs: (seconds[index] as number) * 1_000 };
+    return this.absences.explainEntry(original, ledger.positionAt(index));
   }
 
   find({ ledgerId, entryId }: SourcePosition): ComparedEntry | undefined {
     const ledger = this.ledgers.get(ledgerId);
     if (ledger === undefined) return undefined;
-    const index = Number(entryId);
-    const count = ledger.missing[index] ?? IGNORED;
-    const isDifferent = count !== IGNORED && (count !== 0 || ledger.sums[index] !== 0);
-    return { segment: ledger.segment, order: ledger.base + index, isDifferent };
+    const index = ledger.indexOf(entryId);
+    return { segment: ledger.segment, order: ledger.base + index, isDifferent: ledger.isDifferent(index) };
   }
 
   ignore({ ledgerId, entryId }: SourcePosition): void {
-    const { missing } = this.ledgers.get(ledgerId) ?? {};
-    if (missing !== undefined) missing[Number(entryId)] = IGNORED;
+    const ledger = this.ledgers.get(ledgerId);
+    if (ledger !== undefined) ledger.missing[ledger.indexOf(entryId)] = IGNORED;
   }
-}
-
-function newLedger(segment: Segment, base: number): Ledger {
-  return { segment, base, missing: new Int32Array(0), sums: new Uint32Array(0) };
-}
-
-function grow(ledger: Ledger, length: number): void {
-  const { missing, sums } = ledger;
-  const longer = Math.max(FIRST_ENTRIES, length, 2 * missing.length);
-  ledger.missing = new Int32Array(longer).fill(IGNORED);
-  ledger.missing.set(missing);
-  ledger.sums = new Uint32Array(longer);
-  ledger.sums.set(sums);
 }

@@ -7,10 +7,13 @@ import {
   openBatch,
   parseEntry,
   SENT_AGAIN_PROPERTY,
+  SOURCE_POSITION_PROPERTY,
   type SourcePosition,
 } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import { type StoredEntry, sourceOf } from '../replication/index.js';
+import type { SegmentHash } from '../ring/index.js';
+import { entryKeyHash, messageKeyHash } from '../routing/index.js';
 
 /** A stored copy of a source entry, or of a part of it. */
 export interface Copy {
@@ -24,7 +27,7 @@ export interface Copy {
 /** Finds the copies from one source cluster among the entries of a topic. */
 export class CopyReader {
   /** The chunks of messages that are not complete yet, by segment and message. */
-  private readonly chunks = new Map<string, Map<number, Copy>>();
+  private readonly chunks = new Map<string, { readonly ids: Set<number>; readonly copies: Copy[] }>();
 
   constructor(private readonly sourceCluster: string) {}
 
@@ -38,15 +41,16 @@ export class CopyReader {
     if (copy === undefined) return [];
     if (chunk === undefined || segment.state === 'active') return [copy];
     const key = `${segment.segmentId} ${chunk.uuid}`;
-    const chunks = this.chunks.get(key) ?? new Map<number, Copy>();
-    this.chunks.set(key, chunks.set(chunk.chunkId, copy));
-    if (chunks.size < chunk.numChunks) return [];
+    const chunks = this.chunks.get(key) ?? { ids: new Set(), copies: [] };
+    this.chunks.set(key, chunks);
+    chunks.copies.push(copy);
+    if (chunks.ids.add(chunk.chunkId).size < chunk.numChunks) return [];
     this.chunks.delete(key);
-    return [...chunks.values()];
+    return chunks.copies;
   }
 }
 
-function copyIn(bytes: Uint8Array, at: SourcePosition, sourceCluster: string): Copy | undefined {
+export function copyIn(bytes: Uint8Array, at: SourcePosition, sourceCluster: string): Copy | undefined {
   try {
     const entry = parseEntry(bytes);
     const source = sourceOf(entry, sourceCluster);
@@ -62,18 +66,54 @@ function copyIn(bytes: Uint8Array, at: SourcePosition, sourceCluster: string): C
  * Calls `visit` for each message of an entry, with a checksum of its stored bytes and the hash of its partition key, or -1 if it
  * has no readable key. All copies of a message have the same checksum, even if its batch was divided into parts.
  */
-export function eachMessage(entry: Entry, codecs: Codecs, visit: (checksum: number, keyHash: number) => void): void {
+export function eachMessage(
+  entry: Entry,
+  codecs: Codecs,
+  visit: (checksum: number, keyHash: number) => void,
+  segmentHash?: SegmentHash,
+): void {
   const { metadata, payload } = entry;
+  const hashing = { segmentHash };
   const table = tableOf(entry, codecs);
   if (table !== undefined) {
     const { bytes, start, end, count } = table;
-    for (let i = 0; i < count; i++) visit(crc32c(bytes, start[i], end[i]), table.keyHash(i));
+    for (let i = 0; i < count; i++) visit(crc32c(bytes, start[i], end[i]), messageKeyHash(table, i, hashing));
     return;
   }
   // This entry is a single message or an unreadable batch. Both are replicated verbatim, so checksum the whole payload.
   const checksum = crc32c(payload);
-  const keyHash = metadata.numMessagesInBatch === undefined ? metadata.keyHash : -1;
+  const keyHash = metadata.numMessagesInBatch === undefined ? entryKeyHash(entry, hashing) : -1;
   for (let i = 0; i < (metadata.numMessagesInBatch ?? 1); i++) visit((checksum + i) >>> 0, keyHash);
+}
+
+/**
+ * Like `eachMessage`, but the checksum also covers what consumers see of the entry's metadata: the publish time and, for a single
+ * message, its keys, properties and event time.
+ */
+export function eachComparedMessage(
+  entry: Entry,
+  { codecs, segmentHash }: { readonly codecs: Codecs; readonly segmentHash?: SegmentHash | undefined },
+  visit: (checksum: number, keyHash: number) => void,
+): void {
+  const { metadata } = entry;
+  let shared = mix(0, metadata.publishTimeMs);
+  if (metadata.numMessagesInBatch === undefined) {
+    const { keyHash, orderingKey, eventTimeMs = 0, properties } = metadata;
+    for (const value of [keyHash, orderingKey ? crc32c(orderingKey) : 0, eventTimeMs]) shared = mix(shared, value);
+    for (const [name, value] of properties) {
+      if (name === SOURCE_POSITION_PROPERTY || name === SENT_AGAIN_PROPERTY) continue;
+      for (const text of [name, value]) {
+        for (let i = 0; i < text.length; i++) shared = mix(shared, text.charCodeAt(i));
+        shared = mix(shared, -1);
+      }
+    }
+  }
+  eachMessage(entry, codecs, (checksum, keyHash) => visit(mix(shared, checksum), keyHash), segmentHash);
+}
+
+/** One step of the hash FNV-1a, with the lowest 32 bits of a number instead of a byte. */
+function mix(hash: number, value: number): number {
+  return Math.imul(hash ^ value, 0x0100_0193) >>> 0;
 }
 
 function tableOf(entry: Entry, codecs: Codecs): BatchTable | undefined {

@@ -1,4 +1,10 @@
-/** Compares the messages of a topic with their copies on another cluster: what is missing, stored twice or out of order. */
+/** Compares the messages of a topic with their copies on another cluster: what is missing, changed, stored twice or out of order. */
+export { skippedIn } from './absences.js';
+export * from './audit-progress.js';
 export * from './comparison.js';
 export { eachMessage } from './copies.js';
+export * from './copy-marks.js';
 export * from './examination.js';
+export type { NotCompared, NotComparedReason } from './left-out.js';
+export { isAtOrAfter, type KeptSegment, type SegmentPlace } from './retention.js';
+export * from './verdict.js';

@@ -13,6 +13,9 @@ export interface CapMismatch {
   readonly theirs: number;
 }
 
+/** The limits of a Pulsar broker with its default settings. */
+export const DEFAULT_CAPS: Caps = { maxSegments: 64, maxEntryBucketsPerSegment: 1_024 };
+
 const CAPS = ['maxSegments', 'maxEntryBucketsPerSegment'] as const;
 
 /** Returns the lowest segment and bucket limits across all clusters, and the peer limits that differ from the local ones. */

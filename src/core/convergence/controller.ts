@@ -3,6 +3,7 @@
  * next change towards it. When no change remains, the controller answers the pending requests from peer clusters.
  */
 
+import { backoffMs } from '../backoff.js';
 import { IsthmusError, show } from '../errors.js';
 import {
   applyShape,
@@ -68,12 +69,12 @@ export interface ControllerStart {
 /** Starts a layout controller. It knows no peer layouts yet, and sends the local layout to every peer. */
 export function startController({ options, term, layout, members, nowMs }: ControllerStart): ControllerStep {
   const resolved = {
-    peerSilenceGraceMs: 30_000,
-    antiEntropyMs: 60_000,
-    retryInitialMs: 200,
-    retryMaxMs: 30_000,
-    bucketLimit: DEFAULT_BUCKET_LIMIT,
     ...options,
+    peerSilenceGraceMs: options.peerSilenceGraceMs ?? 30_000,
+    antiEntropyMs: options.antiEntropyMs ?? 60_000,
+    retryInitialMs: options.retryInitialMs ?? 200,
+    retryMaxMs: options.retryMaxMs ?? 30_000,
+    bucketLimit: options.bucketLimit ?? DEFAULT_BUCKET_LIMIT,
   };
   const state: ControllerState = {
     options: resolved,
@@ -456,7 +457,7 @@ class Step {
   /** The time of the next retry, with exponential backoff and full jitter. */
   private retryTime(attempts: number, random: number): number {
     const { retryInitialMs, retryMaxMs } = this.s.options;
-    return this.nowMs + Math.ceil(random * Math.min(retryMaxMs, retryInitialMs * 2 ** attempts));
+    return this.nowMs + Math.ceil(random * backoffMs({ initialMs: retryInitialMs, maxMs: retryMaxMs }, attempts));
   }
 
   /** Sends a pending layout update to a peer, unless an earlier update is in flight or a retry backoff is running. */

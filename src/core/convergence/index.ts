@@ -2,7 +2,7 @@
  * Gives a topic the same segments on all clusters, without a central leader. Contains the states that clusters exchange, the rule
  * for the next layout, and the controller that applies it.
  */
-export { type CapMismatch, effectiveCaps } from './caps.js';
+export { type CapMismatch, DEFAULT_CAPS, effectiveCaps } from './caps.js';
 export * from './controller.js';
 export type * from './controller-state.js';
 export * from './exchange.js';

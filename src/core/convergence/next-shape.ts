@@ -31,7 +31,7 @@ export interface NextShapeInput {
   readonly local: Shape;
   /** The boundaries that this cluster no longer needs. Only these can be removed. */
   readonly localMarks: ColdMarks;
-  /** The segment boundaries with which the topic was created, if known. They are never removed. See C10 (siblings). */
+  /** The segment boundaries with which the topic was created, if known. They are never removed. */
   readonly base?: readonly number[] | undefined;
   /** The layout and cold marks that each peer last reported. Peers that have not reported yet are omitted. */
   readonly peers: readonly Pick<PeerState, 'cluster' | 'shape' | 'base' | 'coldMarks' | 'equalWidth'>[];

@@ -3,7 +3,7 @@
  * comes from another cluster before it is used: an error names the field and the rule. Unknown fields are ignored, and null
  * counts as an absent field. The time is linear in the size of the input.
  */
-import { checkInteger, IsthmusError, isRecord, show } from '../errors.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { parseShape, type Shape, siblingBoundaries } from '../layout/index.js';
 import { parseBoundaries, parseRange, RING_END } from '../ring/index.js';
 import {
@@ -13,7 +13,7 @@ import {
   type ExchangeResult,
   type RefusedTopic,
 } from './exchange.js';
-import type { BucketMarks, Caps, ColdMarks, PeerState } from './peer-state.js';
+import { type BucketMarks, type Caps, type ColdMarks, type PeerState, PROTOCOL_VERSION } from './peer-state.js';
 
 /** The longest name of a cluster, in UTF-16 code units. */
 const MAX_CLUSTER_LENGTH = 255;
@@ -33,6 +33,8 @@ export function isExchangeErrorCode(value: unknown): value is ExchangeErrorCode 
 export function parsePeerState(value: unknown, where = 'state'): PeerState {
   const members = readRecord(value, where);
   const count = (name: string) => readInteger(members[name], `${where}.${name}`);
+  const protocolVersion = count('protocolVersion');
+  if (protocolVersion > 0) checkVersion(where, protocolVersion, PROTOCOL_VERSION);
   const shape = parseShape(members.shape, `${where}.shape: `);
   const base = optional(members.base, (given) => readBoundaries(given, `${where}.base`));
   return {
@@ -41,7 +43,7 @@ export function parsePeerState(value: unknown, where = 'state'): PeerState {
     revision: count('revision'),
     shape,
     caps: readCaps(members.caps, `${where}.caps`),
-    protocolVersion: count('protocolVersion'),
+    protocolVersion,
     sentAtMs: count('sentAtMs'),
     ...withoutAbsent({
       term: optional(members.term, () => count('term')),

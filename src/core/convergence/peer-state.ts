@@ -6,7 +6,7 @@
 import type { Shape } from '../layout/index.js';
 import type { HashRange } from '../ring/index.js';
 
-/** The version of the messages between controllers that this package sends. */
+/** The version of the messages between controllers that this package sends. It refuses messages of a later version. */
 export const PROTOCOL_VERSION = 1;
 
 /**

@@ -7,7 +7,25 @@ export interface SegmentIdentity {
   readonly createdAtMs: number;
 }
 
-/** The producer name that identifies a source segment in the dedup state of a remote segment. */
-export function producerKey(sourceCluster: string, { segmentId, createdAtMs }: SegmentIdentity): string {
+/**
+ * Returns the identity that the replicator passes to a remote. In the first release, that argument was the segment id. So the
+ * identity converts to its id, and a host that puts it into a producer name still gets one name for each segment.
+ */
+export function segmentIdentity(segmentId: number, createdAtMs: number): SegmentIdentity {
+  return Object.defineProperties(
+    { segmentId, createdAtMs },
+    {
+      valueOf: { value: () => segmentId },
+      toString: { value: () => String(segmentId) },
+    },
+  );
+}
+
+/**
+ * The producer name that identifies a source segment in the dedup state of a remote segment. A number is the id of a segment
+ * without a creation time.
+ */
+export function producerKey(sourceCluster: string, source: SegmentIdentity | number): string {
+  const { segmentId, createdAtMs } = typeof source === 'number' ? { segmentId: source, createdAtMs: 0 } : source;
   return `pulsar.repl.${sourceCluster}.${segmentId}${createdAtMs === 0 ? '' : `@${createdAtMs}`}`;
 }

@@ -1,10 +1,9 @@
 /**
  * Detects duplicates in one remote segment. Each producer sends in source order, so it is enough to remember the last stored
- * source position per producer. Each send also carries the position of the previous send, which reveals lost entries. See R12b
- * (previous send).
+ * source position per producer. Each send also carries the position of the previous send, which reveals lost entries.
  */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { IsthmusError, isRecord, show } from '../errors.js';
+import { checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
 import { comparePositions, isSameEntry, lowestPosition } from './order.js';
 
@@ -32,12 +31,12 @@ export type OfferAnswer =
   | { readonly type: 'duplicate' }
   /**
    * The producer's previous send is missing, so do not store this entry. The producer resends from its first unacknowledged
-   * entry, see R12b (previous send).
+   * entry.
    */
   | { readonly type: 'gap' }
   /**
    * Do not store this batch: an earlier attempt has already stored some of its messages, those whose bucket hash (low 16 bits of
-   * the key hash) is at most `partial`. The producer must resend the batch without those messages. See R11 (parts).
+   * the key hash) is at most `partial`. The producer must resend the batch without those messages.
    */
   | { readonly type: 'partial'; readonly partial: number };
 
@@ -50,6 +49,8 @@ export interface Acceptance {
 
 /** The state of a `DedupWindow` as plain JSON, with positions as text. */
 export interface DedupSnapshot {
+  /** The format version. Absent in version 1, the only one so far. Store it with the other members. */
+  readonly version?: number;
   /** The last stored source position of each producer. */
   readonly producers: Readonly<Record<string, string>>;
   /** For each producer with an incomplete chunked message: the source position before its first chunk, or null if none. */
@@ -64,6 +65,7 @@ interface ProducerState {
   readonly sourceRange?: HashRange | undefined;
 }
 
+const SNAPSHOT_VERSION = 1;
 const DUPLICATE: OfferAnswer = { type: 'duplicate' };
 const GAP: OfferAnswer = { type: 'gap' };
 
@@ -99,7 +101,7 @@ export class DedupWindow {
   /**
    * Returns the producer's watermark for the segments that replace this one after a split or merge; undefined if there is none.
    * Normally this is the last stored source position. If a chunked message is only partly stored, it is the position before the
-   * first chunk, so that the whole message can be resent to a new segment. See R13 (inherited dedup).
+   * first chunk, so that the whole message can be resent to a new segment.
    */
   handedOn(producer: string): SourcePosition | undefined {
     const state = this.producers.get(producer);
@@ -115,9 +117,13 @@ export class DedupWindow {
     return snapshotOf(state === undefined ? [] : [[producer, state]]);
   }
 
-  /** Restores the dedup state from a snapshot. Throws `invalidPosition`, `invalidShape` or `invalidArgument` if it is invalid. */
+  /**
+   * Restores the dedup state from a snapshot. Throws `invalidPosition`, `invalidShape` or `invalidArgument` if it is invalid, and
+   * `invalidState` if a later version of isthmus wrote it.
+   */
   static restore(snapshot: unknown): DedupWindow {
-    const { producers, completeTo = {}, sourceRanges = {} } = (snapshot ?? {}) as Partial<DedupSnapshot>;
+    const { version, producers, completeTo = {}, sourceRanges = {} } = (snapshot ?? {}) as Partial<DedupSnapshot>;
+    checkVersion('a dedup snapshot', version, SNAPSHOT_VERSION);
     if (!isRecord(producers) || !isRecord(completeTo) || !isRecord(sourceRanges)) {
       throw new IsthmusError(
         'invalidArgument',
@@ -142,7 +148,7 @@ export class DedupWindow {
   /**
    * Creates the dedup state of a new remote segment from its parent segments. Each producer gets the lowest watermark among the
    * parents, because a higher one could reject unstored entries as duplicates. Only parents that know the producer, or overlap
-   * the hash range of its source segment, are considered. See R13 (inherited dedup).
+   * the hash range of its source segment, are considered.
    */
   static inherit(parents: readonly { readonly window: DedupWindow; readonly range: HashRange }[]): DedupWindow {
     const child = new DedupWindow();

@@ -2,9 +2,9 @@
  * Reads the messages of a batch. The payload is a sequence of records, each `[size][metadata][body]`. A table keeps their
  * offsets, so that records can be copied without decoding them.
  */
-import { IsthmusError } from '../errors.js';
+import { IsthmusError, show } from '../errors.js';
 import { hashBytes } from '../ring/index.js';
-import type { Codecs, DecodeLimits } from './codec.js';
+import { type Codecs, DEFAULT_MAX_MESSAGES, type DecodeLimits } from './codec.js';
 import { type Entry, openPayload } from './entry.js';
 import { Inner } from './fields.js';
 import { readKeyValue } from './keyvalue.js';
@@ -264,6 +264,10 @@ export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits): 
     );
   }
   if (metadata.encrypted) throw new IsthmusError('encryptedBatch', 'the batch is encrypted and cannot be opened');
+  const { maxMessages = DEFAULT_MAX_MESSAGES } = limits ?? {};
+  if (!(maxMessages >= 1))
+    throw new IsthmusError('invalidArgument', `maxMessages is ${show(maxMessages)}: must be 1 or more`);
+  if (count > maxMessages) refuse(`declares ${count} messages; the limit \`maxMessages\` is ${maxMessages}`);
   return new BatchTable(openPayload(entry, codecs, limits), count, metadata.compactedBatchIndexes.length);
 }
 

@@ -31,7 +31,11 @@ export interface Codecs {
 export interface DecodeLimits {
   /** Limit for a payload after decompression, in bytes. Default: 64 MiB. */
   readonly maxUncompressedBytes?: number;
+  /** Limit for the number of messages in a batch. Default: 500,000. */
+  readonly maxMessages?: number;
 }
+
+export const DEFAULT_MAX_MESSAGES = 500_000;
 
 export const DEFAULT_MAX_UNCOMPRESSED_BYTES = 64 * 1024 * 1024;
 

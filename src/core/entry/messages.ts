@@ -1,5 +1,5 @@
 /** Turns the messages of a producer into a stored entry, and a stored entry into the messages that a consumer gets. */
-import { IsthmusError } from '../errors.js';
+import { IsthmusError, show } from '../errors.js';
 import { type BatchMessage, readBatch } from './batch.js';
 import type { Codecs, DecodeLimits } from './codec.js';
 import { batchMessage, encodeBatch, encodeMessage, type MessageFields } from './encode.js';
@@ -16,6 +16,11 @@ export interface WriteEntryOptions {
   readonly compression?: CompressionType;
   /** The codecs for the compression, for example from `defaultCodecs()`. */
   readonly codecs?: Codecs;
+  /**
+   * Marks the entry as a copy from this cluster, so that no replicator sends it on. A broker that stores messages in a format of
+   * its own passes the `replicatedFrom` that `readEntry` has returned.
+   */
+  readonly replicatedFrom?: string | undefined;
 }
 
 /** A message as a consumer gets it. */
@@ -33,12 +38,18 @@ export interface Message extends MessageFields {
  * they also share a bucket, replicators copy the entry without opening it. Throws `invalidArgument` and `codecUnavailable`.
  */
 export function writeEntry(messages: readonly MessageFields[], options: WriteEntryOptions): EntryBuffers {
-  const { producerName, publishTimeMs, compression = 'none', codecs = {} } = options;
+  const { producerName, publishTimeMs, compression = 'none', codecs = {}, replicatedFrom } = options;
+  if (replicatedFrom !== undefined && (typeof replicatedFrom !== 'string' || replicatedFrom === '')) {
+    throw new IsthmusError(
+      'invalidArgument',
+      `replicatedFrom is ${show(replicatedFrom)}: must be the name of a cluster`,
+    );
+  }
   const [first] = messages;
   if (first === undefined)
     throw new IsthmusError('invalidArgument', 'an entry without messages: expected at least one');
   const { payload, sequenceId = 0n, ...fields } = first;
-  const common = { producerName, publishTimeMs, sequenceId };
+  const common = { producerName, publishTimeMs, sequenceId, replicatedFrom };
   if (messages.length === 1) return encodeMessage(payload, { outer: { ...fields, ...common }, compression, codecs });
   const { partitionKey, partitionKeyB64, orderingKey } = fields;
   const outer = { ...common, partitionKey, partitionKeyB64, orderingKey };

@@ -1,6 +1,6 @@
 /**
  * Base boundaries are the segment boundaries with which a topic was created, if its segment count was not a power of two.
- * Midpoint splits usually cannot restore them, so segments are never merged across a base boundary (C10, siblings).
+ * Midpoint splits usually cannot restore them, so segments are never merged across a base boundary.
  */
 import { RING_END } from '../ring/index.js';
 import { isLegacy, type Segment } from './segment.js';

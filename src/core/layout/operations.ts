@@ -1,7 +1,6 @@
 /**
  * Plans the splits, merges and bucket changes that lead to a target layout. This is for clusters that cannot apply a whole layout
- * at once, such as unmodified Pulsar. An interrupted plan can be resumed: planning again yields exactly the remaining steps. See
- * C22 (operation plans).
+ * at once, such as unmodified Pulsar. An interrupted plan can be resumed: planning again yields exactly the remaining steps.
  */
 import { checkInteger } from '../errors.js';
 import { equalBoundaries, equalWidthSplits, type HashRange, RING_END } from '../ring/index.js';

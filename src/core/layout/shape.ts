@@ -124,3 +124,8 @@ export function equalCells(a: Cell, b: Cell | undefined): boolean {
   if (b === undefined) return false;
   return equalRanges(a.range, b.range) && equalBoundaries(a.entryBucketSplits, b.entryBucketSplits);
 }
+
+/** The order of the join lattice: true if `a` has every segment boundary and every bucket boundary of `b`. */
+export function isAtLeastAsFine(a: Shape, b: Shape): boolean {
+  return equalShapes(joinShapes(a, b), a);
+}

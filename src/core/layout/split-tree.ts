@@ -1,5 +1,5 @@
 /**
- * Finds sibling segments by arranging a shape's boundaries in a binary tree of splits. See C10 (siblings). The actual split
+ * Finds sibling segments by arranging a shape's boundaries in a binary tree of splits. The actual split
  * history is ignored, so clusters with the same boundaries agree on which segments are siblings.
  */
 import { type HashRange, midpoint, RING_END } from '../ring/index.js';

@@ -1,5 +1,5 @@
 /**
- * Replicates chunked messages: large messages stored as several entries. See R6 (chunks). All chunks of a message go to one
+ * Replicates chunked messages: large messages stored as several entries. All chunks of a message go to one
  * remote segment, and the cursor waits until all are stored. If that segment is sealed midway, the whole message is resent. If
  * chunks are missing on the source, the replicator stops waiting for them after a timeout.
  */

@@ -37,7 +37,7 @@ export interface ReplicatorCounters {
   rebatchedEntries: number;
   parts: number;
   rebatchedBytes: number;
-  /** The number of batches opened only to check whether their messages have keys. See R4 (unkeyed batches). */
+  /** The number of batches opened only to check whether their messages have keys. */
   inspected: number;
   /** The number of resent entries that the remote already had, keyed by the cause of the resend. */
   duplicates: { [cause in DuplicateCause]?: number };
@@ -50,6 +50,8 @@ export interface ReplicatorCounters {
   chunksGivenUp: number;
   /** How often the source had deleted entries before they were replicated. */
   lostAtSource: number;
+  /** How often the source had deleted a ledger or a segment that may have had such entries. Absent until it has happened. */
+  possiblyLostAtSource?: number;
   /** How long entries have waited because the rate of re-batching is limited, in milliseconds. */
   throttledMs: number;
 }

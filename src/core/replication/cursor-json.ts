@@ -1,20 +1,35 @@
 /** The JSON form in which cursor records are stored. */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../errors.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import type { CursorRecord } from './cursor-record.js';
+import type { SourceLoss } from './losses.js';
 
 /** The format version of stored cursor records. Records without a version were written by isthmus 0.1. */
 const VERSION = 1;
 
 /** Returns a snapshot of a cursor record as a JSON-serializable object. */
 export function formatCursor(record: CursorRecord): { readonly session: number } {
-  const { settled, skipped, checkpoints, remoteCreatedAtMs, ...numbers } = record;
+  const {
+    settled,
+    skipped,
+    incompleteUpTo,
+    emptyUpTo,
+    losses,
+    checkpoints,
+    searchedTo,
+    remoteCreatedAtMs,
+    ...numbers
+  } = record;
   return {
     version: VERSION,
     ...numbers,
     ...(settled === undefined ? {} : { settled: formatSourcePosition(settled) }),
     skipped: skipped.map(formatSourcePosition),
-    checkpoints: Object.fromEntries(Array.from(checkpoints, ([id, place]) => [id, formatSourcePosition(place)])),
+    ...(incompleteUpTo === undefined ? {} : { incompleteUpTo: formatSourcePosition(incompleteUpTo) }),
+    checkpoints: formatPlaces(checkpoints),
+    ...(searchedTo === undefined ? {} : { searchedTo: formatPlaces(searchedTo) }),
+    ...(emptyUpTo === undefined ? {} : { emptyUpTo: formatSourcePosition(emptyUpTo) }),
+    ...(losses === undefined ? {} : { losses: losses.map(formatLoss) }),
     ...(remoteCreatedAtMs === undefined ? {} : { remoteCreatedAtMs: { ...remoteCreatedAtMs } }),
   } as { readonly session: number };
 }
@@ -22,11 +37,12 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
 /** Reads a cursor record from its JSON form. Throws `invalidPosition` if a position is malformed, otherwise `invalidState`. */
 export function parseCursor(value: unknown): CursorRecord {
   const cursor = object(value, 'the record');
-  const { version = VERSION, createdAtMs, settled, settledAtMs, drained, skipped, remoteCreatedAtMs } = cursor;
-  if (version !== VERSION) refuse('version', version, `this isthmus reads ${VERSION}`);
+  const { version, createdAtMs, settled, settledAtMs, drained, skipped, remoteCreatedAtMs } = cursor;
+  checkVersion('a stored cursor', version, VERSION);
   if (typeof drained !== 'boolean') refuse('drained', drained, 'must be true or false');
   if (!Array.isArray(skipped)) refuse('skipped', skipped, 'must be a list');
-  const checkpoints = Object.entries(object(cursor.checkpoints, 'checkpoints'));
+  const { readBack, firstNewSegmentId, incompleteUpTo, emptyUpTo, caughtUpAtMs, losses } = cursor;
+  if (losses !== undefined && !Array.isArray(losses)) refuse('losses', losses, 'must be a list');
   const times = Object.entries(object(remoteCreatedAtMs ?? {}, 'remoteCreatedAtMs'));
   return {
     session: integer(cursor.session, 'session'),
@@ -35,10 +51,42 @@ export function parseCursor(value: unknown): CursorRecord {
     ...(settledAtMs === undefined ? {} : { settledAtMs: integer(settledAtMs, 'settledAtMs') }),
     drained,
     skipped: skipped.map(position),
-    checkpoints: new Map(checkpoints.map(([id, place]) => [integer(Number(id), 'a segment id'), position(place)])),
+    ...(incompleteUpTo === undefined ? {} : { incompleteUpTo: position(incompleteUpTo) }),
+    checkpoints: places(cursor.checkpoints, 'checkpoints'),
+    ...(cursor.searchedTo === undefined ? {} : { searchedTo: places(cursor.searchedTo, 'searchedTo') }),
+    ...(emptyUpTo === undefined ? {} : { emptyUpTo: position(emptyUpTo) }),
+    ...(caughtUpAtMs === undefined ? {} : { caughtUpAtMs: integer(caughtUpAtMs, 'caughtUpAtMs') }),
+    ...(losses === undefined ? {} : { losses: losses.map(parseLoss) }),
     ...(remoteCreatedAtMs === undefined
       ? {}
       : { remoteCreatedAtMs: Object.fromEntries(times.map(([id, atMs]) => [id, integer(atMs, 'a time')])) }),
+    // An unknown value is dropped, because searching everything is always safe.
+    ...(readBack === 'checkpoints' || readBack === 'nothing' ? { readBack } : {}),
+    ...(firstNewSegmentId === undefined ? {} : { firstNewSegmentId: integer(firstNewSegmentId, 'firstNewSegmentId') }),
+  };
+}
+
+function formatPlaces(bySegment: ReadonlyMap<number, SourcePosition>): Readonly<Record<string, string>> {
+  return Object.fromEntries(Array.from(bySegment, ([id, place]) => [id, formatSourcePosition(place)]));
+}
+
+function places(value: unknown, name: string): ReadonlyMap<number, SourcePosition> {
+  const entries = Object.entries(object(value, name));
+  return new Map(entries.map(([id, place]) => [integer(Number(id), 'a segment id'), position(place)]));
+}
+
+function formatLoss({ from, to, ...rest }: SourceLoss): object {
+  return { ...rest, ...(from && { from: formatSourcePosition(from) }), ...(to && { to: formatSourcePosition(to) }) };
+}
+
+function parseLoss(value: unknown): SourceLoss {
+  const { certainty, atMs, from, to, cause } = object(value, 'a loss');
+  return {
+    certainty: certainty === 'certain' ? 'certain' : 'possible',
+    atMs: integer(atMs, 'the time of a loss'),
+    ...(from === undefined ? {} : { from: position(from) }),
+    ...(to === undefined ? {} : { to: position(to) }),
+    ...(typeof cause === 'string' ? { cause } : {}),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { SourcePosition } from '../entry/index.js';
+import type { SourceLoss } from './losses.js';
 
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
@@ -25,16 +26,57 @@ export interface CursorRecord {
    */
   readonly skipped: readonly SourcePosition[];
   /**
+   * Entries up to this position may be missing on the remote, although `skipped` does not list them: replication began after
+   * them, or they expired or were deleted first. When consumers move, such entries do not count as received.
+   */
+  readonly incompleteUpTo?: SourcePosition;
+  /**
+   * The source has nothing to read up to this position, which is after `settled` and need not be that of an entry. Losses before
+   * it have been reported. If a store leaves the field out, they can be reported again.
+   */
+  readonly emptyUpTo?: SourcePosition;
+  /**
+   * The last time at which all entries were known to be replicated, in milliseconds since the epoch. Only for a source with
+   * `discardRules`. A store may leave the field out.
+   */
+  readonly caughtUpAtMs?: number;
+  /** Up to ten reported losses, oldest first. If a store leaves the field out, the status forgets them at a restart. */
+  readonly losses?: readonly SourceLoss[];
+  /**
    * The checkpoint of each remote segment. A restarted replicator reads each remote segment from its checkpoint, to find entries
-   * that were replicated after the cursor was last persisted. See R15 (read-back).
+   * that were replicated after the cursor was last persisted.
    */
   readonly checkpoints: ReadonlyMap<number, SourcePosition>;
+  /**
+   * For remote segments that refuse the producer because of a quota: the position up to which the pin may pass the checkpoint,
+   * because the process keeps in memory what it has found there. A store may leave the field out.
+   */
+  readonly searchedTo?: ReadonlyMap<number, SourcePosition>;
   /**
    * The creation time of each remote segment that has a checkpoint; 0 for a partition of a classic topic. If the remote topic was
    * deleted and created again, the time differs, and the checkpoint does not apply. Absent if there are no checkpoints, and in
    * records that isthmus 0.1 has written.
    */
   readonly remoteCreatedAtMs?: Readonly<Record<number, number>>;
+  /**
+   * Where the next process has to search for copies of entries after the cursor, if the remote is read back:
+   * - `checkpoints`: only in remote segments that have a checkpoint;
+   * - `nothing`: nowhere, because no entry is in flight, and none is sent before the next write;
+   * - absent: also in the other remote segments, from their first entry. This is always safe, so a store may leave the field out.
+   *
+   * Code that removes a checkpoint must remove this field too.
+   */
+  readonly readBack?: 'checkpoints' | 'nothing';
+  /**
+   * Source segments with this id or a higher one were created after the cursors of the topic began. If such a segment has no
+   * cursor, none of its entries was ever sent. Only for remotes that are read back. A store may leave the field out.
+   */
+  readonly firstNewSegmentId?: number;
+}
+
+/** True if the cursor has passed entries without replicating them. */
+export function hasOmissions(record: CursorRecord | undefined): boolean {
+  return record !== undefined && (record.skipped.length > 0 || record.incompleteUpTo !== undefined);
 }
 
 /**

@@ -5,12 +5,14 @@
  */
 import { comparePositions, isSameEntry } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
+import { show } from '../errors.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import type { CursorRecord } from './cursor-record.js';
+import { isAlarming, type SourceLoss, withLoss } from './losses.js';
 import type { ResolvedOptions } from './segment-events.js';
 
 /** The fields of a cursor record that describe its checkpoints in the remote segments. */
-export type Checkpoints = Pick<CursorRecord, 'checkpoints' | 'remoteCreatedAtMs'>;
+export type Checkpoints = Pick<CursorRecord, 'checkpoints' | 'searchedTo' | 'remoteCreatedAtMs' | 'readBack'>;
 
 /** The stored cursor of a segment; undefined if it belongs to a deleted topic that had a segment with the same id. */
 export function recordOf(segment: Segment, records: ReadonlyMap<number, CursorRecord>): CursorRecord | undefined {
@@ -20,7 +22,9 @@ export function recordOf(segment: Segment, records: ReadonlyMap<number, CursorRe
   // An active segment cannot be drained. If its cursor record says so, the record is left over from a deleted topic of the same
   // name. Clear the record's `drained` flag and its stale checkpoints.
   const isOld = record.drained && segment.state === 'active' && isLegacy(segment);
-  return isOld ? { ...record, drained: false, checkpoints: new Map() } : record;
+  if (!isOld) return record;
+  const { readBack: _, ...rest } = record;
+  return { ...rest, drained: false, checkpoints: new Map() };
 }
 
 /** Reads a remote segment's checkpoint from a cursor record. Ignores it if the remote topic has been recreated since. */
@@ -29,9 +33,21 @@ export function checkpointOf(remote: Segment, record: Checkpoints | undefined): 
   return createdAtMs === createdAtMsOf(remote) ? record?.checkpoints.get(remote.segmentId) : undefined;
 }
 
+/** True if a cursor record shows that the remote topic was deleted and created again since. */
+export function isRemoteReplaced({ segments }: Pick<Layout, 'segments'>, record: Checkpoints): boolean {
+  return [...segments.values()].some(
+    (segment) => (record.remoteCreatedAtMs?.[segment.segmentId] ?? createdAtMsOf(segment)) !== createdAtMsOf(segment),
+  );
+}
+
 /** The cursor record of a segment of which nothing is replicated yet. */
 export function newRecord(segment: Segment, session: number): CursorRecord {
   return { session, createdAtMs: createdAtMsOf(segment), drained: false, skipped: [], checkpoints: new Map() };
+}
+
+/** The first cursor record of a segment whose replication begins after the position `settled`. */
+export function recordAfter(segment: Segment, settled: SourcePosition | undefined): CursorRecord {
+  return { ...newRecord(segment, 0), ...(settled === undefined ? {} : { settled, incompleteUpTo: settled }) };
 }
 
 /** True if the topic was recreated between the two layouts, for example if the same segment ids have new creation times. */
@@ -48,6 +64,11 @@ export function createdAtMsOf(segment: Segment): number {
   return isLegacy(segment) ? 0 : segment.createdAtMs;
 }
 
+/** True if the cursor `settled` is at or after `position`, or if there is no position to reach. */
+export function hasReached(settled: SourcePosition | undefined, position: SourcePosition | undefined): boolean {
+  return position === undefined || (settled !== undefined && comparePositions(settled, position) >= 0);
+}
+
 /** How many operator-skipped positions a cursor record retains after the cursor has passed them. */
 const KEPT_SKIPS = 100;
 
@@ -59,11 +80,17 @@ function positionsAfter(
 }
 
 export class Cursor {
-  /** All source entries up to this position are stored on the remote, or were skipped. */
+  /** All source entries up to this position are stored on the remote, or were skipped. Only `restart` moves it back. */
   settled: SourcePosition | undefined;
+  /** See `CursorRecord.losses`. */
+  losses: readonly SourceLoss[] | undefined;
+  /** See `CursorRecord.caughtUpAtMs`. It is stored with the next write. */
+  caughtUpAtMs: number | undefined;
+  private emptyUpTo: SourcePosition | undefined;
   private settledAtMs: number | undefined;
-  private readonly identity: Pick<CursorRecord, 'session' | 'createdAtMs'>;
+  private readonly identity: Pick<CursorRecord, 'session' | 'createdAtMs' | 'firstNewSegmentId'>;
   private skipped: readonly SourcePosition[];
+  private incompleteUpTo: SourcePosition | undefined;
   /** The entries ahead of the cursor that an operator has skipped, according to the persisted cursor record. */
   private durableSkips: readonly SourcePosition[];
   private isDrained = false;
@@ -81,9 +108,17 @@ export class Cursor {
   ) {
     this.settled = record.settled;
     this.settledAtMs = record.settledAtMs;
-    const { session, createdAtMs } = record;
-    this.identity = { session, ...(createdAtMs === undefined ? {} : { createdAtMs }) };
+    const { session, createdAtMs, firstNewSegmentId } = record;
+    this.identity = {
+      session,
+      ...(createdAtMs === undefined ? {} : { createdAtMs }),
+      ...(firstNewSegmentId === undefined ? {} : { firstNewSegmentId }),
+    };
     this.skipped = record.skipped;
+    this.incompleteUpTo = record.incompleteUpTo;
+    this.emptyUpTo = record.emptyUpTo;
+    this.caughtUpAtMs = record.caughtUpAtMs;
+    this.losses = record.losses;
     this.durableSkips = positionsAfter(record.settled, record.skipped);
   }
 
@@ -92,6 +127,9 @@ export class Cursor {
    * publish timestamp of the entry at the new position.
    */
   advance(position: SourcePosition, entries: number, nowMs: number, settledAtMs?: number): void {
+    if (!hasReached(position, this.settled)) {
+      throw new Error(`the cursor cannot move back from ${show(this.settled)} to ${show(position)}`);
+    }
     if (this.unwritten === 0) this.sinceMs = nowMs;
     this.settled = position;
     this.settledAtMs = settledAtMs;
@@ -103,11 +141,32 @@ export class Cursor {
     this.settled = undefined;
     this.settledAtMs = undefined;
     this.skipped = [];
+    this.incompleteUpTo = undefined;
+    this.emptyUpTo = undefined;
     this.durableSkips = [];
   }
 
+  /** The position after which the source may have entries that this cursor has not passed. */
+  get readFrom(): SourcePosition | undefined {
+    return hasReached(this.settled, this.emptyUpTo) ? this.settled : this.emptyUpTo;
+  }
+
+  /** Records that the source has nothing to read up to a position. */
+  passEmpty(position: SourcePosition): void {
+    if (hasReached(this.readFrom, position)) return;
+    this.emptyUpTo = position;
+    this.isUrgent = true;
+  }
+
+  /** Records a loss. Call this before the cursor passes its entries. */
+  lose(loss: SourceLoss): void {
+    if (isAlarming(loss)) this.omit(loss.to);
+    this.losses = withLoss(this.losses, loss);
+    this.isUrgent = true;
+  }
+
   /** Stores the cursor as soon as possible, without the usual delay. */
-  hurry(): void {
+  writeSoon(): void {
     this.isUrgent = true;
   }
 
@@ -120,6 +179,11 @@ export class Cursor {
     if (this.skipped.some((other) => isSameEntry(other, position))) return;
     this.skipped = [...this.skipped, position].sort(comparePositions);
     this.isUrgent = true;
+  }
+
+  /** Records that an entry may never reach the remote. Call this before the cursor passes the entry. */
+  omit(position: SourcePosition | undefined): void {
+    if (!hasReached(this.incompleteUpTo, position)) this.incompleteUpTo = position;
   }
 
   /** True if an operator has skipped this entry, and the stored cursor record says so. */
@@ -150,8 +214,9 @@ export class Cursor {
     const isDue =
       this.isUrgent || this.unwritten >= cursorEntries || (this.unwritten > 0 && nowMs - this.sinceMs >= cursorDelayMs);
     if (!isDue) return undefined;
-    const { settled, settledAtMs, identity } = this;
+    const { settled, settledAtMs, identity, emptyUpTo, caughtUpAtMs, losses } = this;
     const passed = this.skipped.length - positionsAfter(settled, this.skipped).length;
+    this.omit(this.skipped[passed - KEPT_SKIPS - 1]);
     this.skipped = this.skipped.slice(Math.max(0, passed - KEPT_SKIPS));
     this.out = {
       ...identity,
@@ -159,6 +224,10 @@ export class Cursor {
       ...(settledAtMs === undefined ? {} : { settledAtMs }),
       drained: this.isDrained,
       skipped: this.skipped,
+      ...(this.incompleteUpTo === undefined ? {} : { incompleteUpTo: this.incompleteUpTo }),
+      ...(emptyUpTo === undefined || hasReached(settled, emptyUpTo) ? {} : { emptyUpTo }),
+      ...(caughtUpAtMs === undefined ? {} : { caughtUpAtMs }),
+      ...(losses === undefined ? {} : { losses }),
       ...lanes.currentCheckpoints(),
     };
     this.unwritten = 0;

@@ -37,6 +37,8 @@ export interface EntryRecord {
 export interface Hold {
   readonly reason: HoldReason;
   readonly message: string;
+  /** When the entry is tried again; undefined if nothing on the remote can end the hold. */
+  readonly retryAtMs: number | undefined;
 }
 
 /** A queued send. It is mutable because its deduplication fields are filled in just before it is transmitted. */

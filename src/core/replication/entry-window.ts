@@ -2,7 +2,9 @@
  * Buffers the source entries from the cursor to the last entry read. The cursor advances only over consecutive settled entries,
  * so an entry that settles out of order stays in the buffer, without its bytes.
  */
+import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
+import { show } from '../errors.js';
 import type { EntryRecord } from './entry-record.js';
 
 const COMPACT_AT = 4096;
@@ -37,7 +39,12 @@ export class EntryWindow {
     return this.records[this.head + index - this.firstIndex] as EntryRecord;
   }
 
+  /** Appends an entry. Throws unless its position is after the last one, because the cursor could then pass an unsent entry. */
   add(position: SourcePosition, bytes: Uint8Array): EntryRecord {
+    const { last } = this;
+    if (last !== undefined && comparePositions(position, last.position) <= 0) {
+      throw new Error(`the source has returned ${show(position)} after ${show(last.position)}: positions must ascend`);
+    }
     const record: EntryRecord = {
       index: this.end,
       position,

@@ -15,7 +15,7 @@ export type FailureAnswer =
   | 'replan'
   /** Back off exponentially, open a new producer, and resend from the first unacknowledged entry. */
   | 'reopen'
-  /** The remote will never accept the entry. Keep it, and send no later entry until an operator skips it. */
+  /** The remote refuses the entry. Try it again at the maximum backoff, and send no later entry until it is stored or skipped. */
   | 'hold'
   /** An operator must intervene. Report the failure type as the stop reason, and keep retrying at the maximum backoff. */
   | 'stop';

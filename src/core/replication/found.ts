@@ -1,6 +1,6 @@
 /**
- * Remembers which source entries the remote already has, to avoid resending them. This is known from watermarks, see R13
- * (inherited dedup), and from copies found on the remote, see R15 (read-back). Unlike a watermark, a copy does not prove that
+ * Remembers which source entries the remote already has, to avoid resending them. This is known from watermarks, and
+ * from copies found on the remote. Unlike a watermark, a copy does not prove that
  * earlier entries are stored too.
  */
 import { comparePositions } from '../dedup/index.js';
@@ -8,6 +8,7 @@ import { type Entry, entryKey, parseEntry, parseSourcePosition, type SourcePosit
 import { isLegacy, type Segment } from '../layout/index.js';
 import { covers, coverTogether, FULL_RANGE, type HashRange, RING_END } from '../ring/index.js';
 import type { Rectangle, SourceSegment } from '../routing/index.js';
+import { type Decoding, fingerprintOf, messageFingerprints } from './fingerprint.js';
 import type { StoredEntry } from './remote-values.js';
 
 /** An entry of the remote that a replicator has copied from the source, completely or in part. */
@@ -18,6 +19,11 @@ export interface FoundCopy {
   readonly at: SourcePosition;
   /** The publish timestamp at the source. It distinguishes entries when a rebuilt source cluster reuses positions. */
   readonly publishTimeMs: number;
+  /**
+   * A checksum of the content; for a part, of its first message. It distinguishes entries of different source segments that have
+   * the same position and timestamp. Absent if it is unknown.
+   */
+  readonly fingerprint?: number;
   /** Says which messages of the source entry the copy contains. Undefined if it contains all. */
   readonly rectangle?: Rectangle;
   /** Present if the copy is a chunk of a large message. */
@@ -31,15 +37,26 @@ export function sourceOf({ metadata }: Entry, sourceCluster: string): SourcePosi
   return parseSourcePosition(sourcePosition);
 }
 
-/** The source entry from which a remote entry was copied; undefined if it is unreadable or from another cluster. */
-export function readCopy(stored: StoredEntry, segment: Segment, sourceCluster: string): FoundCopy | undefined {
+/**
+ * The source entry from which a remote entry was copied; undefined if it is unreadable or from another cluster. With `decoding`,
+ * the result has a fingerprint.
+ */
+export function readCopy(
+  stored: StoredEntry,
+  segment: Segment,
+  sourceCluster: string,
+  decoding?: Decoding,
+): FoundCopy | undefined {
   try {
     const entry = parseEntry(stored.bytes);
     const source = sourceOf(entry, sourceCluster);
     if (source === undefined) return undefined;
     const { ledgerId, entryId, part } = source;
     const { chunk, publishTimeMs, stamp } = entry.metadata;
-    const copy = { position: { ledgerId, entryId }, at: stored.position, publishTimeMs };
+    const fingerprint =
+      decoding && (part === undefined ? fingerprintOf(entry) : messageFingerprints(entry, decoding)[0]);
+    const known = fingerprint === undefined ? {} : { fingerprint };
+    const copy = { position: { ledgerId, entryId }, at: stored.position, publishTimeMs, ...known };
     if (chunk !== undefined) {
       const { uuid, chunkId, numChunks } = chunk;
       return { ...copy, chunk: { uuid, chunkId, numChunks } };
@@ -65,7 +82,10 @@ export function completeCopies(copies: readonly FoundCopy[]): readonly FoundCopy
   return copies.filter(({ chunk }) => chunk === undefined || seen.get(chunk.uuid)?.size === chunk.numChunks);
 }
 
-type SourceEntry = Pick<FoundCopy, 'position' | 'publishTimeMs'>;
+interface SourceEntry extends Pick<FoundCopy, 'position' | 'publishTimeMs'> {
+  /** Without the content, fingerprints are not compared. */
+  readonly content?: { readonly entry: Entry; readonly decoding: Decoding };
+}
 
 interface PlacedCopy extends FoundCopy {
   readonly segmentId: number;
@@ -78,9 +98,11 @@ interface Floor {
 
 const ALL_BUCKETS: HashRange = FULL_RANGE;
 
-export class Found {
+export class KnownCopies {
   private floors: Floor[] = [];
   private readonly copies = new Map<string, PlacedCopy[]>();
+  /** The keys of `copies` that have a chunk, so that sealing a segment need not go through all copies. */
+  private readonly chunkKeys = new Set<string>();
 
   /** Records a remote segment's watermark, which applies only to keys in the given hash range. */
   addWatermark(range: HashRange, watermark: SourcePosition): void {
@@ -94,6 +116,7 @@ export class Found {
       const placed = { ...copy, segmentId };
       if (list === undefined) this.copies.set(key, [placed]);
       else list.push(placed);
+      if (copy.chunk !== undefined) this.chunkKeys.add(key);
     }
   }
 
@@ -103,7 +126,8 @@ export class Found {
    */
   forgetChunks(segmentId: number): boolean {
     let hadAny = false;
-    for (const [key, list] of this.copies) {
+    for (const key of this.chunkKeys) {
+      const list = this.copies.get(key) ?? [];
       const rest = list.filter((copy) => copy.chunk === undefined || copy.segmentId !== segmentId);
       if (rest.length === list.length) continue;
       hadAny = true;
@@ -118,8 +142,9 @@ export class Found {
   }
 
   /** Returns which messages of a source entry the remote already has: all, or those in the returned hash ranges. */
-  of({ position, publishTimeMs }: SourceEntry, source: SourceSegment): 'all' | readonly Rectangle[] {
-    const copies = this.copiesOf(position, publishTimeMs);
+  of(entry: SourceEntry, source: SourceSegment): 'all' | readonly Rectangle[] {
+    const { position } = entry;
+    const copies = this.copiesOf(entry);
     if (copies?.some(({ rectangle, chunk }) => rectangle === undefined && chunk === undefined)) return 'all';
     const rectangles: Rectangle[] = [];
     for (const { rectangle } of copies ?? []) if (rectangle !== undefined) rectangles.push(rectangle);
@@ -135,13 +160,20 @@ export class Found {
   }
 
   /** True if this chunk was found on the remote. Chunks of incomplete messages in sealed segments are excluded. */
-  hasChunk({ position, publishTimeMs }: SourceEntry): boolean {
-    return this.copiesOf(position, publishTimeMs)?.some(({ chunk }) => chunk !== undefined) ?? false;
+  hasChunk(entry: SourceEntry): boolean {
+    return this.copiesOf(entry)?.some(({ chunk }) => chunk !== undefined) ?? false;
   }
 
-  private copiesOf(position: SourcePosition, publishTimeMs: number): readonly PlacedCopy[] | undefined {
+  private copiesOf({ position, publishTimeMs, content }: SourceEntry): readonly PlacedCopy[] | undefined {
     if (this.copies.size === 0) return undefined;
-    return this.copies.get(entryKey(position))?.filter((copy) => copy.publishTimeMs === publishTimeMs);
+    let messages: readonly number[] | undefined;
+    return this.copies.get(entryKey(position))?.filter(({ fingerprint, rectangle, ...copy }) => {
+      if (copy.publishTimeMs !== publishTimeMs) return false;
+      if (fingerprint === undefined || content === undefined) return true;
+      if (rectangle === undefined) return fingerprint === fingerprintOf(content.entry);
+      messages ??= messageFingerprints(content.entry, content.decoding);
+      return messages.includes(fingerprint);
+    });
   }
 
   get hasCopies(): boolean {
@@ -162,5 +194,6 @@ export class Found {
   /** Clears the cache of copies read back from the remote. Call this once all entries sent by previous processes are settled. */
   forgetCopies(): void {
     this.copies.clear();
+    this.chunkKeys.clear();
   }
 }

@@ -7,18 +7,22 @@ export {
   type ReplicatorCounters,
   UNSENDABLE,
 } from './counters.js';
-export { type Checkpoints, checkpointOf, isReplaced, newRecord, recordOf } from './cursor.js';
+export { type Checkpoints, checkpointOf, hasReached, isReplaced, newRecord, recordAfter, recordOf } from './cursor.js';
 export * from './cursor-json.js';
 export * from './cursor-record.js';
 export * from './failures.js';
 export { Fifo } from './fifo.js';
+export type { Decoding } from './fingerprint.js';
 export { firstEntries } from './first-entries.js';
 export { type FoundCopy, readCopy, sourceOf } from './found.js';
 export * from './gc-gate.js';
+export * from './losses.js';
+export { areParentsDrained } from './parent-gate.js';
 export * from './pin-places.js';
-export { type Plan, type PlanInput, type PlannedSend, planSends } from './planning.js';
+export { type Plan, type PlanInput, type PlannedSend, planSends } from './plan-sends.js';
 export * from './rate-limit.js';
 export type * from './remote-values.js';
+export { firstNewSegmentId, resumedRecord } from './resume.js';
 export * from './segment-events.js';
 export * from './segment-replicator.js';
 export * from './stop-reasons.js';

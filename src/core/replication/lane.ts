@@ -1,12 +1,14 @@
 /**
  * A send queue ("lane") from one source segment to one remote segment. It sends entries in the order of their source positions.
- * After a failure, it sends no later entry until the failed one is stored or skipped, see R12 (order).
+ * After a failure, it sends no later entry until the failed one is stored or skipped.
  */
-import { comparePositions, isSameEntry } from '../dedup/index.js';
+import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
 import { show } from '../errors.js';
 import type { HashRange } from '../ring/index.js';
+import type { Candidate } from './checkpoints.js';
 import type { DuplicateCause } from './counters.js';
+import { hasReached } from './cursor.js';
 import type { LaneSend } from './entry-record.js';
 import type { Failure } from './failures.js';
 import { Fifo } from './fifo.js';
@@ -15,9 +17,9 @@ import type { LaneReport } from './segment-events.js';
 
 /**
  * The states of a lane:
- * - `gated`: waits until older remote segments with the same keys can get no more messages. See R12 (order).
+ * - `gated`: waits until older remote segments with the same keys can get no more messages.
  * - `opening`: waits for its producer to open.
- * - `naming`: waits until its first checkpoint is persisted. See R15 (read-back).
+ * - `naming`: waits until the stored cursor shows that it may send.
  * - `open`: sends entries.
  * - `failed`: backs off before reopening its producer.
  * - `closing`: its remote segment is sealed; waits for the new remote layout and for in-flight sends.
@@ -25,12 +27,16 @@ import type { LaneReport } from './segment-events.js';
  */
 export type LaneState = 'gated' | 'opening' | 'naming' | 'open' | 'failed' | 'closing' | 'recovering';
 
-interface KnownCopy {
-  readonly position: SourcePosition;
-  readonly at: SourcePosition;
-  /** True if this entry, read back from the remote, may be a copy from a source segment other than the lane's own. */
-  isForeign: boolean;
-}
+/** The states that a lane may enter from each state. */
+const NEXT_STATES: Readonly<Record<LaneState, readonly LaneState[]>> = {
+  gated: ['opening', 'closing'],
+  opening: ['naming', 'open', 'failed', 'closing'],
+  naming: ['open', 'closing'],
+  open: ['failed', 'closing'],
+  failed: ['opening', 'closing'],
+  closing: ['recovering'],
+  recovering: [],
+};
 
 export class Lane {
   private current: LaneState = 'gated';
@@ -42,17 +48,23 @@ export class Lane {
   queue = new Fifo<LaneSend>();
   /**
    * The source position of the lane's last send. It is attached to the next send, so that the remote can detect a missing entry.
-   * Reset when the lane reopens its producer or starts resending. See R12b (previous send).
+   * Reset when the lane reopens its producer or starts resending.
    */
   previous: SourcePosition | undefined;
   /** Number of upcoming send results to ignore, because their sends were cancelled while in flight. */
   ignored = 0;
   /**
    * True if a send has an unknown outcome, so the remote may have stored the entry. Stays true after a reconnect, because the
-   * remote segment may be sealed before the send is retried.
+   * remote segment may be sealed before the send is retried. Only a read-back ends it.
    */
-  doubt = false;
+  hasUnknownOutcome = false;
   failures = 0;
+  /** When an entry last needed this lane; undefined if none has. */
+  neededAtMs: number | undefined;
+  /** The last source entry that was sent with the current producer. */
+  lastSent: SourcePosition | undefined;
+  /** In the state `naming`: the checkpoint that has to be persisted. */
+  awaited: SourcePosition | undefined;
   /** The time at which a failed lane reopens its producer. Undefined in all other lane states. */
   retryAtMs: number | undefined;
   /** The last failure to send or to open a producer. Undefined after a producer was opened successfully. */
@@ -61,11 +73,12 @@ export class Lane {
   /** The highest source position enqueued in this lane, including sends that have completed. */
   private highest: SourcePosition | undefined;
   private highestStored: SourcePosition | undefined;
-  private copies: KnownCopy[] = [];
+  /**
+   * The places in the remote segment after the checkpoint, in the order of that segment. Every copy of an unsettled entry that
+   * lies before the last of them is one of them, so the checkpoint passes them one by one.
+   */
+  private candidates = new Fifo<Candidate>();
   private settledAt: SourcePosition | undefined;
-  private lastPosition: SourcePosition | undefined;
-  /** The last position in the remote segment when the producer was opened. */
-  private openedTo: SourcePosition | undefined;
 
   constructor(
     readonly segmentId: number,
@@ -82,10 +95,14 @@ export class Lane {
   open(laneId: number): void {
     this.enter('opening');
     this.laneId = laneId;
+    this.lastSent = undefined;
+    // The read-back finds the copies after the checkpoint again.
+    this.candidates = new Fifo();
   }
 
-  name(): void {
+  awaitCheckpoint(): void {
     this.enter('naming');
+    this.awaited = this.settledAt;
   }
 
   begin(): void {
@@ -107,6 +124,9 @@ export class Lane {
   }
 
   private enter(state: LaneState): void {
+    if (!NEXT_STATES[this.current].includes(state)) {
+      throw new Error(`the lane to segment ${this.segmentId} cannot go from ${this.current} to ${state}`);
+    }
     this.current = state;
     this.retryAtMs = undefined;
   }
@@ -132,25 +152,30 @@ export class Lane {
     return this.inFlight.size === 0 && this.queue.size === 0;
   }
 
+  /** True if the lane has nothing to send, and the cursor `settled` has passed every entry with a copy in its remote segment. */
+  isSettled(settled: SourcePosition | undefined): boolean {
+    return this.current === 'open' && this.isIdle && this.candidates.size === 0 && hasReached(settled, this.lastSent);
+  }
+
   get checkpoint(): SourcePosition | undefined {
     return this.settledAt;
   }
 
-  /** Call this when a producer has opened. `copies` were read back from the remote segment, whose last position is `end`. */
-  openedWith(
-    copies: readonly FoundCopy[],
-    end: SourcePosition | undefined,
-    lastPosition: SourcePosition | undefined,
-  ): void {
-    this.copies = copies.map(({ position, at }) => ({ position, at, isForeign: true }));
-    this.lastPosition = lastPosition;
-    this.openedTo = end;
-    if (lastPosition === undefined) this.copies = [];
+  /**
+   * Notes copies that were read back. A copy does not name its source segment, so the checkpoint waits for the cursor at each of
+   * them, also at those of other source segments.
+   */
+  found(copies: readonly FoundCopy[]): void {
+    for (const { position, at } of copies) this.storedAt(position, at);
+  }
+
+  /** Call this when a producer has opened, and its remote segment was searched up to its last position `end`. */
+  searchedTo(end: SourcePosition | undefined): void {
+    this.hasUnknownOutcome = false;
+    if (end === undefined) return;
     // A checkpoint beyond the end of the remote segment predates a recreation of the remote topic, so discard it.
-    if (end !== undefined && this.settledAt !== undefined && comparePositions(this.settledAt, end) > 0) {
-      this.settledAt = undefined;
-    }
-    if (end !== undefined && this.isIdle && this.copies.length === 0) this.advanceTo(end);
+    if (this.settledAt !== undefined && comparePositions(this.settledAt, end) > 0) this.settledAt = undefined;
+    this.candidates.push({ at: end, until: undefined });
   }
 
   /** Advances the lane's checkpoint to the remote position `at`. Never moves the checkpoint backwards. */
@@ -158,52 +183,27 @@ export class Lane {
     if (this.settledAt === undefined || comparePositions(at, this.settledAt) > 0) this.settledAt = at;
   }
 
-  storedAt(position: SourcePosition, at: SourcePosition): void {
-    this.copies.push({ position, at, isForeign: false });
-  }
-
-  /**
-   * Call this for each entry read from the source segment. If a copy read back from the remote has the same source position,
-   * marks that copy as belonging to this lane. This is needed because copies do not record their source segment.
-   */
-  recognize(position: SourcePosition): void {
-    for (const copy of this.copies) if (isSameEntry(copy.position, position)) copy.isForeign = false;
+  storedAt(position: SourcePosition | undefined, at: SourcePosition): void {
+    this.candidates.push({ at, until: position });
   }
 
   /** Call this when the cursor moves to `position`. Advances the checkpoint over the copies of entries that are now settled. */
-  settledTo(position: SourcePosition): void {
-    const { copies, lastPosition } = this;
-    if (copies.length === 0) return;
-    if (lastPosition !== undefined && comparePositions(position, lastPosition) >= 0) {
-      this.copies = copies.filter(({ isForeign }) => !isForeign);
-      this.lastPosition = undefined;
+  settledTo(position: SourcePosition | undefined): void {
+    const { candidates } = this;
+    for (let { first } = candidates; first !== undefined; first = candidates.first) {
+      if (!hasReached(position, first.until)) return;
+      this.advanceTo(first.at);
+      candidates.shift();
     }
-    let passed = 0;
-    for (const copy of this.copies) {
-      if (copy.isForeign || comparePositions(copy.position, position) > 0) break;
-      this.advanceTo(copy.at);
-      passed++;
-    }
-    if (passed > 0) this.copies.splice(0, passed);
-    this.passOpening();
-  }
-
-  /**
-   * Advances the checkpoint to the remote segment's end position, as recorded when the producer was opened. Does nothing if the
-   * checkpoint might pass copies of unsettled entries, because a restarted replicator must still find those copies.
-   */
-  private passOpening(): void {
-    const { openedTo, copies, lastPosition } = this;
-    if (openedTo !== undefined && lastPosition === undefined && copies.length === 0) this.advanceTo(openedTo);
   }
 
   /** Moves the in-flight sends back to the front of the queue, to retry them in order. */
   rewind(cause: DuplicateCause): void {
     if (this.inFlight.size > 0) {
-      const again = this.inFlight.takeAll();
-      for (const { record } of again) record.repeated ??= cause;
+      const repeated = this.inFlight.takeAll();
+      for (const { record } of repeated) record.repeated ??= cause;
       const waiting = this.queue.takeAll();
-      for (const send of again) this.queue.push(send);
+      for (const send of repeated) this.queue.push(send);
       for (const send of waiting) this.queue.push(send);
     }
     this.previous = undefined;

@@ -1,38 +1,33 @@
 /**
  * Manages the lanes of one source segment, including send failures and sealed remote segments. To preserve key order, a lane
- * starts only when no earlier message with the same keys can still arrive in another remote segment, see R12 (order).
+ * starts only when no earlier message with the same keys can still arrive in another remote segment.
  */
-import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import { overlaps } from '../ring/index.js';
+import { CheckpointTable } from './checkpoints.js';
 import type { Chunking } from './chunking.js';
 import { count } from './counters.js';
-import { type Checkpoints, checkpointOf, createdAtMsOf } from './cursor.js';
+import { type Checkpoints, hasReached } from './cursor.js';
 import type { EntryRecord, LaneSend, MutableSend } from './entry-record.js';
 import { FAILURES, type Failure } from './failures.js';
-import { completeCopies } from './found.js';
+import { completeCopies, type FoundCopy } from './found.js';
 import { describe, Lane } from './lane.js';
+import { Recoveries } from './recoveries.js';
 import type { RemoteTopicLayout, SendResult } from './remote-values.js';
-import type { LaneStop, Recovery, SegmentEvent } from './segment-events.js';
-import type { SegmentState } from './segment-state.js';
+import type { FollowedSegment, LaneStop, Recovery, SegmentEvent } from './segment-events.js';
+import { later, type SegmentState } from './segment-state.js';
 import type { StopReason } from './stop-reasons.js';
 
 export class Lanes {
   private readonly lanes = new Map<number, Lane>();
   private readonly byId = new Map<number, Lane>();
-  private readonly checkpoints: Map<number, SourcePosition>;
-  /** Sealed remote segments for which the replicator already knows which source entries they contain. */
-  private readonly recovered = new Set<number>();
-  /** Sealed remote segments that were asked for their stored entries, and have not answered yet. */
-  private readonly recovering = new Map<number, { failures: number; retryAtMs: number | undefined; reason: string }>();
+  private readonly checkpoints: CheckpointTable;
+  private readonly recoveries: Recoveries;
   private layout: RemoteTopicLayout | undefined;
   private nextLaneId = 1;
-  /**
-   * Pending checkpoint updates, keyed by remote segment id. Each has the new checkpoint (`end`) and the source position that the
-   * cursor must reach before the update applies (`until`).
-   */
-  private readonly ends = new Map<number, { end: SourcePosition; until: SourcePosition | undefined }>();
+  /** The highest source entry that this process has sent, in whole or in part. */
+  private highestSent: SourcePosition | undefined;
   /** False if no retry is scheduled, which saves a scan of all lanes. */
   private mayHaveTimers = false;
 
@@ -40,7 +35,8 @@ export class Lanes {
     private readonly state: SegmentState,
     private readonly chunking: Chunking,
   ) {
-    this.checkpoints = new Map(state.start.record.checkpoints);
+    this.checkpoints = new CheckpointTable(state.start.record);
+    this.recoveries = new Recoveries(state, (segmentId) => this.askRecovery(segmentId));
   }
 
   all(): IterableIterator<Lane> {
@@ -59,24 +55,78 @@ export class Lanes {
   }
 
   setLayout(layout: RemoteTopicLayout): void {
-    for (const segment of layout.segments.values()) {
-      const isNew = this.layout?.segments.has(segment.segmentId) !== true;
-      if (isNew && checkpointOf(segment, this.state.start.record) === undefined)
-        this.checkpoints.delete(segment.segmentId);
-    }
+    this.checkpoints.setLayout(layout);
     this.layout = layout;
     for (const lane of [...this.lanes.values()]) {
       if (!this.isActive(lane.segmentId)) this.close(lane);
     }
+    if (this.state.mayRest) for (const segment of layout.segments.values()) this.noteIfUnused(segment);
+  }
+
+  /** A remote segment without copies needs no lane until an entry goes there. If it is sealed, it needs no question either. */
+  private noteIfUnused({ segmentId, state }: Segment): void {
+    const { checkpoints, recoveries } = this;
+    if (this.lanes.has(segmentId) || recoveries.isDone(segmentId) || !this.knowsCopies(segmentId)) return;
+    checkpoints.markUnused(segmentId);
+    if (state === 'active' || recoveries.isOpen(segmentId)) return;
+    if (checkpoints.drop(segmentId)) this.state.cursor.writeSoon();
+    this.forget(segmentId);
+  }
+
+  /**
+   * Opens the lane to a remote segment before an entry needs it, unless the segment is unused. That locks out earlier processes,
+   * and records a checkpoint, without which the pin could not advance.
+   */
+  prepare(segment: Segment): void {
+    // Checking the gate searches the sealed segments to which an earlier process may have sent.
+    if (this.checkpoints.isUnused(segment.segmentId)) this.isGateOpen(segment);
+    else this.openIfGated(this.lane(segment), segment);
+  }
+
+  private openIfGated(lane: Lane, segment: Segment): void {
+    if (lane.state === 'gated' && this.isGateOpen(segment)) this.open(lane);
+  }
+
+  /** Takes the answer that a lane's remote segment has no entry. Every process writes a barrier before it sends, so none has sent. */
+  empty(laneId: number): void {
+    const lane = this.byId.get(laneId);
+    if (lane?.state !== 'opening') return;
+    this.byId.delete(laneId);
+    this.rest(lane);
+    this.completeCheckpoints();
+  }
+
+  /** Closes the lanes that no entry has needed for `restMs`. Returns the time at which the next one may close. */
+  restQuiet(): number | undefined {
+    const { mayRest, phase, options, cursor, nowMs } = this.state;
+    if (!mayRest || phase !== 'running') return undefined;
+    let next: number | undefined;
+    for (const lane of this.lanes.values()) {
+      if (!lane.isSettled(cursor.settled)) continue;
+      const atMs = (lane.neededAtMs ?? Number.NEGATIVE_INFINITY) + (options.restMs ?? 0);
+      if (atMs > nowMs) next = Math.min(next ?? atMs, atMs);
+      else this.rest(lane);
+    }
+    return next;
+  }
+
+  private rest(lane: Lane): void {
+    const { segmentId, checkpoint } = lane;
+    this.drop(lane);
+    this.lanes.delete(segmentId);
+    if (checkpoint !== undefined) this.checkpoints.advance(segmentId, checkpoint);
+    this.checkpoints.markUnused(segmentId);
+    this.state.needsAnotherRun = true;
   }
 
   /**
    * Returns the lane to a remote segment, or undefined if the lane is not ready for entries. Also opens the lane if needed,
-   * unless its messages could overtake those sent to an older remote segment. See R12 (order).
+   * unless its messages could overtake those sent to an older remote segment.
    */
   ready(segment: Segment): Lane | undefined {
     const lane = this.lane(segment);
-    if (lane.state === 'gated' && this.isGateOpen(segment)) this.open(lane);
+    lane.neededAtMs = this.state.nowMs;
+    this.openIfGated(lane, segment);
     return lane.wasOpen && lane.state !== 'closing' && lane.state !== 'recovering' ? lane : undefined;
   }
 
@@ -86,8 +136,7 @@ export class Lanes {
     if (lane === undefined) return 'not opened yet';
     if (lane.failure !== undefined) return `${lane.state}: ${describe(lane.failure)}`;
     if (lane.state !== 'gated') return lane.state;
-    for (const [id, { reason }] of this.recovering) return `waits for what sealed segment ${id} has stored: ${reason}`;
-    return 'waits for results from the sealed segments before it';
+    return this.recoveries.reason ?? 'waits for results from the sealed segments before it';
   }
 
   enqueue(lane: Lane, send: LaneSend): void {
@@ -110,6 +159,18 @@ export class Lanes {
     for (const lane of this.lanes.values()) this.pump(lane);
   }
 
+  /** Takes a piece of a read-back. Ignores it if the replicator does not wait for that read-back any more. */
+  found({ segmentId, laneId, copies }: Extract<SegmentEvent, { type: 'found' }>): void {
+    const lane = laneId === undefined ? undefined : this.byId.get(laneId);
+    if (lane?.state === 'opening') this.addCopies(lane, copies);
+    if (laneId === undefined && this.recoveries.isOpen(segmentId)) this.state.found.addCopies(copies, segmentId);
+  }
+
+  private addCopies(lane: Lane, copies: readonly FoundCopy[]): void {
+    this.state.found.addCopies(copies, lane.segmentId);
+    lane.found(copies);
+  }
+
   opened(event: Extract<SegmentEvent, { type: 'opened' }>): void {
     const lane = this.byId.get(event.laneId);
     if (lane?.state !== 'opening') return;
@@ -122,25 +183,80 @@ export class Lanes {
     }
     // Replan the queued sends, because the copies just read back may show that the remote already has some of their messages.
     for (const send of lane.takeAll()) this.state.replan(send);
-    this.state.found.addCopies(copies, lane.segmentId);
-    lane.openedWith(copies, end, lastPosition);
-    // Persist a lane's first checkpoint before sending; otherwise a restarted replicator would read back the whole remote
-    // segment. If there is no new checkpoint to persist, start sending immediately.
-    if (this.checkpoints.has(lane.segmentId) || lane.checkpoint === undefined) {
+    // A copy of a position after the end of the source segment comes from another source segment.
+    const mayBeOwn = copies.filter(({ position }) => hasReached(lastPosition, position));
+    this.addCopies(lane, mayBeOwn);
+    lane.searchedTo(end);
+    lane.settledTo(this.state.cursor.settled);
+    this.use(lane);
+    this.checkpoints.markSearched(lane.segmentId);
+    this.completeCheckpoints();
+    // Persist a lane's first checkpoint before sending, so that a restarted replicator knows where to search. If the lane has no
+    // checkpoint yet, that replicator searches the whole remote segment, and sending can start.
+    const isNamed = this.state.mayRest ? lane.wasOpen : this.checkpoints.get(lane.segmentId) !== undefined;
+    if (isNamed || lane.checkpoint === undefined) {
       this.began(lane);
       return;
     }
-    lane.name();
-    this.state.cursor.hurry();
+    lane.awaitCheckpoint();
+    this.state.cursor.writeSoon();
   }
 
-  /** Call this when the checkpoints of these remote segments are persisted. Starts the lanes that were waiting for that write. */
-  named(segmentIds: Iterable<number>): void {
-    for (const segmentId of segmentIds) {
+  private use(lane: Lane): void {
+    const { isClear } = this;
+    if (!this.checkpoints.markUsed(lane.segmentId)) return;
+    const followed = this.checkpoints.get(lane.segmentId);
+    if (followed !== undefined) lane.advanceTo(followed);
+    if (isClear) this.checkpoints.dropUnused();
+  }
+
+  /** Call this when a cursor record is persisted. Starts the lanes that were waiting for that write. */
+  checkpointsWritten({ checkpoints, readBack }: Checkpoints): void {
+    for (const [segmentId, at] of checkpoints) {
       const lane = this.lanes.get(segmentId);
-      if (lane?.checkpoint !== undefined) this.moveCheckpoint(segmentId, lane.checkpoint);
-      if (lane?.state === 'naming') this.began(lane);
+      if (lane?.checkpoint !== undefined) this.checkpoints.advance(segmentId, lane.checkpoint);
+      if (lane?.state === 'naming' && readBack !== 'nothing' && hasReached(at, lane.awaited)) this.began(lane);
     }
+    this.completeCheckpoints();
+  }
+
+  private completeCheckpoints(): void {
+    if (this.checkpoints.isComplete || this.layout === undefined) return;
+    const touched = [...this.layout.segments.values()].filter((segment) => this.touchesSource(segment));
+    if (touched.some(({ segmentId, state }) => state === 'sealed' && !this.recoveries.isDone(segmentId))) return;
+    this.checkpoints.complete(touched);
+  }
+
+  /** True if a successor has nothing to read back, and this process sends nothing before it has stored the opposite. */
+  get isClear(): boolean {
+    const { phase, mayRest } = this.state;
+    if (phase === 'stopping') return this.hasNoUnsettledCopies;
+    if (!mayRest || phase !== 'running') return false;
+    for (const segmentId of this.lanes.keys()) if (!this.checkpoints.isUnused(segmentId)) return false;
+    return this.hasNoUnsettledCopies;
+  }
+
+  /** True if no entry after the cursor has a copy on the remote, or can get one from a send that has left a process. */
+  private get hasNoUnsettledCopies(): boolean {
+    const { cursor, found } = this.state;
+    return this.checkpoints.knowsEarlierCopies && !found.hasCopies && hasReached(cursor.settled, this.highestSent);
+  }
+
+  /**
+   * True if a remote segment need not be searched. Remote segments outside the range of the source segment are always searched
+   * at first, because the checkpoints are complete only within that range.
+   */
+  private knowsCopies(segmentId: number): boolean {
+    if (this.checkpoints.isUnused(segmentId)) return true;
+    const segment = this.layout?.segments.get(segmentId);
+    if (!this.checkpoints.isComplete || segment === undefined) return false;
+    const lane = this.lanes.get(segmentId);
+    if (lane?.wasOpen) return lane.state === 'recovering' && !lane.hasUnknownOutcome;
+    return this.checkpoints.get(segmentId) === undefined && this.touchesSource(segment);
+  }
+
+  private searchOf(segmentId: number): { readonly segmentId: number; readonly knowsCopies?: true } {
+    return this.knowsCopies(segmentId) ? { segmentId, knowsCopies: true } : { segmentId };
   }
 
   private began(lane: Lane): void {
@@ -225,7 +341,7 @@ export class Lanes {
 
   /**
    * Handles the remote's response that it already has some messages of a batch: those with bucket hashes up to `partial`. Resends
-   * the rest of the batch, and then all later entries. See R11 (parts).
+   * the rest of the batch, and then all later entries.
    */
   private takePartial(lane: Lane, send: LaneSend, partial: number): void {
     const { record, rectangle } = send;
@@ -238,7 +354,7 @@ export class Lanes {
 
   private takeFailure(lane: Lane, send: LaneSend, failure: Failure): void {
     const { doubt, answer } = FAILURES[failure.type];
-    lane.doubt ||= doubt || this.state.isReadBack;
+    lane.hasUnknownOutcome ||= doubt || this.state.isReadBack;
     if (answer === 'hold') {
       const { type, reason } = failure as Extract<Failure, { type: 'rejected' | 'tooLarge' }>;
       this.state.replan(send);
@@ -273,13 +389,13 @@ export class Lanes {
     const retryAtMs = this.state.retryAt(answer === 'stop' ? Number.POSITIVE_INFINITY : lane.failures++);
     if (lane.state === 'closing') {
       // The outcome of the in-flight sends is unknown, so the sealed remote segment must be asked later which entries it stored.
-      lane.doubt = true;
+      lane.hasUnknownOutcome = true;
       return;
     }
     if (answer === 'stop') this.state.stop(failure.type as StopReason, failure.reason);
     // If the producer name is in use, another process may have taken over the source segment. A cursor write tests this: after a
     // takeover, the cursor store rejects the write, and this process stops instead of retrying forever.
-    if (failure.type === 'fenced') this.state.cursor.hurry();
+    if (failure.type === 'fenced') this.state.cursor.writeSoon();
     this.reopen(lane, retryAtMs);
   }
 
@@ -300,7 +416,10 @@ export class Lanes {
     lane.open(this.nextLaneId++);
     this.byId.set(lane.laneId, lane);
     const checkpoint = lane.checkpoint;
-    this.state.emit({ type: 'open', laneId: lane.laneId, segmentId: lane.segmentId, checkpoint });
+    // A barrier in an empty topic would keep its first consumer from registering a schema.
+    const isAhead = this.state.mayRest && lane.neededAtMs === undefined && checkpoint === undefined && !lane.wasOpen;
+    const search = { ...this.searchOf(lane.segmentId), ...(isAhead ? { unlessEmpty: true as const } : {}) };
+    this.state.emit({ type: 'open', laneId: lane.laneId, ...search, checkpoint });
   }
 
   private pump(lane: Lane): void {
@@ -308,7 +427,9 @@ export class Lanes {
     const { failStop } = this.state.start.supports;
     while (lane.queue.size > 0 && (failStop || (lane.inFlight.size === 0 && lane.ignored === 0))) {
       const send = lane.queue.shift() as LaneSend;
-      this.name(lane, send.send);
+      this.setPositions(lane, send.send);
+      if (this.state.isReadBack) this.highestSent = later(this.highestSent, send.record.position);
+      lane.lastSent = send.record.position;
       lane.inFlight.push(send);
       lane.previous = send.send.position;
       this.state.emit({ type: 'send', laneId: lane.laneId, send: send.send });
@@ -316,7 +437,7 @@ export class Lanes {
   }
 
   /** Sets the positions that the remote uses to detect gaps and duplicates. They can change while a send is queued. */
-  private name({ segmentId, previous }: Lane, send: MutableSend): void {
+  private setPositions({ segmentId, previous }: Lane, send: MutableSend): void {
     send.previous = previous;
     const completeTo = this.chunking.completeTo(segmentId, send.position);
     if (completeTo !== undefined) send.completeTo = completeTo;
@@ -346,72 +467,65 @@ export class Lanes {
     for (const send of notSent) this.state.replan(send);
     if (lane.inFlight.size > 0 || this.isActive(lane.segmentId)) return;
     this.drop(lane);
-    const hadChunks = this.state.found.forgetChunks(lane.segmentId);
+    // The chunks of complete messages are found again, the others are sent again.
+    if (this.state.found.forgetChunks(lane.segmentId)) lane.hasUnknownOutcome = true;
     // Query which entries the sealed remote segment has stored, unless the outcome of every send is known. If the remote does not
     // deduplicate, always query: the replicator needs the segment's last position as its final checkpoint.
-    const isKnown = lane.wasOpen && !lane.doubt && !hadChunks && !this.state.isReadBack;
+    const isKnown = lane.wasOpen && !lane.hasUnknownOutcome && !this.state.isReadBack;
     if (isKnown) return this.forget(lane.segmentId);
     lane.recover();
-    this.recover(lane.segmentId);
+    this.recoveries.begin(lane.segmentId);
   }
 
   private forget(segmentId: number): void {
     const checkpoint = this.lanes.get(segmentId)?.checkpoint;
-    if (checkpoint !== undefined) this.moveCheckpoint(segmentId, checkpoint);
+    if (checkpoint !== undefined) this.checkpoints.advance(segmentId, checkpoint);
     this.lanes.delete(segmentId);
-    this.recovered.add(segmentId);
+    this.checkpoints.markUsed(segmentId);
+    this.recoveries.finish(segmentId);
     this.chunking.closed(segmentId);
   }
 
-  /** Asks a sealed remote segment which entries it has stored. */
-  private recover(segmentId: number): void {
-    if (this.recovering.has(segmentId)) return;
-    this.recovering.set(segmentId, { failures: 0, retryAtMs: undefined, reason: 'asked' });
-    this.askRecovery(segmentId);
-  }
-
   private askRecovery(segmentId: number): void {
-    this.state.emit({ type: 'recover', segmentId, checkpoint: this.checkpoints.get(segmentId) });
+    this.state.emit({ type: 'recover', ...this.searchOf(segmentId), checkpoint: this.checkpoints.get(segmentId) });
   }
 
   recoveredWith(segmentId: number, recovery: Recovery): void {
-    const asked = this.recovering.get(segmentId);
-    if (asked === undefined) return;
+    if (!this.recoveries.isOpen(segmentId)) return;
     if (recovery.type === 'failed') {
-      asked.reason = recovery.reason;
-      asked.retryAtMs = this.state.retryAt(asked.failures++);
+      this.recoveries.fail(segmentId, recovery.reason);
       this.mayHaveTimers = true;
       return;
     }
     // Losing the pin on a remote segment stops replication, unless that segment was pruned and so has nothing to read back.
     const isPruned = recovery.type === 'pinLost' && this.layout?.segments.has(segmentId) === false;
     if (isStop(recovery) && !isPruned) return this.stopFor(recovery);
-    this.recovering.delete(segmentId);
     if (recovery.type === 'watermark' && recovery.watermark !== undefined) {
       this.addWatermark(segmentId, recovery.watermark);
     }
+    const wasNeverUsed = this.knowsCopies(segmentId) && this.lanes.get(segmentId)?.wasOpen !== true;
     this.forget(segmentId);
+    this.checkpoints.markSearched(segmentId);
     if (recovery.type !== 'copies') return;
-    const { copies, end, lastPosition: until } = recovery;
+    const { copies, end, lastPosition } = recovery;
     this.state.found.addCopies(completeCopies(copies), segmentId);
     if (end === undefined) return;
-    this.ends.set(segmentId, { end, until });
+    this.checkpoints.setEnd(segmentId, { at: end, until: wasNeverUsed ? undefined : lastPosition });
     this.settledTo(this.state.cursor.settled);
   }
 
   /** Advances the checkpoints of the remote segments. Call this after the cursor has moved. */
   settledTo(position: SourcePosition | undefined): void {
-    if (position !== undefined) for (const lane of this.lanes.values()) lane.settledTo(position);
-    for (const [segmentId, { end, until }] of this.ends) {
-      const isSettled = until === undefined || (position !== undefined && comparePositions(position, until) >= 0);
-      if (!isSettled) continue;
-      this.ends.delete(segmentId);
-      const lane = this.lanes.get(segmentId);
-      if (lane === undefined) this.moveCheckpoint(segmentId, end);
-      else if (lane.state === 'open') lane.advanceTo(end);
-      this.state.cursor.hurry();
-    }
+    for (const lane of this.lanes.values()) lane.settledTo(position);
+    this.checkpoints.takeEnds(position, this.reachEnd);
   }
+
+  private readonly reachEnd = (segmentId: number, end: SourcePosition): void => {
+    const lane = this.lanes.get(segmentId);
+    if (lane === undefined) this.checkpoints.advance(segmentId, end);
+    else if (lane.state === 'open' || lane.state === 'failed') lane.advanceTo(end);
+    this.state.cursor.writeSoon();
+  };
 
   /** Records a remote segment's watermark for its hash range. Skips legacy segments, whose range does not describe their keys. */
   private addWatermark(segmentId: number, watermark: SourcePosition): void {
@@ -420,7 +534,7 @@ export class Lanes {
   }
 
   /**
-   * True if sending to this remote segment cannot reorder messages of a key. See R12 (order). This requires that all sends to
+   * True if sending to this remote segment cannot reorder messages of a key. This requires that all sends to
    * sealed remote segments with an overlapping hash range have finished with a known outcome.
    */
   private isGateOpen(segment: Segment): boolean {
@@ -433,10 +547,10 @@ export class Lanes {
     }
     let isOpen = true;
     for (const sealed of this.layout?.segments.values() ?? []) {
-      if (sealed.state !== 'sealed' || this.recovered.has(sealed.segmentId)) continue;
+      if (sealed.state !== 'sealed' || this.recoveries.isDone(sealed.segmentId)) continue;
       if (!isBefore(sealed) || !this.touchesSource(sealed)) continue;
       isOpen = false;
-      this.recover(sealed.segmentId);
+      this.recoveries.begin(sealed.segmentId);
     }
     return isOpen;
   }
@@ -453,7 +567,7 @@ export class Lanes {
     this.mayHaveTimers = false;
     const { nowMs } = this.state;
     let next: number | undefined;
-    const later = (atMs: number) => {
+    const retryLater = (atMs: number) => {
       this.mayHaveTimers = true;
       next = next === undefined ? atMs : Math.min(next, atMs);
     };
@@ -463,24 +577,45 @@ export class Lanes {
         this.mayHaveTimers = true;
         continue;
       }
-      if (lane.retryAtMs > nowMs) later(lane.retryAtMs);
+      if (lane.retryAtMs > nowMs) retryLater(lane.retryAtMs);
       else this.open(lane);
     }
-    for (const [segmentId, asked] of this.recovering) {
-      if (asked.retryAtMs === undefined) continue;
-      if (asked.retryAtMs > nowMs) later(asked.retryAtMs);
-      else {
-        asked.retryAtMs = undefined;
-        this.askRecovery(segmentId);
-      }
-    }
+    this.recoveries.retryDue(retryLater);
     return next;
   }
 
-  endsAt(segmentId: number, end: SourcePosition, until: SourcePosition | undefined): void {
-    if (this.lanes.get(segmentId)?.state !== 'open') return;
+  followed(): readonly FollowedSegment[] {
+    const { checkpoints, state } = this;
+    return (this.layout?.active ?? []).flatMap(({ segmentId }) => {
+      const lane = this.lanes.get(segmentId);
+      const checkpoint = lane?.checkpoint ?? checkpoints.get(segmentId);
+      const mustSearch = lane?.state !== 'open' && !checkpoints.isUnused(segmentId);
+      const cannotOpen = lane?.failure !== undefined || (state.isPaused && checkpoint !== undefined);
+      return !mustSearch || (state.mayRest && cannotOpen) ? [{ segmentId, checkpoint, mustSearch }] : [];
+    });
+  }
+
+  endsAt({ segmentId, at: end, until, isSearched }: Extract<SegmentEvent, { type: 'end' }>): void {
+    const { checkpoints, state } = this;
+    const lane = this.lanes.get(segmentId);
+    if (checkpoints.isUnused(segmentId)) {
+      checkpoints.advance(segmentId, end);
+      return state.cursor.writeSoon();
+    }
+    if (isSearched) {
+      // The pin may be what fills the quota, and then the copies would never be settled.
+      if (lane?.failure?.type === 'throttled') checkpoints.letPinPass(segmentId, end);
+      state.cursor.writeSoon();
+    } else if (lane?.state !== 'open') return;
+    else if (state.mayRest) {
+      // The lane knows all copies in its segment, so the end does not have to wait for entries that are not sent yet.
+      lane.storedAt(lane.lastSent, end);
+      lane.settledTo(state.cursor.settled);
+      return state.cursor.writeSoon();
+    }
     // Keep a pending checkpoint update while entries are unsettled. If newer updates kept replacing it, none would ever apply.
-    if (!this.ends.has(segmentId) || this.state.window.size === 0) this.ends.set(segmentId, { end, until });
+    const isReplaceable = !this.checkpoints.hasEnd(segmentId) || this.state.window.size === 0;
+    if (isReplaceable) this.checkpoints.setEnd(segmentId, { at: end, until });
     this.settledTo(this.state.cursor.settled);
   }
 
@@ -489,34 +624,21 @@ export class Lanes {
     this.lanes.clear();
   }
 
-  /** Moves a checkpoint forward. It must never go back, because the remote may have deleted the entries before it. */
-  private moveCheckpoint(segmentId: number, to: SourcePosition): void {
-    const from = this.checkpoints.get(segmentId);
-    if (from === undefined || comparePositions(to, from) > 0) this.checkpoints.set(segmentId, to);
-  }
-
   currentCheckpoints(): Checkpoints {
-    if (this.layout === undefined) {
-      const { checkpoints, remoteCreatedAtMs } = this.state.start.record;
-      return { checkpoints, ...(remoteCreatedAtMs === undefined ? {} : { remoteCreatedAtMs }) };
-    }
-    const checkpoints = new Map<number, SourcePosition>();
-    const remoteCreatedAtMs: Record<number, number> = {};
-    for (const segment of this.layout.segments.values()) {
-      const { segmentId } = segment;
-      const at = this.lanes.get(segmentId)?.checkpoint ?? this.checkpoints.get(segmentId);
-      if (at === undefined) continue;
-      checkpoints.set(segmentId, at);
-      remoteCreatedAtMs[segmentId] = createdAtMsOf(segment);
-    }
-    return { checkpoints, ...(checkpoints.size === 0 ? {} : { remoteCreatedAtMs }) };
+    const current = this.checkpoints.current((segmentId) => this.lanes.get(segmentId)?.checkpoint);
+    if (!this.checkpoints.isComplete) return current;
+    return { ...current, readBack: this.isClear ? 'nothing' : 'checkpoints' };
   }
 
   private lane(segment: Segment): Lane {
     const { segmentId, range } = segment;
     let lane = this.lanes.get(segmentId);
     if (lane === undefined) {
-      lane = new Lane(segmentId, range, this.checkpoints.get(segmentId));
+      lane = new Lane(
+        segmentId,
+        range,
+        this.checkpoints.isUnused(segmentId) ? undefined : this.checkpoints.get(segmentId),
+      );
       this.lanes.set(segmentId, lane);
     }
     return lane;

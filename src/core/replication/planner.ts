@@ -1,15 +1,16 @@
 /** Routes source entries to remote segments. To preserve order, an entry that has to wait blocks all later entries. */
 import { type Entry, parseEntry } from '../entry/index.js';
-import { overlaps } from '../ring/index.js';
-import { choosePath, type Path, type PathOptions, type Rectangle, skipReason } from '../routing/index.js';
+import { contains, equalRanges, FULL_RANGE, overlaps, segmentHash } from '../ring/index.js';
+import { choosePath, entryKeyHash, type Path, type PathOptions, type Rectangle, skipReason } from '../routing/index.js';
 import type { Chunking } from './chunking.js';
 import { count, type HoldReason, type PassReason } from './counters.js';
 import type { EntryRecord, LaneSend, MutableSend } from './entry-record.js';
 import type { Lane } from './lane.js';
 import type { Lanes } from './lanes.js';
-import { holdOf, opensPayload, type PlanInput, type PlannedSend, planSends, slowPathCost } from './planning.js';
+import { holdOf, opensPayload, type PlanInput, type PlannedSend, planSends, slowPathCost } from './plan-sends.js';
 import type { Reading } from './reading.js';
 import type { RemoteTopicLayout, SchemaTranslation } from './remote-values.js';
+import { SchemaTrust } from './schema-trust.js';
 import type { SegmentWait } from './segment-events.js';
 import { NO_SENDS, type SegmentState } from './segment-state.js';
 
@@ -18,16 +19,22 @@ type Step = 'done' | SegmentWait;
 
 const FOR_RESULTS: SegmentWait = { for: 'results' };
 
+/** One permit covers at most this number of batches, among at most `span` entries. This limits the time of one step. */
+const PERMIT = { batches: 64, span: 256 };
+
 export class Planner {
   private grant: 'none' | 'asked' | 'held' = 'none';
+  /** The bytes that the permit covers, less those of the batches that it has opened. */
   private grantBytes = 0;
   private askedAtMs = 0;
   private waitsForBudget = false;
   private readonly schemas = new Map<string, SchemaTranslation | 'asked'>();
   private schemaRetry: { readonly version: string; readonly atMs: number } | undefined;
   private schemaFailures = 0;
+  private readonly trust = new SchemaTrust();
   /** True if the source segment contains keys outside its hash range. The range is then no longer reported to the remote. */
   private hasStrayKeys = false;
+  private isKeyReported = false;
 
   private readonly pathOptions: { -readonly [Member in keyof PathOptions]: PathOptions[Member] };
 
@@ -37,18 +44,19 @@ export class Planner {
     private readonly chunking: Chunking,
     private readonly reading: Reading,
   ) {
-    const { ttlMs, unkeyedBatches } = state.options;
-    this.pathOptions = { nowMs: state.timeOfDayMs, ttlMs, unkeyedBatches };
+    const { ttlMs, unkeyedBatches, remoteNames } = state.options;
+    this.pathOptions = { nowMs: state.timeOfDayMs, ttlMs, unkeyedBatches, remoteNames };
   }
 
   /** Routes source entries to their lanes, in order, until an entry is blocked. Returns what the replicator is waiting for. */
   plan(remote: RemoteTopicLayout | undefined): SegmentWait {
-    const { window } = this.state;
+    const { window, retried } = this.state;
     if (this.state.planFrom < window.start) this.state.planFrom = window.start;
     for (; this.state.planFrom < window.end; this.state.planFrom++) {
       const record = window.at(this.state.planFrom);
-      if (!record.needsPlan) continue;
-      const step = this.planRecord(record, remote);
+      let step = record.needsPlan ? this.planRecord(record, remote) : 'done';
+      // The remote has refused this entry before. If it does so again, it might store the later ones.
+      if (step === 'done' && retried.size > 0 && retried.has(record) && record.sends.length > 0) step = FOR_RESULTS;
       if (step === 'done') continue;
       this.waitsForBudget = step.for === 'budget';
       return step;
@@ -98,7 +106,7 @@ export class Planner {
     if (schemaRetry.atMs > this.state.nowMs) return schemaRetry.atMs;
     this.schemas.delete(schemaRetry.version);
     this.schemaRetry = undefined;
-    this.state.isAgain = true;
+    this.state.needsAnotherRun = true;
     return undefined;
   }
 
@@ -129,10 +137,11 @@ export class Planner {
     }
     let path = choosePath(entry, state.start.source, remote, this.pathOptions);
     if (path.kind === 'skip') return this.pass(record, path.reason as PassReason);
+    this.checkKey(record, entry);
     this.chunking.track(record, entry.metadata.chunk);
     const wait = this.lanesOf(path, remote);
     if (wait !== undefined) return wait;
-    if (this.isFoundChunk(record, path)) return 'done';
+    if (this.isFoundChunk(record, entry, path)) return 'done';
     const done = this.storedOf(record, entry);
     if (done === 'all') {
       state.start.counters.foundStored++;
@@ -147,7 +156,7 @@ export class Planner {
     if (path.kind === 'hold') {
       return this.hold(record, path.reason, 'the batch is encrypted and does not fit as it is');
     }
-    const schema = this.schemaOf(entry.metadata.schemaVersion);
+    const schema = this.schemaOf(record, entry);
     if (schema.type === 'wait') return schema.wait;
     if (schema.type === 'incompatible') return this.hold(record, 'incompatibleSchema', schema.reason);
     const input: PlanInput = {
@@ -167,9 +176,9 @@ export class Planner {
 
   private carryOut(record: EntryRecord, input: PlanInput, remote: RemoteTopicLayout): Step {
     const isSlow = opensPayload(input);
-    if (isSlow && !this.mayOpen(slowPathCost(input.entry, input.options))) return { for: 'budget' };
+    if (isSlow && !this.mayOpen(record, input)) return { for: 'budget' };
     const plan = planSends(input);
-    if (isSlow) this.release();
+    if (isSlow && this.grantBytes === 0) this.release();
     if (plan.kind === 'hold') return this.hold(record, plan.reason, plan.message);
     const lanes: Lane[] = [];
     for (const { segmentId } of plan.sends) {
@@ -208,6 +217,7 @@ export class Planner {
     if (reason === 'operator') this.state.notice({ type: 'skipped', position, reason });
     this.chunking.passed(record);
     record.needsPlan = false;
+    if (reason === 'expired') this.state.cursor.omit(position);
     if (reason === 'expired' || reason === 'operator') this.state.passedOver(record);
     // If the skipped entry still has pending sends, it is settled later, when their results arrive.
     if (record.sends.length === 0) this.state.settle(record);
@@ -242,15 +252,27 @@ export class Planner {
     return lane ?? { for: 'remoteSegment', segmentId, reason: this.lanes.reason(segment) };
   }
 
+  private sought({ position }: EntryRecord, entry: Entry) {
+    return { position, publishTimeMs: entry.metadata.publishTimeMs, content: { entry, decoding: this.state.options } };
+  }
+
+  /** Reports the first entry of the segment whose key belongs to another range. A batch is judged by the key in its metadata. */
+  private checkKey({ position }: EntryRecord, entry: Entry): void {
+    const { source } = this.state.start;
+    if (this.isKeyReported || source.legacy || equalRanges(source.range, FULL_RANGE)) return;
+    const keyHash = entryKeyHash(entry, source);
+    if (keyHash < 0 || contains(source.range, segmentHash(keyHash))) return;
+    this.isKeyReported = true;
+    this.state.notice({ type: 'keyOutsideRange', position, hash: segmentHash(keyHash), range: source.range });
+  }
+
   /** If the entry is a chunk that was found on the remote, marks it as stored and returns true. */
-  private isFoundChunk(record: EntryRecord, path: Path): boolean {
+  private isFoundChunk(record: EntryRecord, entry: Entry, path: Path): boolean {
     const { chunking } = this;
     const { found } = this.state;
     const { message } = record;
-    const metadata = record.entry?.metadata;
-    if (path.kind !== 'verbatim' || metadata?.chunk === undefined) return false;
-    const { position } = record;
-    if (found.isEmpty || !found.hasChunk({ position, publishTimeMs: metadata.publishTimeMs })) return false;
+    if (path.kind !== 'verbatim' || entry.metadata.chunk === undefined) return false;
+    if (found.isEmpty || !found.hasChunk(this.sought(record, entry))) return false;
     this.state.start.counters.foundStored++;
     record.needsPlan = false;
     if (message === undefined) this.state.settle(record);
@@ -267,21 +289,24 @@ export class Planner {
     // Do not use watermarks to skip chunks as already replicated. A chunk stored in an older remote segment may have to be
     // resent, because all chunks of a message must be in the same segment.
     if (record.message !== undefined) return undefined;
-    const elsewhere = found.isEmpty
-      ? NOTHING
-      : found.of({ position: record.position, publishTimeMs: entry.metadata.publishTimeMs }, start.source);
+    const elsewhere = found.isEmpty ? NOTHING : found.of(this.sought(record, entry), start.source);
     if (elsewhere === 'all') return 'all';
     if (record.done === undefined && record.sends.length === 0 && elsewhere.length === 0) return undefined;
     const onTheirWay = record.sends.flatMap(({ rectangle }) => (rectangle === undefined ? [] : [rectangle]));
     return [...(record.done ?? []), ...onTheirWay, ...elsewhere];
   }
 
-  /** True if the rate limiter has granted a permit to open a batch of this size. Otherwise requests a permit. */
-  private mayOpen(bytes: number): boolean {
-    if (bytes === 0) return true;
-    if (this.grant === 'held' && this.grantBytes >= bytes) return true;
+  /** True if the rate limiter has granted a permit that covers this batch, which uses it up. Otherwise requests a permit. */
+  private mayOpen(record: EntryRecord, input: PlanInput): boolean {
+    const cost = slowPathCost(input.entry, input.options);
+    if (cost === 0) return true;
+    if (this.grant === 'held' && this.grantBytes >= cost) {
+      this.grantBytes -= cost;
+      return true;
+    }
     if (this.grant === 'held') this.release();
     if (this.grant === 'none') {
+      const bytes = this.costFrom(record, cost, input.remote);
       this.grant = 'asked';
       this.grantBytes = bytes;
       this.askedAtMs = this.state.nowMs;
@@ -290,17 +315,44 @@ export class Planner {
     return false;
   }
 
+  /** Adds to the cost of a batch that of the next batches that have to be opened too, within the limits of a permit. */
+  private costFrom(first: EntryRecord, firstCost: number, remote: PlanInput['remote']): number {
+    const { window, start, options } = this.state;
+    const { permitBytes = 0 } = options;
+    if (firstCost >= permitBytes) return firstCost;
+    let total = firstCost;
+    let batches = 1;
+    for (let index = first.index + 1; index < Math.min(window.end, first.index + PERMIT.span); index++) {
+      const record = window.at(index);
+      if (!record.needsPlan) continue;
+      const entry = parsed(record);
+      if (entry === undefined) break;
+      const path = choosePath(entry, start.source, remote, this.pathOptions);
+      if (path.kind === 'hold') break;
+      if (path.kind === 'skip' || !opensPayload({ path, entry, maxEntryBytes: start.maxEntryBytes })) continue;
+      const cost = slowPathCost(entry, options);
+      if (total + cost > permitBytes || ++batches > PERMIT.batches) break;
+      total += cost;
+    }
+    return total;
+  }
+
   private schemaOf(
-    bytes: Uint8Array | undefined,
+    { index }: EntryRecord,
+    entry: Entry,
   ):
     | { readonly type: 'translated'; readonly version: Uint8Array | undefined }
     | { readonly type: 'incompatible'; readonly reason: string }
     | { readonly type: 'wait'; readonly wait: SegmentWait } {
+    const bytes = entry.metadata.schemaVersion;
     if (bytes === undefined || this.state.options.translateSchemas !== true)
       return { type: 'translated', version: undefined };
     const version = hex(bytes);
-    const known = this.schemas.get(version);
+    let known = this.schemas.get(version);
+    const isTranslated = known !== 'asked' && known?.type === 'translated';
+    if (isTranslated && !this.trust.covers(version, index, entry, this.state.nowMs)) known = undefined;
     if (known === undefined) {
+      this.trust.requested(version, this.state.window.end, this.state.nowMs);
       this.schemas.set(version, 'asked');
       this.state.emit({ type: 'translate', version, bytes });
     }
@@ -308,11 +360,23 @@ export class Planner {
       return { type: 'wait', wait: { for: 'schema', reason: `version ${version} is being translated` } };
     }
     if (known.type === 'unknown') return { type: 'wait', wait: { for: 'schema', reason: known.reason } };
+    // The next attempt asks again, because the remote may have accepted the schema by then.
+    if (known.type === 'incompatible') this.schemas.delete(version);
     return known;
   }
 }
 
 const NOTHING: readonly Rectangle[] = [];
+
+/** The entry of a record; undefined if it has to be read again or is damaged. */
+function parsed(record: EntryRecord): Entry | undefined {
+  try {
+    if (record.bytes !== undefined) record.entry ??= parseEntry(record.bytes);
+    return record.entry;
+  } catch {
+    return undefined;
+  }
+}
 
 function hex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -4,10 +4,11 @@
  */
 import { comparePositions, isSameEntry } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
+import { hasReached } from './cursor.js';
 import type { EntryRecord } from './entry-record.js';
 import type { EntryWindow } from './entry-window.js';
 import type { StoredEntry } from './remote-values.js';
-import type { ResolvedOptions, SegmentEffect } from './segment-events.js';
+import type { ResolvedOptions, SegmentEffect, SegmentEvent } from './segment-events.js';
 
 type ReadingOptions = Pick<ResolvedOptions, 'windowBytes' | 'maxReadEntries' | 'maxSpanEntries'>;
 
@@ -54,8 +55,8 @@ export class Reading {
     if (this.out?.from === undefined) this.out = undefined;
   }
 
-  /** Returns the next read request for the source segment, or undefined if none is due. `settled` is the cursor position. */
-  next(settled: SourcePosition | undefined, nowMs: number): ReadRequest | undefined {
+  /** Returns the next read request for the source segment, or undefined if none is due. See `Cursor.readFrom`. */
+  next(readFrom: SourcePosition | undefined, nowMs: number): ReadRequest | undefined {
     this.measure(nowMs);
     if (this.out !== undefined || (this.retryAtMs !== undefined && this.retryAtMs > nowMs)) return undefined;
     const { wanted, window, limitBytes } = this;
@@ -70,7 +71,13 @@ export class Reading {
     if (bytes < limitBytes / 8 && window.unsettledEntries > 0) return undefined;
     const fitting = Math.max(1, Math.floor(bytes / RECORD_BYTES));
     const room = Math.min(maxReadEntries, maxSpanEntries - window.size, fitting);
-    return room < 1 ? undefined : this.issue(undefined, window.last?.position ?? settled, room, bytes);
+    const last = window.last?.position;
+    return room < 1 ? undefined : this.issue(undefined, hasReached(last, readFrom) ? last : readFrom, room, bytes);
+  }
+
+  /** True if this read is outstanding, and asks for entries that were never read. */
+  isForNew(readId: number): boolean {
+    return this.out?.readId === readId && this.out.from === undefined;
   }
 
   private get usedBytes(): number {
@@ -112,9 +119,7 @@ export class Reading {
    * a re-read shows that the source has deleted an entry, reports that entry to the `lose` callback.
    */
   arrived(
-    readId: number,
-    entries: readonly StoredEntry[],
-    ended: boolean,
+    { readId, entries, ended, gap }: Extract<SegmentEvent, { type: 'read' }>,
     retryAt: (failures: number) => number,
     lose: (record: EntryRecord) => void,
   ): readonly StoredEntry[] {
@@ -125,9 +130,13 @@ export class Reading {
     if (from !== undefined) {
       this.wanted = undefined;
       if (from < this.window.start || this.restore(from, entries)) return [];
-      const gone = this.goneFrom(from, entries[0]?.position, ended);
+      const gone = this.goneFrom(from, entries[0]?.position, ended, gap?.upTo);
       for (const record of gone) lose(record);
       if (gone.length > 0) return [];
+      if (gap !== undefined) {
+        this.wanted = { index: from, after: gap.upTo };
+        return [];
+      }
       this.retryReason = 'the source no longer returns an entry that it returned before';
       this.retryAtMs = retryAt(this.failures++);
       return [];
@@ -149,12 +158,17 @@ export class Reading {
     return window.at(from).bytes !== undefined || !window.at(from).needsPlan;
   }
 
-  private goneFrom(from: number, next: SourcePosition | undefined, ended: boolean): EntryRecord[] {
+  private goneFrom(
+    from: number,
+    next: SourcePosition | undefined,
+    ended: boolean,
+    deletedUpTo: SourcePosition | undefined,
+  ): EntryRecord[] {
     const gone: EntryRecord[] = [];
-    if (next === undefined && !ended) return gone;
     for (let index = from; index < this.window.end; index++) {
       const record = this.window.at(index);
-      if (next !== undefined && comparePositions(record.position, next) >= 0) break;
+      const isBefore = next === undefined ? ended : comparePositions(record.position, next) < 0;
+      if (!isBefore && !hasReached(deletedUpTo, record.position)) break;
       if (record.needsPlan && record.bytes === undefined) gone.push(record);
     }
     return gone;

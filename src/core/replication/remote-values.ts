@@ -20,7 +20,7 @@ export interface RemoteSupport {
   /**
    * How duplicates are avoided. `window`: the remote keeps dedup state for each segment, and drops duplicates itself. `readBack`:
    * the remote does not deduplicate, so the replicator first reads the tail of the remote segment to find the entries that are
-   * already replicated. See R15 (read-back).
+   * already replicated.
    */
   readonly dedup: 'window' | 'readBack';
   /**
@@ -30,7 +30,7 @@ export interface RemoteSupport {
   readonly failStop: boolean;
 }
 
-/** A copy of a source entry for one remote segment, or a batch with some of the entry's messages, see R11 (parts). */
+/** A copy of a source entry for one remote segment, or a batch with some of the entry's messages. */
 export interface Send extends Offer {
   readonly buffers: EntryBuffers;
 }
@@ -68,14 +68,14 @@ export type SendResult =
   | Reasoned<'sealed'>
   /** The remote may have stored the entry: it did not answer in time, or the connection was lost. */
   | Reasoned<'ambiguous'>
-  /** The remote will never store this entry, because of its content or its size. */
+  /** The remote refuses this entry, because of its content or its size. The replicator holds it, and tries again later. */
   | Reasoned<'rejected' | 'tooLarge'>
   | RemoteFailure;
 
 /** The result of looking up the remote's version of a source schema. */
 export type SchemaTranslation =
   | { readonly type: 'translated'; readonly version: Uint8Array }
-  /** The remote cannot accept this schema. The entry then blocks its segment until an operator acts. */
+  /** The remote cannot accept this schema. The entry then blocks its segment, and the replicator asks again later. */
   | { readonly type: 'incompatible'; readonly reason: string }
   /** The schema lookup failed temporarily. The entry waits while the replicator retries. */
   | { readonly type: 'unknown'; readonly reason: string };

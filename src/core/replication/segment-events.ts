@@ -1,10 +1,13 @@
 /** What goes into and comes out of the state machine that replicates a segment: options, events, effects and reports. */
+
 import type { Codecs, DecodeLimits, SourcePosition } from '../entry/index.js';
+import type { HashRange } from '../ring/index.js';
 import type { SourceSegment } from '../routing/index.js';
 import type { HoldReason, ReplicatorCounters } from './counters.js';
 import type { CursorRecord } from './cursor-record.js';
 import type { Failure } from './failures.js';
 import type { FoundCopy } from './found.js';
+import type { LossNotice, SourceLoss } from './losses.js';
 import type {
   RemoteSupport,
   RemoteTopicLayout,
@@ -33,14 +36,25 @@ export interface SegmentOptions {
    * compressed only if it would otherwise exceed the remote's size limit.
    */
   readonly keepCodec?: boolean | undefined;
+  /** The names with which a producer can list the remote among the clusters of a message. Default: the name of the remote. */
+  readonly remoteNames?: readonly string[] | undefined;
   readonly limits?: DecodeLimits | undefined;
-  /** If true, each entry gets the schema version that the remote uses for its schema; default false. */
+  /**
+   * If true, each entry gets the schema version that the remote uses for its schema. A replicator's default is
+   * true if it has the port `schemas`, otherwise false.
+   */
   readonly translateSchemas?: boolean | undefined;
   /**
    * The maximum bytes of unsettled entries buffered in memory; default 64 MiB. The buffer grows beyond 8 MiB only if the remote's
    * latency would otherwise limit throughput. A single entry larger than the limit is still replicated.
    */
   readonly windowBytes?: number | undefined;
+  /**
+   * One permit of the re-batching limit covers several small batches, up to this number of bytes. Each permit costs a turn of the
+   * event loop, so a busy process would otherwise re-batch only a few entries per second. The default of `createReplicator` is
+   * 64 KiB, or what the limit allows in 100 ms if that is less. Otherwise each batch needs a permit of its own.
+   */
+  readonly permitBytes?: number | undefined;
   /** The maximum number of entries per read from the source segment; default 500. */
   readonly maxReadEntries?: number | undefined;
   /** The cursor is stored each time that it has passed this number of entries; default 1,000. See also `cursorDelayMs`. */
@@ -58,6 +72,11 @@ export interface SegmentOptions {
    * at this limit, the replicator stops waiting for its missing chunks.
    */
   readonly maxSpanEntries?: number | undefined;
+  /**
+   * Only for remotes that are read back. If set, a producer opens at its first entry, and closes after it has been quiet for this
+   * time, in milliseconds. `createReplicator` uses it only if the pin has `release`, with a default of 5 minutes.
+   */
+  readonly restMs?: number | undefined;
 }
 
 export const DEFAULT_SEGMENT_OPTIONS = Object.freeze({
@@ -84,6 +103,8 @@ export interface SegmentReplicatorStart {
   readonly options: SegmentOptions;
   /** The source segment's cursor record, with `session` set to the session of this process. */
   readonly record: CursorRecord;
+  /** If true, cursor records get the field `caughtUpAtMs`. */
+  readonly notesCatchUp?: boolean;
   /** These counters are shared by all segments of a replicator. */
   readonly counters: ReplicatorCounters;
 }
@@ -111,8 +132,14 @@ export type SegmentEvent =
   /**
    * Starts replication of a source segment once its parent segments are drained. `acknowledged` is the position of the
    * replicator's subscription on the source. `isRebuilt` is true if the source topic was recreated since the last cursor write.
+   * `onlyMarkers` is true if the subscription has passed nothing but markers after the cursor.
    */
-  | { readonly type: 'start'; readonly acknowledged?: SourcePosition | undefined; readonly isRebuilt?: boolean }
+  | {
+      readonly type: 'start';
+      readonly acknowledged?: SourcePosition | undefined;
+      readonly isRebuilt?: boolean;
+      readonly onlyMarkers?: boolean;
+    }
   /** The replicator's subscription on the source has advanced to this position, possibly through an operator or TTL expiry. */
   | { readonly type: 'acknowledged'; readonly position: SourcePosition }
   | { readonly type: 'layout'; readonly layout: RemoteTopicLayout }
@@ -121,6 +148,8 @@ export type SegmentEvent =
       readonly readId: number;
       readonly entries: readonly StoredEntry[];
       readonly ended: boolean;
+      /** The source has no entries up to this position any more. `loss` is present if it may have had some. */
+      readonly gap?: { readonly upTo: SourcePosition; readonly loss?: SourceLoss | undefined } | undefined;
     }
   | { readonly type: 'readFailed'; readonly readId: number; readonly reason: string }
   | {
@@ -137,18 +166,34 @@ export type SegmentEvent =
       readonly copies?: readonly FoundCopy[] | undefined;
       readonly end?: SourcePosition | undefined;
     }
+  /**
+   * Reports a piece of a long read-back ahead of `opened` (with `laneId`) or of `recovered` (without it), so that no step handles
+   * all copies at once. The chunks of a sealed segment must come with `recovered`, which shows whether their message is complete.
+   */
+  | {
+      readonly type: 'found';
+      readonly segmentId: number;
+      readonly laneId?: number | undefined;
+      readonly copies: readonly FoundCopy[];
+      readonly lastPosition: SourcePosition;
+    }
+  /** Answers an effect `open` with `unlessEmpty`: the remote segment has no entry, and no producer was opened. */
+  | { readonly type: 'empty'; readonly laneId: number }
   | { readonly type: 'openFailed'; readonly laneId: number; readonly failure: Failure | LaneStop }
   | { readonly type: 'result'; readonly laneId: number; readonly result: SendResult }
   | { readonly type: 'recovered'; readonly segmentId: number; readonly recovery: Recovery }
   /**
    * Reports the last position of a remote segment (`at`). That position becomes the checkpoint once the cursor has reached the
-   * current end of the source segment (`until`). The runtime must fetch the remote position first.
+   * current end of the source segment (`until`). The runtime must fetch the remote position first. With the option `restMs`,
+   * `until` is needed only together with `isSearched`.
    */
   | {
       readonly type: 'end';
       readonly segmentId: number;
       readonly at: SourcePosition;
       readonly until?: SourcePosition | undefined;
+      /** If true, the runtime has read the segment up to `at` and keeps the copies. `until` is the last entry with a copy. */
+      readonly isSearched?: true;
     }
   | { readonly type: 'granted' }
   | { readonly type: 'written' }
@@ -161,6 +206,14 @@ export type SegmentEvent =
   /** Shut down gracefully: stop sending, wait for in-flight sends, and persist the cursor. */
   | { readonly type: 'stop' }
   | { readonly type: 'wake' };
+
+/** A remote segment whose end the runtime should report regularly. */
+export interface FollowedSegment {
+  readonly segmentId: number;
+  readonly checkpoint: SourcePosition | undefined;
+  /** True if copies may be unknown and no producer can be opened now. The runtime then searches the segment up to its end. */
+  readonly mustSearch: boolean;
+}
 
 /** Why a lane cannot continue: its pin was lost, which needs an operator, or another process took over the source segment. */
 export interface LaneStop {
@@ -186,12 +239,22 @@ export type SegmentEffect =
       readonly laneId: number;
       readonly segmentId: number;
       readonly checkpoint: SourcePosition | undefined;
+      /** If true, the replicator knows all its copies in this segment. The runtime only has to find the end of the segment. */
+      readonly knowsCopies?: true;
+      /** If true, no entry waits for the producer. If the segment has no entry either, the runtime responds with `empty`. */
+      readonly unlessEmpty?: true;
     }
   | { readonly type: 'close'; readonly laneId: number }
   /** Send an entry to the remote. The runtime responds with one `result` event. */
   | { readonly type: 'send'; readonly laneId: number; readonly send: Send }
   /** Find out which source entries a sealed remote segment has stored. The runtime responds with a `recovered` event. */
-  | { readonly type: 'recover'; readonly segmentId: number; readonly checkpoint: SourcePosition | undefined }
+  | {
+      readonly type: 'recover';
+      readonly segmentId: number;
+      readonly checkpoint: SourcePosition | undefined;
+      /** See the effect `open`. */
+      readonly knowsCopies?: true;
+    }
   /** Request a rate limiter permit to open a batch of this size. The runtime responds with a `granted` event. */
   | { readonly type: 'acquire'; readonly bytes: number }
   | { readonly type: 'release' }
@@ -219,8 +282,17 @@ export type SegmentNotice =
     }
   | { readonly type: 'skipped'; readonly position: SourcePosition; readonly reason: 'operator' }
   | { readonly type: 'stoppedBy'; readonly reason: StopReason; readonly message: string }
-  /** The source has deleted entries before they were replicated: those after `from`, up to and including `to`. */
-  | { readonly type: 'lostAtSource'; readonly from: SourcePosition | undefined; readonly to: SourcePosition }
+  | LossNotice
+  /**
+   * The first entry of the segment whose key has a `hash` outside its `range`. It is replicated, but may reach the wrong remote
+   * segment, and its key may lose its order. Either a producer has chosen the wrong segment, or the source lacks `segmentHash`.
+   */
+  | {
+      readonly type: 'keyOutsideRange';
+      readonly position: SourcePosition;
+      readonly hash: number;
+      readonly range: HashRange;
+    }
   | { readonly type: 'chunksGivenUp'; readonly uuid: string; readonly position: SourcePosition };
 
 /** The reason why a segment does not make progress at the moment. */
@@ -259,6 +331,8 @@ export interface SegmentReport {
   readonly unsettledSinceMs?: number;
   readonly held?: { readonly position: SourcePosition; readonly reason: HoldReason; readonly message: string };
   readonly lanes: readonly LaneReport[];
+  /** See `CursorRecord.losses`. */
+  readonly losses?: readonly SourceLoss[];
 }
 
 /** The state of the send queue to one remote segment. */

@@ -1,12 +1,15 @@
 import { comparePositions, isSameEntry } from '../dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../entry/index.js';
 import { Chunking } from './chunking.js';
-import type { EntryRecord } from './entry-record.js';
+import { hasReached, isRemoteReplaced } from './cursor.js';
+import type { EntryRecord, Hold } from './entry-record.js';
 import { Lanes } from './lanes.js';
+import { countLoss, type SourceLoss } from './losses.js';
 import { Planner } from './planner.js';
 import { Reading } from './reading.js';
 import type { RemoteTopicLayout } from './remote-values.js';
 import type {
+  FollowedSegment,
   SegmentEffect,
   SegmentEvent,
   SegmentReplicatorStart,
@@ -29,12 +32,16 @@ export class SegmentReplicator {
   private readonly planner: Planner;
   private readonly reading: Reading;
   private hasNews = false;
+  /** True once a read has returned. Before that, an empty window does not mean that all entries are replicated. */
+  private hasRead = false;
   private waitingFor: SegmentWait = { for: 'parents' };
   private remote: RemoteTopicLayout | undefined;
   /** The highest position of this source segment that a previous process may have sent to the remote. */
   private copiesUpTo: SourcePosition | undefined;
   private sealedUpTo: SourcePosition | undefined;
   private wakeAtMs: number | undefined;
+  /** True while the cursor record says, or is about to say, that a successor has nothing to read back. */
+  private isClear = false;
 
   constructor(start: SegmentReplicatorStart) {
     const state = new SegmentState(start);
@@ -53,6 +60,11 @@ export class SegmentReplicator {
   /** True if the state machine has ended. It then ignores all events. */
   get isAtRest(): boolean {
     return this.state.phase === 'drained' || this.state.phase === 'stopped' || this.state.phase === 'failed';
+  }
+
+  /** The position of the last entry that was read, unless all such entries are settled. */
+  get lastUnsettled(): SourcePosition | undefined {
+    return this.state.window.unsettledEntries > 0 ? this.state.window.last?.position : undefined;
   }
 
   /** Handles an event and returns its effects. `nowMs` comes from `Clock.now`, `timeOfDayMs` from `Clock.timeOfDay`. */
@@ -82,15 +94,20 @@ export class SegmentReplicator {
     return effects;
   }
 
+  /** The number of entries that this instance has read, and that the cursor has passed. */
+  get passedEntries(): number {
+    return this.state.window.start;
+  }
+
   report(): SegmentReport {
     const { window, cursor } = this.state;
     const first = this.firstHeld();
-    const hold = first?.held;
+    const hold = first?.held ?? (first && this.state.retried.get(first));
     const unsettledSinceMs = window.size === 0 ? undefined : window.at(window.start).entry?.publishedAtMs;
     return {
       segmentId: this.state.start.source.segmentId,
       state: this.state.phase === 'stopping' ? 'running' : this.state.phase === 'failed' ? 'stopped' : this.state.phase,
-      waitingFor: this.reportedWait(),
+      waitingFor: this.reportedWait(hold),
       ...(cursor.settled === undefined ? {} : { settled: cursor.settled }),
       unsettledEntries: window.unsettledEntries,
       unsettledBytes: window.unsettledBytes,
@@ -100,7 +117,13 @@ export class SegmentReplicator {
         ? {}
         : { held: { position: first.position, reason: hold.reason, message: hold.message } }),
       lanes: Array.from(this.lanes.all(), (lane) => lane.report()),
+      ...(cursor.losses === undefined ? {} : { losses: cursor.losses }),
     };
+  }
+
+  /** @internal Returns the active remote segments whose checkpoints the event `end` can advance now. */
+  followed(): readonly FollowedSegment[] {
+    return this.state.phase === 'running' ? this.lanes.followed() : [];
   }
 
   private take(event: SegmentEvent): void {
@@ -117,6 +140,11 @@ export class SegmentReplicator {
         return this.reading.failed(event.readId, event.reason, this.state.retryAt);
       case 'opened':
         return this.takeOpened(event);
+      case 'found':
+        this.copiesUpTo = later(this.copiesUpTo, event.lastPosition);
+        return this.lanes.found(event);
+      case 'empty':
+        return this.lanes.empty(event.laneId);
       case 'openFailed':
         return this.lanes.openFailed(event.laneId, event.failure);
       case 'result':
@@ -128,7 +156,7 @@ export class SegmentReplicator {
         if (event.recovery.type === 'copies') this.copiesUpTo = later(this.copiesUpTo, event.recovery.lastPosition);
         return this.lanes.recoveredWith(event.segmentId, event.recovery);
       case 'end':
-        return this.lanes.endsAt(event.segmentId, event.at, event.until);
+        return this.lanes.endsAt(event);
       case 'granted':
         return this.planner.granted();
       case 'written':
@@ -150,6 +178,7 @@ export class SegmentReplicator {
         this.state.isPaused = false;
         return this.lanes.pumpAll();
       case 'stop':
+        if (this.state.start.notesCatchUp && this.hasRead) this.state.cursor.writeSoon();
         this.state.phase = this.state.phase === 'waiting' ? 'stopped' : 'stopping';
         if (this.isAtRest) this.state.emit({ type: 'stopped' });
         return this.planner.release();
@@ -159,7 +188,7 @@ export class SegmentReplicator {
     }
   }
 
-  private begin({ acknowledged, isRebuilt = false }: Extract<SegmentEvent, { type: 'start' }>): void {
+  private begin({ acknowledged, isRebuilt = false, onlyMarkers }: Extract<SegmentEvent, { type: 'start' }>): void {
     if (this.state.phase !== 'waiting') return;
     if (isRebuilt && !this.state.isReadBack) {
       const message =
@@ -169,14 +198,16 @@ export class SegmentReplicator {
     if (isRebuilt) this.state.cursor.restart();
     this.state.phase = 'running';
     // Persist this process's session number now, so that the cursor store rejects writes from the segment's previous owners.
-    this.state.cursor.hurry();
+    this.state.cursor.writeSoon();
     const { settled } = this.state.cursor;
     const order =
       acknowledged === undefined || settled === undefined ? undefined : comparePositions(acknowledged, settled);
     // Acknowledge the cursor position to the source again, in case the previous acknowledgement was lost.
     if (settled !== undefined && order !== 0 && order !== 1)
       this.state.emit({ type: 'acknowledge', position: settled });
-    if (acknowledged === undefined || (order !== undefined && order <= 0)) return;
+    if (acknowledged === undefined || hasReached(this.state.cursor.readFrom, acknowledged)) return;
+    if (onlyMarkers === true) return this.passMarkers(acknowledged);
+    this.state.cursor.omit(acknowledged);
     this.state.cursor.advance(acknowledged, 1, this.state.nowMs);
     if (this.state.start.record.session <= 1) return;
     // The source has deleted entries before they were replicated, because of a TTL or an eviction.
@@ -215,33 +246,44 @@ export class SegmentReplicator {
   private passMarkers(position: SourcePosition): void {
     const { cursor, start, nowMs } = this.state;
     // Never move a legacy segment's cursor onto a marker. The check for a recreated topic needs a readable entry at the cursor.
-    const isAfter = cursor.settled === undefined || comparePositions(position, cursor.settled) > 0;
-    if (start.source.legacy || !isAfter) return;
+    if (start.source.legacy) return cursor.passEmpty(position);
+    if (hasReached(cursor.settled, position)) return;
     cursor.advance(position, 1, nowMs);
     // Persist the cursor now. Otherwise, a restarted replicator would mistake the skipped markers for lost entries.
-    cursor.hurry();
+    cursor.writeSoon();
     if (this.state.isReadBack) this.moveCheckpoints(position);
   }
 
   private takeLayout(layout: RemoteTopicLayout): void {
     const isNewer = this.remote === undefined || layout.epoch > this.remote.epoch;
+    const { record } = this.state.start;
+    // The copies before the cursor were deleted with the remote topic.
+    if (this.remote === undefined && isRemoteReplaced(layout, record)) this.state.cursor.omit(record.settled);
     this.remote = layout;
     this.lanes.setLayout(layout);
     if (isNewer) for (const record of this.state.held) this.state.release(record);
   }
 
-  private takeRead({ readId, entries, ended }: Extract<SegmentEvent, { type: 'read' }>): void {
-    const own = this.reading.arrived(readId, entries, ended, this.state.retryAt, (record) => this.lose(record));
-    const { settled } = this.state.cursor;
+  private takeRead(read: Extract<SegmentEvent, { type: 'read' }>): void {
+    const { cursor, window } = this.state;
+    if (read.gap !== undefined && this.reading.isForNew(read.readId)) this.passGap(read.gap.upTo, read.gap.loss);
+    const own = this.reading.arrived(read, this.state.retryAt, (record) => this.lose(record));
+    this.hasRead = true;
+    const { readFrom } = cursor;
+    let passed: SourcePosition | undefined;
     for (const { position, bytes } of own) {
-      if (settled !== undefined && comparePositions(position, settled) <= 0) {
-        // The source deleted this entry while the read was in flight, and the cursor has already moved past it.
-        this.reportLoss(undefined, position);
-        continue;
-      }
-      this.state.window.add(position, bytes);
-      if (this.state.isReadBack) for (const lane of this.lanes.all()) lane.recognize(position);
+      if (hasReached(readFrom, position)) passed = position;
+      else window.add(position, bytes);
     }
+    // The source deleted these entries while the read was in flight, and the cursor has already moved past them.
+    if (passed !== undefined) this.reportLoss(undefined, passed);
+  }
+
+  /** Continues after a range in which the source has no entries any more. */
+  private passGap(upTo: SourcePosition, loss: SourceLoss | undefined): void {
+    if (loss !== undefined) this.state.passedOver();
+    if (loss !== undefined) this.record(loss);
+    this.state.cursor.passEmpty(upTo);
   }
 
   /** The source has deleted an entry that had to be read again. Its messages are lost unless another process sent them. */
@@ -252,8 +294,12 @@ export class SegmentReplicator {
   }
 
   private reportLoss(from: SourcePosition | undefined, to: SourcePosition): void {
-    this.state.start.counters.lostAtSource++;
-    this.state.notice({ type: 'lostAtSource', from, to });
+    this.record({ certainty: 'certain', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to });
+  }
+
+  private record(loss: SourceLoss): void {
+    this.state.cursor.lose(loss);
+    this.state.notice(countLoss(this.state.start.counters, loss));
   }
 
   private takeOpened(event: Extract<SegmentEvent, { type: 'opened' }>): void {
@@ -261,7 +307,7 @@ export class SegmentReplicator {
     const known = later(event.watermark, this.sealedUpTo);
     if (known !== undefined && (lastPosition === undefined || comparePositions(whole(known), lastPosition) > 0)) {
       const last = lastPosition === undefined ? 'nothing' : `up to ${formatSourcePosition(lastPosition)}`;
-      // Stop, because the source was rebuilt and the remote would take its new entries for duplicates, see R12c (rebuilt source).
+      // Stop, because the source was rebuilt and the remote would take its new entries for duplicates.
       const message = `the remote has ${formatSourcePosition(known)}, but the source has written ${last}`;
       return this.state.stop('sourceWentBackwards', message);
     }
@@ -275,7 +321,7 @@ export class SegmentReplicator {
   private takeWritten(): void {
     const record = this.state.cursor.written();
     if (record === undefined) return;
-    this.lanes.named(record.checkpoints.keys());
+    this.lanes.checkpointsWritten(record);
     if (record.settled !== undefined) this.state.emit({ type: 'acknowledge', position: record.settled });
     for (const held of this.state.held) if (this.state.cursor.isSkipped(held.position)) this.state.release(held);
     if (!record.drained) return;
@@ -285,17 +331,17 @@ export class SegmentReplicator {
   }
 
   private takeSkip(position: SourcePosition): void {
-    const isHeld = [...this.state.held].some((record) => isSameEntry(record.position, position));
+    const isHeld = this.allHeld().some((record) => isSameEntry(record.position, position));
     if (isHeld) this.state.cursor.skip(position);
   }
 
   /** Runs the read, send and cursor-write steps in a loop until none of them can make progress. */
   private advance(): void {
-    do this.goOn();
-    while (this.state.isAgain && !this.isAtRest);
+    do this.runOnce();
+    while (this.state.needsAnotherRun && !this.isAtRest);
   }
 
-  private goOn(): void {
+  private runOnce(): void {
     if (this.state.phase === 'running' && !this.state.isPaused) {
       this.expire();
       this.openForReadBack();
@@ -334,13 +380,9 @@ export class SegmentReplicator {
     return atMs === undefined ? Number.POSITIVE_INFINITY : atMs + ttlMs + 1 - this.state.timeOfDayMs;
   }
 
-  /**
-   * If the remote does not deduplicate, opens lanes even when they have nothing to send. Opening a lane records a checkpoint.
-   * Without that checkpoint, the pin could not advance, and the remote segment could never delete old entries.
-   */
   private openForReadBack(): void {
     if (!this.state.isReadBack || this.remote === undefined) return;
-    for (const segment of this.remote.active) if (this.lanes.touchesSource(segment)) this.lanes.ready(segment);
+    for (const segment of this.remote.active) if (this.lanes.touchesSource(segment)) this.lanes.prepare(segment);
   }
 
   private moveCursor(): void {
@@ -360,8 +402,8 @@ export class SegmentReplicator {
   }
 
   /**
-   * True if previous processes are fenced: this process has the exclusive producer on every remote segment that it may send to,
-   * see R14 (one producer). A previous process then cannot deliver an entry that this process has skipped.
+   * True if previous processes are fenced: this process has the exclusive producer on every remote segment that it may send to.
+   * A previous process then cannot deliver an entry that this process has skipped.
    */
   private isFenced(): boolean {
     const { remote, lanes } = this;
@@ -369,7 +411,7 @@ export class SegmentReplicator {
     const first = remote.active.find((segment) => {
       if (!lanes.touchesSource(segment)) return false;
       const lane = lanes.ready(segment);
-      return lane === undefined || (lane.doubt && lane.state !== 'open');
+      return lane === undefined || (lane.hasUnknownOutcome && lane.state !== 'open');
     });
     if (first === undefined) return true;
     this.waitingFor = { for: 'remoteSegment', segmentId: first.segmentId, reason: lanes.reason(first) };
@@ -392,25 +434,32 @@ export class SegmentReplicator {
   }
 
   private read(): void {
-    const request = this.reading.next(this.state.cursor.settled, this.state.nowMs);
+    const request = this.reading.next(this.state.cursor.readFrom, this.state.nowMs);
     if (request !== undefined) this.state.emit({ type: 'read', ...request });
   }
 
   private write(): void {
-    if (this.state.phase === 'stopping' && !this.state.cursor.isClean) this.state.cursor.hurry();
+    const { start, phase, window, isPaused, cursor } = this.state;
+    const { isClear } = this.lanes;
+    if ((isClear && !this.isClear) || (phase === 'stopping' && !cursor.isClean)) cursor.writeSoon();
+    this.isClear = isClear;
+    const isWaiting = window.size === 0 && !isPaused && this.hasRead && this.reading.retryReason === undefined;
+    if (start.notesCatchUp && isWaiting) cursor.caughtUpAtMs = Math.floor(this.state.timeOfDayMs);
     const record = this.state.cursor.due(this.state.nowMs, this.lanes);
     if (record !== undefined) this.state.emit({ type: 'write', record });
   }
 
   private setTimer(): void {
-    this.state.isAgain = false;
+    this.state.needsAnotherRun = false;
     let next = earlier(this.lanes.due(), this.state.cursor.nextAtMs);
     // Schedule a read retry only while reading is allowed. Otherwise, the overdue timer would fire in a busy loop.
     if (this.mayRead) next = earlier(next, this.reading.retryAtMs);
     next = earlier(next, this.planner.due());
     if (!this.chunking.isEmpty) next = earlier(next, this.chunking.due());
     if (this.state.held.size > 0) next = earlier(next, this.heldUntil());
+    next = earlier(next, this.state.retryHeld());
     next = earlier(next, this.nextExpiryMs());
+    next = earlier(next, this.lanes.restQuiet());
     if (next === undefined || (this.wakeAtMs !== undefined && this.wakeAtMs <= next)) return;
     this.wakeAtMs = next;
     this.state.emit({ type: 'wake', atMs: next });
@@ -434,17 +483,23 @@ export class SegmentReplicator {
     return waitMs > 0 && waitMs < Number.POSITIVE_INFINITY ? this.state.nowMs + waitMs : undefined;
   }
 
+  private allHeld(): readonly EntryRecord[] {
+    return [...this.state.held, ...this.state.retried.keys()];
+  }
+
   private firstHeld(): EntryRecord | undefined {
     let first: EntryRecord | undefined;
-    for (const record of this.state.held) if (first === undefined || record.index < first.index) first = record;
+    for (const record of this.allHeld()) if (first === undefined || record.index < first.index) first = record;
     return first;
   }
 
-  private reportedWait(): SegmentWait {
+  private reportedWait(hold: Hold | undefined): SegmentWait {
     if (this.state.phase === 'drained' || this.state.phase === 'stopped') return { for: 'nothing' };
     if (this.state.phase === 'waiting') return { for: 'parents' };
     if (this.state.stopReason !== undefined) return { for: 'operator', ...this.state.stopReason };
     if (this.state.isPaused) return { for: 'operator', reason: 'paused', message: 'paused by an operator' };
+    if (hold !== undefined && this.state.retried.size > 0)
+      return { for: 'operator', reason: 'held', message: hold.message };
     const { waitingFor, reading } = this;
     if (waitingFor.for !== 'entries') return waitingFor;
     if (reading.retryReason !== undefined) return { for: 'source', reason: reading.retryReason };

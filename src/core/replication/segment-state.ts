@@ -1,10 +1,11 @@
+import { backoffMs } from '../backoff.js';
 import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
 import { count, type HoldReason } from './counters.js';
 import { Cursor } from './cursor.js';
-import type { EntryRecord, LaneSend } from './entry-record.js';
+import type { EntryRecord, Hold, LaneSend } from './entry-record.js';
 import { EntryWindow } from './entry-window.js';
-import { Found } from './found.js';
+import { KnownCopies } from './found.js';
 import {
   DEFAULT_SEGMENT_OPTIONS,
   type ResolvedOptions,
@@ -25,14 +26,19 @@ export type Phase = 'waiting' | 'running' | 'stopping' | 'drained' | 'stopped' |
 
 export const NO_SENDS: LaneSend[] = [];
 
+/** The reasons for holding an entry that end when a setting of the remote changes. */
+const REFUSALS: ReadonlySet<HoldReason> = new Set(['rejected', 'tooLarge', 'incompatibleSchema']);
+
 /** The state that the components of a `SegmentReplicator` share. Each of them can change it. */
 export class SegmentState {
   readonly options: ResolvedOptions;
   readonly window = new EntryWindow();
-  readonly found = new Found();
+  readonly found = new KnownCopies();
   readonly cursor: Cursor;
   /** Entries that cannot be sent and block the segment. */
   readonly held = new Set<EntryRecord>();
+  /** Refused entries that are being tried again. They are reported as held until the remote has stored them. */
+  readonly retried = new Map<EntryRecord, Hold>();
   effects: SegmentEffect[] = [];
   /** The time of the current event in milliseconds, from `Clock.now`. Used for timeouts and backoff. */
   nowMs = 0;
@@ -42,7 +48,7 @@ export class SegmentState {
   isPaused = false;
   stopReason: { readonly reason: StopReason; readonly message: string } | undefined;
   /** True if the replicator must run its loop again, because a state change may have unblocked waiting entries. */
-  isAgain = false;
+  needsAnotherRun = false;
   /** The index of the next source entry to route to remote segments. */
   planFrom = 0;
   /** True if a previous process may still send an entry that this process has skipped. */
@@ -59,6 +65,11 @@ export class SegmentState {
     return this.start.supports.dedup === 'readBack';
   }
 
+  /** True if lanes open at their first entry, and close when they are quiet. */
+  get mayRest(): boolean {
+    return this.isReadBack && this.options.restMs !== undefined;
+  }
+
   get maySend(): boolean {
     return !this.isPaused && this.phase === 'running';
   }
@@ -73,8 +84,8 @@ export class SegmentState {
 
   /** Returns the time of the next attempt after a number of failures in a row. */
   readonly retryAt = (failures: number): number => {
-    const { retryInitialMs, retryMaxMs } = this.options;
-    return this.nowMs + Math.min(retryMaxMs, retryInitialMs * 2 ** failures);
+    const { retryInitialMs: initialMs, retryMaxMs: maxMs } = this.options;
+    return this.nowMs + backoffMs({ initialMs, maxMs }, failures);
   };
 
   /** The position of the source entry that comes before this one; undefined if there is none. */
@@ -89,7 +100,7 @@ export class SegmentState {
 
   settle(record: EntryRecord): void {
     if (record.settled) return;
-    this.isAgain = true;
+    this.needsAnotherRun = true;
     if (record.rebatched) this.start.counters.rebatchedEntries++;
     record.sends = NO_SENDS;
     this.window.settle(record);
@@ -98,16 +109,17 @@ export class SegmentState {
   /** Marks an entry to be routed to remote segments again. */
   needPlan(record: EntryRecord): void {
     if (record.settled) return;
-    this.isAgain = true;
+    this.needsAnotherRun = true;
     record.needsPlan = true;
     this.planFrom = Math.min(this.planFrom, record.index);
   }
 
-  /** Notes that an entry cannot be sent. It blocks its segment until an operator acts. */
+  /** Notes that an entry cannot be sent. It blocks its segment until the cause is gone or an operator skips it. */
   hold(record: EntryRecord, reason: HoldReason, message: string): void {
-    record.held = { reason, message };
+    const retryAtMs = REFUSALS.has(reason) ? this.nowMs + this.options.retryMaxMs : undefined;
+    record.held = { reason, message, retryAtMs };
     this.held.add(record);
-    count(this.start.counters.held, reason);
+    if (!this.retried.delete(record)) count(this.start.counters.held, reason);
     if (record.reportedHold === reason) return;
     record.reportedHold = reason;
     this.notice({ type: 'held', position: record.position, reason, message });
@@ -118,6 +130,25 @@ export class SegmentState {
     record.held = undefined;
     this.held.delete(record);
     this.needPlan(record);
+  }
+
+  /** Tries the refused entries again that are due. Returns the time at which the next one is due. */
+  retryHeld(): number | undefined {
+    for (const record of this.retried.keys()) {
+      if (!record.needsPlan && record.sends.length === 0) this.retried.delete(record);
+    }
+    if (!this.maySend) return undefined;
+    let next: number | undefined;
+    for (const record of this.held) {
+      const { held } = record;
+      if (held?.retryAtMs === undefined) continue;
+      if (held.retryAtMs > this.nowMs) next = Math.min(next ?? held.retryAtMs, held.retryAtMs);
+      else {
+        this.retried.set(record, held);
+        this.release(record);
+      }
+    }
+    return next;
   }
 
   /** Removes a completed or cancelled send from its entry's list of pending sends. */

@@ -1,9 +1,9 @@
 /** The reasons why a segment stops until an operator acts, and what the operator can do. */
 export const STOP_REASONS = Object.freeze({
-  held: 'An entry can be neither sent nor opened. Inspect it, then skip it or make the layouts equal. When its TTL ends, it is skipped.',
+  held: 'An entry can be neither sent nor opened. If the remote refuses it, remove the cause: the replicator retries by itself. Otherwise make the layouts equal, or skip it. When its TTL ends, it is skipped.',
   fenced: 'A later session of another process has written the cursor of this segment. Stop one of the two processes.',
   pinLost:
-    'The last sends cannot be read back, because a TTL, a quota or an operator moved the pin on the remote. Compare the topics, then remove the checkpoint to continue; that may create duplicates.',
+    'The last sends cannot be read back, because a TTL, a quota or an operator moved the pin, and the remote has deleted them. Compare the topics, then remove the checkpoint to continue; that may create duplicates.',
   unauthorized:
     'The remote refuses the credentials. Grant the rights or renew the secret. The replicator retries by itself.',
   unsupported:

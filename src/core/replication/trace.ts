@@ -5,6 +5,7 @@
 import { type Entry, parseEntry, type SourcePosition } from '../entry/index.js';
 import { shapeOf, shapeText } from '../layout/index.js';
 import { FULL_RANGE, hashKey } from '../ring/index.js';
+import type { FoundCopy } from './found.js';
 import type { RemoteTopicLayout } from './remote-values.js';
 import type { Recovery, SegmentEffect, SegmentEvent, SegmentReplicatorStart } from './segment-events.js';
 import {
@@ -36,6 +37,8 @@ const ANSWERS = ['reads', 'opens', 'sends', 'writes', 'recoveries', 'grants', 't
 export class SegmentTrace implements Wording {
   private readonly lanes = new Map<number, { readonly segmentId: number; readonly sends: string[] }>();
   private readonly schemas = new Map<string, string>();
+  /** By remote segment: the copies of a read-back that has not ended yet. The trace shows them with its end. */
+  private readonly found = new Map<number | undefined, FoundCopy[]>();
   private layout: RemoteTopicLayout | undefined;
   /** Trace lines that are buffered until the remote layout is known, because the trace's header must describe that layout. */
   private early: string[] = [];
@@ -68,22 +71,23 @@ export class SegmentTrace implements Wording {
 
   event(event: SegmentEvent, nowMs: number): void {
     if (this.beganMs === undefined) this.beganMs = nowMs;
-    else if (nowMs > this.nowMs) this.say(`> advance ${timeText(nowMs - this.nowMs)}`);
+    else if (nowMs > this.nowMs) this.addLine(`> advance ${timeText(nowMs - this.nowMs)}`);
     this.nowMs = nowMs;
-    for (const line of this.eventLines(event)) this.say(line);
+    for (const line of this.eventLines(event)) this.addLine(line);
   }
 
   effect(effect: SegmentEffect): void {
+    if (effect.type === 'open' || effect.type === 'recover') this.found.delete(effect.segmentId);
     if (effect.type === 'open') this.lanes.set(effect.laneId, { segmentId: effect.segmentId, sends: [] });
     if (effect.type === 'send') {
       this.lanes.get(effect.laneId)?.sends.push(sendText(effect.send, this.codecs, this.nameKey));
     }
     if (effect.type === 'translate') this.schemas.set(effect.version, new TextDecoder().decode(effect.bytes));
-    this.say(`${effectText(effect, this)}${ANSWERED.has(effect.type) ? ' ...' : ''}`);
+    this.addLine(`${effectText(effect, this)}${ANSWERED.has(effect.type) ? ' ...' : ''}`);
     if (effect.type === 'close') this.lanes.delete(effect.laneId);
   }
 
-  private say(line: string): void {
+  private addLine(line: string): void {
     if (this.layout === undefined) this.early.push(line);
     else this.write(line);
   }
@@ -100,13 +104,22 @@ export class SegmentTrace implements Wording {
         ];
       case 'readFailed':
         return ['> read fails'];
+      case 'found': {
+        const copies = this.found.get(event.segmentId) ?? [];
+        for (const copy of event.copies) copies.push(copy);
+        this.found.set(event.segmentId, copies);
+        return [];
+      }
       case 'opened': {
-        const { watermark, copies } = event;
+        const { watermark } = event;
+        const segmentId = this.segmentOf(event.laneId);
+        const copies = [...(this.found.get(segmentId) ?? []), ...(event.copies ?? [])];
         const has = watermark === undefined ? '' : `, has ${positionText(watermark)}`;
         const found = this.start.supports.dedup === 'window' ? has : `, ${foundText(copies)}`;
-        const segmentId = this.segmentOf(event.laneId);
         return [`> opened ${segmentId}`, `${segmentId} answers: opened${found}`];
       }
+      case 'empty':
+        return [`> opened ${this.segmentOf(event.laneId)}`, `${this.segmentOf(event.laneId)} answers: empty`];
       case 'openFailed':
         return [`> opened ${this.segmentOf(event.laneId)} ${event.failure.type}`];
       case 'result': {
@@ -118,11 +131,14 @@ export class SegmentTrace implements Wording {
       case 'recovered': {
         const { segmentId, recovery } = event;
         if (recovery.type === 'failed') return [`> asked ${segmentId} fails`];
-        return [`> asked ${segmentId}`, `${segmentId} answers: ${recoveryText(recovery)}`];
+        return [
+          `> asked ${segmentId}`,
+          `${segmentId} answers: ${recoveryText(recovery, this.found.get(segmentId) ?? [])}`,
+        ];
       }
       case 'end':
         return [
-          `> end ${event.segmentId} ${positionText(event.at)}${event.until ? ` until ${positionText(event.until)}` : ''}`,
+          `> end ${event.segmentId} ${positionText(event.at)}${event.until ? ` until ${positionText(event.until)}` : ''}${event.isSearched ? ' searched' : ''}`,
         ];
       case 'acknowledged':
         return [`> acknowledged ${positionText(event.position)}`];
@@ -195,6 +211,7 @@ export class SegmentTrace implements Wording {
       `> options ${set.map(([name, value]) => `${name}=${value}`).join(' ')}`,
       `> remote ${remote.join(' ')}`,
       ...(isNew ? [] : [`> cursor ${recordText({ ...record, session: record.session - 1 })}`]),
+      ...(record.firstNewSegmentId === undefined ? [] : [`> search ${record.readBack ?? 'everywhere'}`]),
       ...ANSWERS.map((answers) => `> hold ${answers}`),
     ];
   }
@@ -221,12 +238,12 @@ export class SegmentTrace implements Wording {
   }
 }
 
-function recoveryText(recovery: Recovery): string {
+function recoveryText(recovery: Recovery, earlier: readonly FoundCopy[]): string {
   switch (recovery.type) {
     case 'watermark':
       return `has ${positionText(recovery.watermark)}`;
     case 'copies':
-      return foundText(recovery.copies);
+      return foundText([...earlier, ...recovery.copies]);
     default:
       return recovery.type;
   }

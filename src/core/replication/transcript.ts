@@ -59,6 +59,10 @@ export function noticeText(notice: SegmentNotice): string {
       return `${notice.reason}: ${notice.message}`;
     case 'lostAtSource':
       return `lost at the source: after ${positionText(notice.from)} up to ${positionText(notice.to)}`;
+    case 'possiblyLostAtSource':
+      return `possibly lost at the source: after ${positionText(notice.from)} up to ${positionText(notice.to)}`;
+    case 'keyOutsideRange':
+      return `the key of ${positionText(notice.position)} is outside the range`;
     case 'chunksGivenUp':
       return `gave up the chunks of ${notice.uuid}, from ${positionText(notice.position)}`;
   }
@@ -109,7 +113,7 @@ export function effectText(effect: SegmentEffect, wording: Wording): string {
     case 'read':
       return `read${optional(' after ', effect.after)}`;
     case 'open':
-      return `open ${effect.segmentId}${optional(' from ', effect.checkpoint)}`;
+      return `open ${effect.segmentId}${optional(' from ', effect.checkpoint)}${effect.unlessEmpty ? ' unless empty' : ''}`;
     case 'close':
       return `close ${wording.segmentOf(effect.laneId)}`;
     case 'send': {

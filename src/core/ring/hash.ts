@@ -3,6 +3,14 @@
  * the bucket. Keys are hashed without copying them.
  */
 
+import { checkInteger } from '../errors.js';
+
+/**
+ * Chooses the segment of a partition key, for a broker that does not use MurmurHash3. Returns an integer of 0..0xFFFF. All
+ * clusters of a topic must use the same function. Buckets are still chosen with MurmurHash3.
+ */
+export type SegmentHash = (key: Uint8Array) => number;
+
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
@@ -49,6 +57,11 @@ export function hashKey(key: Uint8Array | string): number {
   if (typeof key !== 'string') return hashBytes(key, 0, key.length);
   const bytes = keyBytes(key);
   return hashBytes(bytes, 0, bytes.length);
+}
+
+/** Replaces the high half of a key's hash with the result of `own`. Throws `invalidArgument` if that is out of range. */
+export function withSegmentHash(hash: number, key: Uint8Array, own: SegmentHash): number {
+  return ((checkInteger('the result of segmentHash', own(key), 0, 0xffff) << 16) | bucketHash(hash)) >>> 0;
 }
 
 /** The bytes of a text key as they are hashed and stored: UTF-8, with `?` for a lone surrogate. */

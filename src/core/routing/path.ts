@@ -7,7 +7,7 @@ import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
 import { bucketIndex, hashKey } from '../ring/index.js';
 import { isDone, type Rectangle } from './rectangle.js';
-import { type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
+import { entryKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
 /** Why an entry is not sent to the remote. */
 export type SkipReason =
@@ -41,6 +41,8 @@ export interface PathOptions {
    * keys.
    */
   readonly unkeyedBatches?: 'inspect' | 'trust' | undefined;
+  /** The names with which a producer can list the remote among the clusters of a message. Default: the name of the remote. */
+  readonly remoteNames?: readonly string[] | undefined;
   /** The messages of this entry that the remote has already stored. */
   readonly done?: readonly Rectangle[] | undefined;
 }
@@ -108,12 +110,12 @@ function singlePath(
 ): Path {
   const { metadata } = entry;
   if (done !== undefined && done.length > 0) {
-    const { keyHash, orderingKey } = metadata;
+    const [keyHash, { orderingKey }] = [entryKeyHash(entry, source), metadata];
     const bucket = orderingKey !== undefined ? hashKey(orderingKey) & 0xffff : keyHash < 0 ? 0 : keyHash & 0xffff;
     if (isDone(done, source, keyHash, bucket)) return { kind: 'skip', reason: 'done' };
   }
   if (cover !== undefined) return { kind: 'verbatim', reason: 'single', segmentId: cover.segmentId };
-  const { keyHash } = metadata;
+  const keyHash = entryKeyHash(entry, source);
   if (keyHash < 0) return unkeyedPath(source, routes);
   const segment = routes.segments[routes.indexOfKey(keyHash)] as Segment;
   return { kind: 'verbatim', reason: 'single', segmentId: segment.segmentId };
@@ -129,8 +131,12 @@ export function skipReason(
   if (metadata.markerType !== undefined) return 'marker';
   if (metadata.replicatedFrom !== undefined) return 'replicated';
   const { replicateTo } = metadata;
-  if (replicateTo.length > 0 && !replicateTo.includes(remoteCluster)) return 'notListed';
+  if (replicateTo.length > 0 && !isListed(replicateTo, options.remoteNames ?? [remoteCluster])) return 'notListed';
   return isExpired(entry, options) ? 'expired' : undefined;
+}
+
+function isListed(clusters: readonly string[], names: readonly string[]): boolean {
+  return names.some((name) => clusters.includes(name));
 }
 
 function isExpired(entry: Entry, { ttlMs, nowMs }: PathOptions): boolean {

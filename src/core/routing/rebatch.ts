@@ -16,11 +16,13 @@ import type { Segment } from '../layout/index.js';
 import { bucketIndex, bucketRange, contains, cutRange, FULL_RANGE, midpoint } from '../ring/index.js';
 import { PartEncoder, type PartOptions } from './part.js';
 import { isDone, type Rectangle } from './rectangle.js';
-import { type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
+import { messageKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
 export interface RebatchOptions extends PartOptions {
   /** Messages that the remote has already stored. They are left out. */
   readonly done?: readonly Rectangle[] | undefined;
+  /** The indexes of the messages to send. Default: all. */
+  readonly only?: ReadonlySet<number> | undefined;
   readonly limits?: DecodeLimits | undefined;
 }
 
@@ -44,13 +46,13 @@ export interface Part {
  * be divided, and `invalidArgument` for an entry that is not a batch or for a bad limit.
  */
 export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayout, options: RebatchOptions): Part[] {
-  const { maxEntryBytes, done = [] } = options;
+  const { maxEntryBytes } = options;
   if (!(Number.isSafeInteger(maxEntryBytes) && maxEntryBytes > 0)) {
     throw new IsthmusError('invalidArgument', `maxEntryBytes is ${show(maxEntryBytes)}: must be a positive integer`);
   }
   const routes = routesOf(remote);
   const table = openBatch(entry, options.codecs, options.limits);
-  const groups = groupMessages(table, source, routes, done);
+  const groups = groupMessages(table, source, routes, options);
   const encoder = new PartEncoder(entry, table, groups.bucketHashes, options);
   const base = wholePosition(options.stamp.sourcePosition);
   const parts: Part[] = [];
@@ -100,7 +102,8 @@ interface Groups {
 }
 
 /** Groups messages by remote segment and bucket. Each group keeps the source order. */
-function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes, done: readonly Rectangle[]): Groups {
+function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes, options: RebatchOptions): Groups {
+  const { done = [], only } = options;
   const { count } = table;
   const bucketHashes = new Uint16Array(count);
   const groupOf = new Int32Array(count);
@@ -114,10 +117,10 @@ function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes,
   const coverIndex = routes.indexOfCover(source);
   try {
     for (let i = 0; i < count; i++) {
-      const keyHash = table.keyHash(i);
+      const keyHash = messageKeyHash(table, i, source);
       const bucketHash = table.bucketHash(i, keyHash);
       bucketHashes[i] = bucketHash;
-      if (done.length > 0 && isDone(done, source, keyHash, bucketHash)) {
+      if (only?.has(i) === false || (done.length > 0 && isDone(done, source, keyHash, bucketHash))) {
         groupOf[i] = -1;
         continue;
       }

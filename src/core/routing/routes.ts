@@ -1,7 +1,16 @@
 /** Finds the remote segment for a message. To do this fast, prepares tables once for each layout. */
+import type { BatchTable, Entry } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import { isLegacy, type Segment } from '../layout/index.js';
-import { bucketIndex, classicPartition, covers, type HashRange, RING_END } from '../ring/index.js';
+import {
+  bucketIndex,
+  classicPartition,
+  covers,
+  type HashRange,
+  RING_END,
+  type SegmentHash,
+  withSegmentHash,
+} from '../ring/index.js';
 
 /** The part of a remote topic's layout that is needed to select segments for messages. */
 export interface RemoteLayout {
@@ -17,6 +26,23 @@ export interface SourceSegment {
   readonly range: HashRange;
   /** True for a partition of a classic topic. The keys of its messages can have any hash. */
   readonly legacy: boolean;
+  /** Default: the high half of the key's MurmurHash3. */
+  readonly segmentHash?: SegmentHash | undefined;
+}
+
+type Hashing = Pick<SourceSegment, 'segmentHash'>;
+
+/** The hash of the partition key in the metadata of an entry, or -1 if there is none. */
+export function entryKeyHash({ metadata }: Entry, { segmentHash }: Hashing): number {
+  const key = segmentHash && metadata.partitionKeyBytes;
+  return segmentHash && key ? withSegmentHash(metadata.keyHash, key, segmentHash) : metadata.keyHash;
+}
+
+/** The hash of the partition key of a message in a batch, or -1 if there is none. */
+export function messageKeyHash(table: BatchTable, index: number, { segmentHash }: Hashing): number {
+  const hash = table.keyHash(index);
+  if (segmentHash === undefined || hash < 0) return hash;
+  return withSegmentHash(hash, table.bytes.subarray(table.keyStart[index], table.keyEnd[index]), segmentHash);
 }
 
 /** Precomputed lookup tables that map a message to its remote segment. Valid for one layout of the remote. */

@@ -1,6 +1,14 @@
 import { type EntryBuffers, type MessageFields, type WriteEntryOptions, writeEntry } from '../entry/index.js';
 import { findActiveSegment, type Layout } from '../layout/index.js';
-import { bucketHash, bucketIndex, hashKey, segmentHash } from '../ring/index.js';
+import {
+  bucketHash,
+  bucketIndex,
+  hashKey,
+  keyBytes,
+  type SegmentHash,
+  segmentHash,
+  withSegmentHash,
+} from '../ring/index.js';
 
 /**
  * Batches a producer's messages into entries, grouped by segment and bucket, so that replicators can copy the entries verbatim.
@@ -9,14 +17,15 @@ import { bucketHash, bucketIndex, hashKey, segmentHash } from '../ring/index.js'
 export function writeEntries(
   layout: Layout,
   messages: readonly MessageFields[],
-  options: WriteEntryOptions,
+  options: WriteEntryOptions & { readonly segmentHash?: SegmentHash | undefined },
 ): { readonly segmentId: number; readonly buffers: EntryBuffers }[] {
   const groups = new Map<string, { segmentId: number; messages: MessageFields[] }>();
   for (const message of messages) {
     const { partitionKey, orderingKey } = message;
     // Messages without a key may go to any segment. The publish time selects the segment, so that these messages spread over all
     // segments.
-    const hash = partitionKey === undefined ? (options.publishTimeMs % 0x10000) << 16 : hashKey(partitionKey);
+    const hash =
+      partitionKey === undefined ? (options.publishTimeMs % 0x10000) << 16 : hashOf(partitionKey, options.segmentHash);
     const { segmentId, entryBucketSplits } = findActiveSegment(layout, segmentHash(hash));
     const bucket = bucketIndex(entryBucketSplits, bucketHash(orderingKey === undefined ? hash : hashKey(orderingKey)));
     const place = `${segmentId} ${partitionKey === undefined && orderingKey === undefined ? 'any' : bucket}`;
@@ -25,4 +34,8 @@ export function writeEntries(
     else group.messages.push(message);
   }
   return [...groups.values()].map(({ segmentId, messages }) => ({ segmentId, buffers: writeEntry(messages, options) }));
+}
+
+function hashOf(key: string, own: SegmentHash | undefined): number {
+  return own === undefined ? hashKey(key) : withSegmentHash(hashKey(key), keyBytes(key), own);
 }

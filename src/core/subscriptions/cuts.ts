@@ -44,7 +44,11 @@ export type SegmentBacklogs = ReadonlyMap<number, SegmentBacklog>;
 /** The maximum number of cluster snapshots kept per subscription. Above it, every other snapshot is dropped. */
 const MAX_CUTS = 1_000;
 
-/** Maps a subscription's progress on the active cluster to positions on the standby, using periodic snapshots of both. */
+/**
+ * Maps a subscription's progress on the active cluster to positions on the standby, using periodic snapshots of both.
+ * @deprecated Use `SubscriptionFollower`. This class is safe only if the caller has evidence for `upTo`, and every message of the
+ * standby has reached the active cluster.
+ */
 export class Cuts {
   /** The newest snapshot of the topic's end positions that the subscription has fully acknowledged. */
   private acknowledged: Cut | undefined;

@@ -1,4 +1,32 @@
-/** Subscription failover: finds the messages on the new cluster that consumers have already acknowledged on the old one. */
+/**
+ * Decides which messages may be acknowledged on one cluster (the destination), because the consumers of a subscription have
+ * acknowledged them on another (the source). An acknowledgement cannot be undone, but a redelivery can be tolerated.
+ *
+ * Invariant: a message is acknowledged on the destination only if there is evidence for both of these facts.
+ *
+ * 1. The source has stored the message (arrivals.ts). Either the message was published there, or the replication cursor from its
+ *    origin to the source has passed it, and has not left it out.
+ * 2. The subscription on the source has acknowledged everything that the source stored of the message.
+ *    - Planned switch (unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
+ *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
+ *    - Failover (standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
+ *      subscription has acknowledged all entries of that snapshot.
+ *
+ * Why this is safe: by fact 1, the message was on the source before the backlog was read or the snapshot was taken. So the
+ * backlog or the snapshot would contain it, unless it was acknowledged. Both facts stay true once they are true. Old evidence,
+ * an interrupted switch and two processes that act at once can therefore cause redeliveries, but no loss.
+ *
+ * The argument assumes that the source deletes only acknowledged entries. A message that the source's broker drops from the
+ * subscription (TTL, quota) counts as acknowledged: consumers that stayed would not get it either. `mayHaveDeletedUnread`
+ * recognises a subscription that does not keep its sealed segments. Nothing is acknowledged for such a subscription.
+ *
+ * Without evidence, a message stays unacknowledged (plan.ts), and the announced number of redeliveries includes it.
+ */
+export { ackSetOf, isUnacknowledged } from './ack-set.js';
+export * from './arrivals.js';
 export * from './cuts.js';
+export * from './plan.js';
 export * from './segment-progress.js';
+export * from './standby-position.js';
+export * from './standby-tracker.js';
 export * from './unacknowledged.js';

@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../entry/index.js';
 import { IsthmusError } from '../errors.js';
 import type { StoredEntry } from '../replication/index.js';
-import type { DeliveredEntry } from './unacknowledged.js';
+import type { DeliveredEntry } from './ack-set.js';
 
 /** The entries that a subscription acknowledges in one segment, cumulatively or individually. */
 export interface Acknowledgement {

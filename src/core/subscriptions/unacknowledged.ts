@@ -1,107 +1,126 @@
 /**
- * Finds out which messages a subscription has already acknowledged on another cluster. Every message has the same identity on all
- * clusters: the cluster and the position where it was first stored, and a checksum of its bytes. So the clusters may have
- * different layouts, and a batch of one cluster may be divided into several entries on another.
+ * Compares the backlogs of a subscription on two clusters. Every message has the same identity on all clusters: the cluster and
+ * the position where it was first stored, and a checksum of its bytes. So the clusters may have different layouts, and a batch of
+ * one cluster may be divided into several entries on another.
  */
 import { eachMessage } from '../comparison/index.js';
-import { isSameEntry } from '../dedup/index.js';
-import { type Codecs, type Entry, parseEntry, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import type { StoredEntry } from '../replication/index.js';
+import { type Codecs, type Entry, entryKey, parseEntry } from '../entry/index.js';
+import { ackSetOf, countUnacknowledged, type DeliveredEntry, isUnacknowledged } from './ack-set.js';
+import { type Arrivals, hasArrived, type Origin, originOf } from './arrivals.js';
+import type { Needed } from './plan.js';
 
-/** An entry that a subscription has not acknowledged, or only partly. */
-export interface DeliveredEntry extends StoredEntry {
-  /** A bitmap in 64-bit words: bit i is set if message i is unacknowledged. Absent if the whole entry is unacknowledged. */
-  readonly ackSet?: readonly bigint[];
+export type { DeliveredEntry };
+
+/** The number of messages with each checksum. */
+type Checksums = Map<number, number>;
+
+/** The unacknowledged messages of one original entry. */
+interface Rest {
+  messages: number;
+  /** Absent if the whole entry is unacknowledged. */
+  readonly checksums?: Checksums;
+  /** The messages that the destination will deliver. Absent if there are none. */
+  found?: Checksums | 'all';
 }
-
-/** The unacknowledged messages of one entry: either all of them, or a set of message checksums. */
-type Rest = 'all' | Set<number>;
-
-const WORD_BITS = 64;
 
 /** The messages that a subscription has not acknowledged on one cluster. */
 export class Unacknowledged {
-  /** The unacknowledged messages of each entry, keyed by the cluster and position where the entry was first stored. */
   private readonly rests = new Map<string, Rest>();
-  private readonly foundEntries = new Set<string>();
 
   /**
-   * `replicated` has a key for each cluster that replicates to this one. The value lists the entries that replication skipped.
+   * `replicated` has a key for each cluster that replicates to this one. The value lists the entries that replication left out.
    */
   constructor(
     private readonly cluster: string,
-    private readonly replicated: ReadonlyMap<string, readonly SourcePosition[]>,
+    private readonly replicated: Arrivals,
     private readonly codecs: Codecs,
   ) {}
 
+  /** Adds an entry of the backlog on this cluster. */
   add(delivered: DeliveredEntry): void {
     const entry = parseEntry(delivered.bytes);
-    const { identity, isPart } = originOf(entry, delivered, this.cluster);
-    const known = this.rests.get(identity) ?? new Set();
-    const { ackSet } = delivered;
-    if (known === 'all' || (ackSet === undefined && !isPart)) {
-      this.rests.set(identity, 'all');
+    const origin = originOf(entry, { cluster: this.cluster, position: delivered.position });
+    const identity = identityOf(origin);
+    if (isWhole(delivered, origin)) {
+      this.rests.set(identity, { messages: countUnacknowledged(delivered) });
       return;
     }
-    this.rests.set(identity, known);
-    let index = 0;
-    eachMessage(entry, this.codecs, (checksum) => {
-      if (has(ackSet, index++)) known.add(checksum);
-    });
+    const rest = this.rests.get(identity) ?? { messages: 0, checksums: new Map() };
+    this.rests.set(identity, rest);
+    if (rest.checksums !== undefined) rest.messages += merge(rest.checksums, this.checksumsOf(entry, delivered));
   }
 
   /**
-   * Returns which messages of an entry the consumers still need after they fail over to `cluster`: all, none, or a bitmap. They
-   * always need messages that were excluded from replication to their previous cluster.
+   * Returns which messages of an entry on `cluster` the consumers still need after they move there: all, none, or a bitmap. They
+   * always need messages that may never have reached their previous cluster.
    */
   remaining(delivered: DeliveredEntry, cluster: string): 'all' | 'none' | readonly bigint[] {
+    const needed = this.needed(delivered, cluster);
+    return needed === 'unproven' ? 'all' : needed;
+  }
+
+  /** Like `remaining`, but says whether messages are kept for lack of evidence. `segmentId` is the entry's segment. */
+  needed(delivered: DeliveredEntry, cluster: string, segmentId?: number): Needed {
     const entry = parseEntry(delivered.bytes);
-    const { replicatedFrom, sourcePosition, replicateTo } = entry.metadata;
-    // A copy without a source position comes from Pulsar's built-in replication. The consumers may not have received it before
-    // the failover, so leave all its messages unacknowledged.
-    if (replicatedFrom !== undefined && sourcePosition === undefined) return 'all';
-    const { origin, original, identity } = originOf(entry, delivered, cluster);
-    const skipped = origin === this.cluster ? [] : this.replicated.get(origin);
-    if (skipped === undefined || skipped.some((one) => isSameEntry(one, original))) return 'all';
-    if (origin !== this.cluster && replicateTo.length > 0 && !replicateTo.includes(this.cluster)) return 'all';
-    const rest = this.rests.get(identity);
-    if (rest === undefined) return 'none';
-    this.foundEntries.add(identity);
-    if (rest === 'all') return 'all';
-    const before = delivered.ackSet;
-    const bits: bigint[] = [];
-    let removed = 0;
-    let next = 0;
+    const origin = originOf(entry, { cluster, position: delivered.position, segmentId });
+    const rest = this.rests.get(identityOf(origin));
+    if (rest !== undefined) {
+      if (isWhole(delivered, origin)) rest.found = 'all';
+      rest.found ??= new Map();
+      if (rest.found !== 'all') merge(rest.found, this.checksumsOf(entry, delivered));
+    }
+    const checksums = rest?.checksums;
+    if (rest !== undefined && checksums === undefined) return 'all';
+    if (!hasArrived(this.cluster, this.replicated, entry, origin)) return 'unproven';
+    if (checksums === undefined) return 'none';
+    const kept: boolean[] = [];
     eachMessage(entry, this.codecs, (checksum) => {
-      const index = next++;
-      const word = Math.floor(index / WORD_BITS);
-      bits[word] ??= 0n;
-      if (!has(before, index)) return;
-      if (rest.has(checksum)) bits[word] |= 1n << BigInt(index % WORD_BITS);
-      else removed++;
+      kept.push(isUnacknowledged(delivered.ackSet, kept.length) && checksums.has(checksum));
     });
-    if (removed === 0) return 'all';
-    return bits.every((word) => word === 0n) ? 'none' : bits.map((word) => BigInt.asIntN(WORD_BITS, word));
+    const count = kept.filter(Boolean).length;
+    if (count === countUnacknowledged(delivered)) return 'all';
+    return count === 0 ? 'none' : ackSetOf(kept);
   }
 
-  /** The number of unacknowledged entries not found on the failover target cluster. All parts of a batch count as one entry. */
+  /** The number of unacknowledged messages that no entry given to `remaining` or `needed` would deliver. */
   get notFound(): number {
-    return this.rests.size - this.foundEntries.size;
+    let missing = 0;
+    for (const { messages, checksums, found } of this.rests.values()) {
+      if (found === 'all') continue;
+      missing += messages;
+      for (const [checksum, count] of found ?? []) {
+        missing -= checksums === undefined ? count : Math.min(count, checksums.get(checksum) ?? 0);
+      }
+    }
+    return missing;
+  }
+
+  private checksumsOf(entry: Entry, { ackSet }: DeliveredEntry): Checksums {
+    const checksums: Checksums = new Map();
+    let index = 0;
+    eachMessage(entry, this.codecs, (checksum) => {
+      if (isUnacknowledged(ackSet, index++)) checksums.set(checksum, (checksums.get(checksum) ?? 0) + 1);
+    });
+    return checksums;
   }
 }
 
-function has(ackSet: readonly bigint[] | undefined, index: number): boolean {
-  if (ackSet === undefined) return true;
-  const word = BigInt.asUintN(WORD_BITS, ackSet[Math.floor(index / WORD_BITS)] ?? 0n);
-  return ((word >> BigInt(index % WORD_BITS)) & 1n) === 1n;
+/** Adds the messages of one entry, and returns how many are new. A message that is stored twice counts once. */
+function merge(known: Checksums, more: Checksums): number {
+  let added = 0;
+  for (const [checksum, count] of more) {
+    const before = known.get(checksum) ?? 0;
+    known.set(checksum, Math.max(before, count));
+    added += Math.max(0, count - before);
+  }
+  return added;
 }
 
-/** Returns the cluster and the position where an entry was first stored. `isPart` is true for a part of the original entry. */
-function originOf({ metadata }: Entry, { position }: StoredEntry, cluster: string) {
-  const { replicatedFrom, sourcePosition } = metadata;
-  const isCopy = replicatedFrom !== undefined && sourcePosition !== undefined;
-  const origin = isCopy ? replicatedFrom : cluster;
-  const original = isCopy ? parseSourcePosition(sourcePosition) : position;
-  const { ledgerId, entryId, part } = original;
-  return { origin, original, identity: `${origin} ${ledgerId}:${entryId}`, isPart: part !== undefined };
+/** True if the entry has all messages of its original, and none of them is acknowledged. */
+function isWhole({ ackSet }: DeliveredEntry, { position }: Origin): boolean {
+  return ackSet === undefined && position.part === undefined;
+}
+
+function identityOf({ cluster, position }: Origin): string {
+  return `${cluster} ${entryKey(position)}`;
 }

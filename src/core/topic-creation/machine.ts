@@ -3,6 +3,7 @@
  * and acts on the result. At most one replicator runs at a time. After a create request, replication starts only once a new
  * look-up confirms that the remote topic exists.
  */
+import { backoffMs } from '../backoff.js';
 import { IsthmusError, show } from '../errors.js';
 import type { CreationPhase } from './cells.js';
 import { type CreationDecision, decideCreation, type ReplicationScope } from './decide.js';
@@ -161,7 +162,7 @@ function wait(state: CreationState, { nowMs, random }: Drawn): CreationStep {
   const { retryInitialMs, retryMaxMs, watchMs } = state.options;
   const isWatching = state.replicator.type === 'running' && state.decision?.type === 'replicate';
   if (isWatching && watchMs === Number.POSITIVE_INFINITY) return still(state);
-  const ms = isWatching ? watchMs : Math.min(retryMaxMs, retryInitialMs * 2 ** Math.min(state.attempts, 50));
+  const ms = isWatching ? watchMs : backoffMs({ initialMs: retryInitialMs, maxMs: retryMaxMs }, state.attempts);
   const attempts = isWatching ? state.attempts : state.attempts + 1;
   const atMs = Math.ceil(nowMs + ms * (1 - JITTER * random));
   return { state: { ...state, attempts }, effects: [{ type: 'wake', atMs }] };

@@ -1,4 +1,4 @@
-/** IP addresses and ranges as bytes, so that the spelling of an address cannot affect a check (B15, disguised address). */
+/** IP addresses and ranges as bytes, so that the spelling of an address cannot affect a check. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { IsthmusError, show } from '../../core/errors.js';
 

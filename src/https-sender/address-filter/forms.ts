@@ -1,6 +1,6 @@
 /**
  * Finds IPv4 addresses that are embedded in IPv6 addresses. Translators and tunnels connect to the embedded address, so it must
- * be checked too (B15, disguised address; B72, translated address).
+ * be checked too.
  */
 import { type AddressBytes, type AddressRange, contains, parseRange } from './address.js';
 

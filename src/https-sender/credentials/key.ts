@@ -24,7 +24,7 @@ const BINDING_PURPOSE = 'narad-remote-credential-v1';
 
 /**
  * The properties of a remote that its encrypted password is bound to. The password cannot be decrypted for another remote, or
- * after one of these properties has changed (B77, moved credential).
+ * after one of these properties has changed.
  */
 export interface Binding {
   readonly name: string;

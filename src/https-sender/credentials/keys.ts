@@ -16,7 +16,9 @@ export interface CredentialKeysOptions {
 }
 
 export type OpenFailure =
-  /** The format of the encrypted password is unknown, or this node does not have the key that encrypted it. */
+  /** A newer version of isthmus encrypted the password, in a format that this version cannot read. Upgrade this process. */
+  | 'newerVersion'
+  /** The encrypted password is malformed, or this node does not have the key that encrypted it. */
   | 'unknownKey'
   /** Decryption failed, because the ciphertext or the remote's authenticated settings, such as its URL, were modified. */
   | 'doesNotOpen';
@@ -55,6 +57,7 @@ export class CredentialKeys {
   /** Decrypts a password with the key that encrypted it. Never throws: an invalid `envelope` gives a failure. */
   open(binding: Binding, envelope: unknown): Opened {
     const { v, kv, ct } = (envelope ?? {}) as { readonly [K in keyof Envelope]?: unknown };
+    if (Number.isInteger(v) && Number(v) > 1) return { type: 'failed', reason: 'newerVersion' };
     const key = v === 1 ? [this.current, this.previous].find((candidate) => candidate?.kv === kv) : undefined;
     if (key === undefined) return { type: 'failed', reason: 'unknownKey' };
     const password = key.open(binding, ct);

@@ -4,8 +4,7 @@ import type { CredentialKeys, OpenFailure } from './keys.js';
 import type { SealedRemote } from './reencrypt.js';
 
 /**
- * A decrypted credential. It returns the Authorization header only for URLs of its remote, and never appears in logs or JSON
- * (B75, redirect; B79, wrong receiver).
+ * A decrypted credential. It returns the Authorization header only for URLs of its remote, and never appears in logs or JSON.
  */
 export class RemoteLogin {
   readonly #base: string;

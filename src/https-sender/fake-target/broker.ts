@@ -2,6 +2,7 @@
 import { getOrCreate } from '../../platform/index.js';
 import { errorAnswer, jsonAnswer, routeMissing, type TargetAnswer, textAnswer } from './answers.js';
 import { readBatch, type SentMessage } from './batch.js';
+import { LoginThrottle } from './login-throttle.js';
 import { DEFAULT_SETTINGS, type TargetSettings, type TargetTopic, type TargetUser } from './topics.js';
 
 export interface TargetHead {
@@ -30,17 +31,36 @@ export class TargetBroker {
   readonly settings: TargetSettings = { ...DEFAULT_SETTINGS };
   readonly topics = new Map<string, TargetTopic>();
   readonly users = new Map<string, TargetUser>();
+  /** The server's clock, in milliseconds. Replace it to move the time of delays and of the login throttle. */
+  now: () => number = () => Date.now();
   private readonly logs = new Map<string, SentMessage[]>();
+  private readonly acceptedLogs = new Map<string, SentMessage[]>();
+  /** Accepted batches that their nodes have not forwarded yet, in the order of their due times. */
+  private readonly forwarding: {
+    readonly dueMs: number;
+    readonly topic: string;
+    readonly messages: readonly SentMessage[];
+  }[] = [];
+  private batches = 0;
+  private readonly throttles = new Map<string, LoginThrottle>();
 
   constructor(private readonly openZstd: OpenZstd) {}
 
+  /** The messages that have reached a topic, in the order in which a consumer would read them. */
   stored(topic: string): readonly SentMessage[] {
+    this.forwardDue();
     return this.logs.get(topic) ?? [];
+  }
+
+  /** The messages that were answered with 202, in the order of the answers. With one node, this equals `stored`. */
+  accepted(topic: string): readonly SentMessage[] {
+    return this.acceptedLogs.get(topic) ?? [];
   }
 
   handle(head: TargetHead, body: Uint8Array): TargetAnswer {
     const user = this.userOf(head);
-    if (user === undefined) return errorAnswer(401, 'authentication required');
+    if (user === 'refused') return errorAnswer(401, 'authentication required');
+    if (user === 'throttled') return errorAnswer(429, 'too many failed attempts');
     const { hasBatch, hasListing } = this.settings;
     const kind = kindOf(head.path);
     if (kind === 'other' || (kind === 'batch' && !hasBatch) || (kind === 'children' && !hasListing)) {
@@ -54,13 +74,16 @@ export class TargetBroker {
     return kind === 'users' ? this.listUsers(user) : this.describe(topic, kind === 'children', user);
   }
 
-  /** The user who sends a request; undefined without a valid credential. If security is off, every caller is an administrator. */
-  private userOf({ headers }: TargetHead): TargetUser | undefined {
+  /** The user who sends a request, or why the login fails. If security is off, every caller is an administrator. */
+  private userOf({ headers }: TargetHead): TargetUser | 'refused' | 'throttled' {
     if (!this.settings.isSecure) return ANYBODY;
     const [, encoded = ''] = /^basic +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
-    const [, name = '', password] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
+    const [, name = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
     const user = this.users.get(name);
-    return user?.password === password ? user : undefined;
+    if (user === undefined) return 'refused';
+    const throttle = getOrCreate(this.throttles, name, () => new LoginThrottle(user.password));
+    const login = throttle.judge(password, user.password, this.now());
+    return login === 'accepted' ? user : login;
   }
 
   private listUsers({ isAdmin }: TargetUser): TargetAnswer {
@@ -101,8 +124,27 @@ export class TargetBroker {
     if (topic.remote !== undefined) return errorAnswer(409, 'topic is a remote child');
     if (topic.fanoutDelayMs > 0) return errorAnswer(409, 'topic is a delay child');
     const refused = messages.findIndex((message) => topic.refuses(message));
-    if (refused >= 0) return errorAnswer(400, `message ${refused}: invalid argument`);
-    getOrCreate(this.logs, name, () => []).push(...messages);
+    const message = messages[refused];
+    if (message !== undefined) {
+      const reason = topic.explains === undefined ? '' : `: schema: ${topic.explains(message)}`;
+      return errorAnswer(400, `message ${refused}: invalid argument${reason}`);
+    }
+    this.accept(name, messages);
     return jsonAnswer(202, { accepted: messages.length });
+  }
+
+  private accept(topic: string, messages: readonly SentMessage[]): void {
+    getOrCreate(this.acceptedLogs, topic, () => []).push(...messages);
+    const { forwardDelaysMs: delays = [] } = this.settings;
+    const dueMs = this.now() + (delays[this.batches++ % delays.length] ?? 0);
+    this.forwarding.push({ dueMs, topic, messages });
+    this.forwarding.sort((a, b) => a.dueMs - b.dueMs);
+    this.forwardDue();
+  }
+
+  private forwardDue(): void {
+    const nowMs = this.now();
+    const due = this.forwarding.splice(0, this.forwarding.filter(({ dueMs }) => dueMs <= nowMs).length);
+    for (const { topic, messages } of due) getOrCreate(this.logs, topic, () => []).push(...messages);
   }
 }

@@ -108,8 +108,14 @@ export class FakeTarget {
     return { username, password };
   }
 
+  /** The messages that have reached a topic, in the order in which a consumer would read them. */
   stored(topic = 'orders'): readonly SentMessage[] {
     return this.broker.stored(topic);
+  }
+
+  /** The messages that were answered with 202, in the order of the answers. With one node, this equals `stored`. */
+  accepted(topic = 'orders'): readonly SentMessage[] {
+    return this.broker.accepted(topic);
   }
 
   /** Stops listening and resets all connections. Requests in progress are lost. */
@@ -170,7 +176,12 @@ export class FakeTarget {
       .toString()
       .split(':', 1);
     const seen: SeenRequest = {
-      ...{ atMs: Date.now(), method, path, kind: kindOf(path), headers: others, bodyBytes: body.length },
+      atMs: Date.now(),
+      method,
+      path,
+      kind: kindOf(path),
+      headers: others,
+      bodyBytes: body.length,
       user: authorization && user,
       messages: decode(body.toString())?.length,
       status: undefined,

@@ -20,6 +20,8 @@ export interface TargetTopic {
   schema: unknown;
   children: readonly TargetChild[];
   refuses: (message: SentMessage) => boolean;
+  /** The explanation for a message that `refuses` has refused, like that of a schema. Default: none. */
+  explains?: ((message: SentMessage) => string) | undefined;
 }
 
 export interface TargetUser {
@@ -39,6 +41,11 @@ export interface TargetSettings {
   /** True if the fake server reports topic IDs and remotes when it lists child topics, like server version 3.2 and later. */
   servesIds: boolean;
   isSecure: boolean;
+  /**
+   * Makes the server a cluster, with one number for each node: how many milliseconds the node takes to forward an accepted batch
+   * to its topic. The nodes get the batches in turn, so a later batch can overtake an earlier one. Default: one node, no delay.
+   */
+  forwardDelaysMs?: readonly number[] | undefined;
 }
 
 export const DEFAULT_SETTINGS: Readonly<TargetSettings> = Object.freeze({

@@ -9,7 +9,7 @@ import { aroundIndex, halves, replan } from './plan.js';
 import type { HttpOutcome, SenderRequest } from './ports.js';
 import type { RemoteFailure } from './remote-health.js';
 import type { StalledState } from './states.js';
-import { type ChunkOutcome, judgeAnswer, type Verdict } from './verdict.js';
+import { type ChunkOutcome, judgeAnswer, reasonOf, type Verdict } from './verdict.js';
 
 const BLOCKED_RETRY_MS = 30_000;
 
@@ -19,16 +19,17 @@ const SUSPECT_AFTER = 5;
 /** The verdict on a request, with the number of its records. `isCurrent` is false if its credential has since been replaced. */
 interface Result extends Verdict {
   readonly records: number;
+  readonly outcome: HttpOutcome;
   readonly isCurrent: boolean;
 }
 
 export function act(queue: KeyQueue, chunk: ChunkOutcome, isCurrent: boolean): void {
-  const { remote, sender } = queue;
+  const { remote } = queue;
   if (chunk.outcome.type === 'notSent') {
     remote.health.handBack(queue);
     return queue.backOff();
   }
-  const result = { records: chunk.count, isCurrent, ...judgeAnswer(chunk) };
+  const result = { records: chunk.count, outcome: chunk.outcome, isCurrent, ...judgeAnswer(chunk) };
   if (result.action === 'resolveRoute') return resolveRoute(queue, result);
   const error = result.class ?? result.state;
   if (error !== undefined) count(remote.counters.remoteErrorsTotal, error);
@@ -49,10 +50,6 @@ export function act(queue: KeyQueue, chunk: ChunkOutcome, isCurrent: boolean): v
       return recapacitate(queue, result);
     case 'narrow':
       return narrow(queue, result);
-    case 'blockFront':
-      targetAnswered(queue, result);
-      block(queue, 'rejected_record', result.status);
-      return sender.checkNow();
   }
 }
 
@@ -76,11 +73,12 @@ function backOff(queue: KeyQueue, result: Result): void {
 }
 
 /** Bisects a failing batch to find a poison record. To rule out a short outage, marks the record as blocked only after 30 s. */
-function suspect(queue: KeyQueue, { records, status }: Result): void {
+function suspect(queue: KeyQueue, result: Result): void {
+  const { records } = result;
   const { nowMs } = queue.sender.hub;
   if (records > 1) queue.plan = replan(queue.plan, records, halves(records));
   else if (queue.suspectedMs === undefined) queue.suspectedMs = nowMs;
-  else if (nowMs - queue.suspectedMs >= BLOCKED_RETRY_MS) block(queue, 'unavailable', status);
+  else if (nowMs - queue.suspectedMs >= BLOCKED_RETRY_MS) block(queue, 'unavailable', result);
 }
 
 /** Reports a failure to the remote's circuit breaker, unless the request used a credential that has since been replaced. */
@@ -140,7 +138,7 @@ function narrow(queue: KeyQueue, result: Result): void {
   }
   const { front } = queue;
   const state = result.state as StalledState;
-  if (state === 'record_too_large' || front === undefined || !goesRaw(front)) return block(queue, state, result.status);
+  if (state === 'record_too_large' || front === undefined || !goesRaw(front)) return block(queue, state, result);
   front.asBase64 = true;
   queue.isolateFront();
 }
@@ -157,10 +155,24 @@ function remoteAnswered(queue: KeyQueue, { isCurrent }: Result): void {
   else queue.remote.health.handBack(queue);
 }
 
-/** Blocks the send queue at its first record, which is retried later in a request of its own. */
-function block(queue: KeyQueue, state: StalledState, status: number | undefined): void {
-  const offset = queue.front?.record.offset ?? 0;
+/**
+ * Blocks the send queue at its first record, which is retried later in a request of its own. The application is asked about the
+ * record only if the answer blames that record. Any other error could apply to all records, and a policy would drop them all.
+ */
+function block(queue: KeyQueue, state: StalledState, { status, index, outcome }: Result): void {
+  const { sender, front, blocked: before } = queue;
+  if (front === undefined) return;
+  const isBlamed = state === 'record_too_large' || (state === 'rejected_record' && index === 0);
+  const asks = isBlamed && sender.hub.asksAboutRefusals && before?.decision === undefined;
+  const { offset, key, payload } = front.record;
+  const refusal = { offset, state, status, reason: reasonOf(outcome) };
   queue.isolateFront();
-  queue.blocked = { offset, state, status, retryAtMs: queue.sender.hub.nowMs + BLOCKED_RETRY_MS };
-  queue.sender.log.blocked(offset, state, status);
+  queue.blocked = {
+    ...refusal,
+    retryAtMs: sender.hub.nowMs + BLOCKED_RETRY_MS,
+    decision: asks ? 'asked' : before?.decision,
+    isShown: !asks || before !== undefined,
+  };
+  if (queue.blocked.isShown) sender.log.blocked(offset, state, status);
+  if (asks) sender.askAbout({ ...refusal, key, payload });
 }

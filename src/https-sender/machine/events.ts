@@ -1,6 +1,7 @@
 /** The events that a node's sender handles, its effects, and its log entries. Times are milliseconds since the epoch. */
 import type { LostRecords } from './lost-records.js';
 import type { HttpOutcome, RemoteLookup, SenderRequest, Slab, SlabLimits, StoredLink } from './ports.js';
+import type { RefusalDecision, RefusedRecord } from './refused-record.js';
 import type { StalledState } from './states.js';
 
 export type SenderInput =
@@ -26,6 +27,7 @@ export type SenderInput =
   | { readonly type: 'readFailed'; readonly sender: string }
   | { readonly type: 'written'; readonly sender: string }
   | { readonly type: 'writeFailed'; readonly sender: string }
+  | { readonly type: 'decided'; readonly sender: string; readonly offset: number; readonly decision: RefusalDecision }
   | { readonly type: 'answered'; readonly request: number; readonly outcome: HttpOutcome };
 
 export type SenderEvent = { readonly nowMs: number } & SenderInput;
@@ -35,6 +37,8 @@ export type SenderEffect =
   | (PartitionPlace & { readonly type: 'read'; readonly limits: SlabLimits })
   /** Store this offset. Answer with `written` or `writeFailed`. */
   | (PartitionPlace & { readonly type: 'write' })
+  /** Ask the application what becomes of this record, and answer with `decided`. Only with the option `asksAboutRefusals`. */
+  | (PartitionPlace & { readonly type: 'refused'; readonly record: RefusedRecord })
   /** Send this HTTP request. Report its outcome with exactly one `answered` event, within `timeoutMs`. */
   | {
       readonly type: 'request';

@@ -26,6 +26,8 @@ export class Hub {
     readonly random: Jitter,
     private readonly maxHeldBytes: number,
     readonly compress: Compress,
+    /** True if the application decides what becomes of refused records. */
+    readonly asksAboutRefusals = false,
   ) {}
 
   /** Reserves memory for copied records. Returns false, and reserves nothing, if the memory budget would be exceeded. */

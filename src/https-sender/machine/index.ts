@@ -10,6 +10,7 @@ export * from './member-check.js';
 export * from './node-sender.js';
 export * from './partition-report.js';
 export * from './ports.js';
-export { MAX_QUEUES, recordBytes, type SourceRecord } from './record.js';
+export { fnv1a, MAX_QUEUES, recordBytes, type SourceRecord } from './record.js';
+export type { RefusalDecision, RefusedRecord } from './refused-record.js';
 export { type LookupState, SENDER_STATES, type SenderState, type StalledState } from './states.js';
 export * from './unshipped.js';

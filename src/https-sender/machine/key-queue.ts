@@ -3,6 +3,7 @@
  * time. `run` checks every condition for the next request; if one is not met, the queue runs again later. Before a long wait, the
  * queue copies its records, so that the source topic can free its memory.
  */
+import { backoffMs } from '../../core/backoff.js';
 import { produceRequest } from './answers.js';
 import type { Capabilities } from './capabilities.js';
 import { ByteCap, compressIfWorthwhile, cutChunk } from './chunk.js';
@@ -11,18 +12,25 @@ import { type Plan, without } from './plan.js';
 import type { HttpOutcome } from './ports.js';
 import type { QueueOwner } from './queue-owner.js';
 import { recordBytes, type SourceRecord } from './record.js';
+import type { RefusalDecision, RefusedRecord } from './refused-record.js';
 import type { SendPass } from './remote-health.js';
 import type { Condition, StalledState } from './states.js';
 import { type CheckAsker, STOP_RETRY_MS } from './target-check.js';
 import type { ChunkOutcome } from './verdict.js';
 
-const FIRST_BACKOFF_MS = 250;
-const MAX_BACKOFF_MS = 2_000;
+const BACKOFF = { initialMs: 250, maxMs: 2_000 };
+/** After a skipped record, a request may have this many records for each one that was accepted since. */
+const REGROWTH = 4;
 
 interface Blocked extends Condition {
   readonly offset: number;
   readonly state: StalledState;
+  readonly reason: string | undefined;
   retryAtMs: number;
+  /** `asked` until the application answers. Undefined if it was not asked, or answered `wait`. */
+  decision: 'asked' | 'skip' | undefined;
+  /** False while the application decides for the first time. A record that it skips at once is not reported as a stall. */
+  isShown: boolean;
 }
 
 export class KeyQueue implements CheckAsker {
@@ -43,7 +51,12 @@ export class KeyQueue implements CheckAsker {
   private items: SendItem[] = [];
   private head = 0;
   private notBeforeMs = 0;
-  private backoffMs = 0;
+  private retries = 0;
+  /**
+   * The records accepted since the application last skipped one. Refused records often come in runs, so requests start small
+   * again. Otherwise all remaining records would be uploaded once for each refused one.
+   */
+  private acceptedSinceSkip = Number.POSITIVE_INFINITY;
   private pass: SendPass | undefined;
   private isChecked = false;
   private heldBytes: number | undefined;
@@ -80,8 +93,28 @@ export class KeyQueue implements CheckAsker {
     return this.items[this.head];
   }
 
+  /** The record that blocks this queue, as the status shows it. */
+  get refused(): RefusedRecord | undefined {
+    const { blocked, front } = this;
+    if (blocked?.isShown !== true || front === undefined) return undefined;
+    const { offset, state, status, reason } = blocked;
+    return { offset, key: front.record.key, payload: front.record.payload, state, status, reason };
+  }
+
+  /** Applies the application's answer about a refused record. Returns false if this queue does not wait for that answer. */
+  decided(offset: number, decision: RefusalDecision): boolean {
+    const { blocked } = this;
+    if (blocked?.offset !== offset || blocked.decision !== 'asked') return false;
+    blocked.decision = decision === 'skip' ? 'skip' : undefined;
+    if (decision === 'wait') {
+      blocked.isShown = true;
+      this.sender.log.blocked(offset, blocked.state, blocked.status);
+    }
+    return true;
+  }
+
   /** Retries a blocked record now, because an operator may have fixed the cause. */
-  hurry(nowMs: number): void {
+  retryNow(nowMs: number): void {
     if (this.blocked !== undefined) this.blocked.retryAtMs = nowMs;
   }
 
@@ -115,13 +148,13 @@ export class KeyQueue implements CheckAsker {
   /** Delays the next request, with exponential backoff and full jitter. */
   backOff(): void {
     const { hub } = this.sender;
-    this.backoffMs = Math.min(MAX_BACKOFF_MS, Math.max(FIRST_BACKOFF_MS, this.backoffMs * 2));
-    this.notBeforeMs = hub.nowMs + this.backoffMs * (1 - hub.random.next());
+    this.notBeforeMs = hub.nowMs + backoffMs(BACKOFF, this.retries++) * (1 - hub.random.next());
   }
 
   accepted(count: number): void {
     this.cap.accepted();
-    this.backoffMs = 0;
+    this.acceptedSinceSkip += count;
+    this.retries = 0;
     this.notBeforeMs = 0;
     this.advance(count);
     this.sender.accepted();
@@ -138,9 +171,7 @@ export class KeyQueue implements CheckAsker {
       sender.end();
       return false;
     }
-    while (this.blocked !== undefined && sender.link.isSkipped(sender.partition, this.blocked.offset)) {
-      this.skip(this.blocked.offset);
-    }
+    this.skipIfRequested();
     if (this.isDone) {
       this.rest();
       return false;
@@ -155,7 +186,11 @@ export class KeyQueue implements CheckAsker {
     return untilMs <= nowMs || this.waitUntil(untilMs);
   }
 
-  private skip(offset: number): void {
+  private skipIfRequested(): void {
+    if (this.blocked === undefined) return;
+    const { offset, decision } = this.blocked;
+    if (decision === 'skip') this.acceptedSinceSkip = 0;
+    else if (!this.sender.link.isSkipped(this.sender.partition, offset)) return;
     this.advance(1);
     this.sender.link.counters.fanoutRemoteSkippedRecordsTotal++;
     this.sender.log.log({ type: 'skipped', level: 'warn', offset });
@@ -205,7 +240,7 @@ export class KeyQueue implements CheckAsker {
   private send({ maxMessages, zstd }: Capabilities): void {
     const { sender, remote } = this;
     this.isBusy = true;
-    const most = Math.min(maxMessages, this.plan[0] ?? maxMessages);
+    const most = Math.min(maxMessages, this.plan[0] ?? maxMessages, 1 + REGROWTH * this.acceptedSinceSkip);
     const candidates = this.items.slice(this.head, this.head + most);
     const chunk = cutChunk(candidates, { maxMessages: most, maxBytes: this.cap.bytes });
     const isZstd = zstd && remote.limits.compression === 'zstd';

@@ -22,11 +22,11 @@ export class Link {
     readonly remote: RemoteShare,
     hub: Hub,
   ) {
-    const told = (hasResumed: boolean) => {
+    const onChecked = (hasResumed: boolean) => {
       if (hasResumed) return this.changed();
       for (const sender of this.senders) hub.run(sender);
     };
-    this.check = new TargetCheck(hub, remote, () => this.record, this.counters, told);
+    this.check = new TargetCheck(hub, remote, () => this.record, this.counters, onChecked);
   }
 
   update(record: StoredLink): void {
@@ -35,7 +35,7 @@ export class Link {
   }
 
   changed(): void {
-    this.check.hurry();
+    this.check.retryNow();
     for (const sender of this.senders) sender.changed();
   }
 

@@ -93,9 +93,9 @@ const PASSED: Finding = {};
 
 /** The target server must refuse a request without credentials; otherwise, everyone could use it. */
 function judgeUnauthorized(outcome: HttpOutcome): Finding {
-  if (outcome.type !== 'answer') return { class: readClass(outcome) };
-  if (outcome.status === 401) return PASSED;
-  return { class: outcome.status >= 300 && outcome.status < 400 ? 'redirect_refused' : 'target_security_off' };
+  const status = outcome.type === 'answer' ? outcome.status : 0;
+  if (status === 401) return PASSED;
+  return { class: status >= 200 && status < 300 ? 'target_security_off' : readClass(outcome) };
 }
 
 /** The target topic must exist, accept records, differ from the source topic, and have the same schema if both have one. */

@@ -13,6 +13,7 @@ import { Link } from './link.js';
 import type { PartitionReport } from './partition-report.js';
 import { PartitionSender } from './partition-sender.js';
 import type { Jitter, RemoteLookup, StoredLink } from './ports.js';
+import type { RefusedRecord } from './refused-record.js';
 import type { Runnable } from './remote-health.js';
 import { RemoteShare } from './remote-share.js';
 
@@ -23,6 +24,8 @@ export interface NodeSenderOptions {
   readonly compress: Compress;
   /** This node's memory budget for buffering unsent records, in bytes; default 256 MiB. 0 or less disables this buffering. */
   readonly maxHeldBytes?: number;
+  /** If true, the effect `refused` asks what becomes of each record that the target server refuses; default false. */
+  readonly asksAboutRefusals?: boolean;
 }
 
 export interface RemoteReport extends RemoteCounters {
@@ -51,8 +54,8 @@ export class NodeSender {
   private readonly senders = new Map<string, PartitionSender>();
   private wakeAtMs: number | undefined;
 
-  constructor({ random, compress, maxHeldBytes = DEFAULT_HELD_BYTES }: NodeSenderOptions) {
-    this.hub = new Hub(random, maxHeldBytes, compress);
+  constructor({ random, compress, maxHeldBytes = DEFAULT_HELD_BYTES, asksAboutRefusals = false }: NodeSenderOptions) {
+    this.hub = new Hub(random, maxHeldBytes, compress, asksAboutRefusals);
   }
 
   /** Returns the effects of an event. Throws `invalidArgument`, and changes nothing, if a value is not valid. */
@@ -81,6 +84,13 @@ export class NodeSender {
     };
   }
 
+  /** The first record that blocks a partition on this node. */
+  blockedRecord(child: string, partition: number): RefusedRecord | undefined {
+    const isMeant = (sender: PartitionSender) =>
+      sender.link === this.links.get(child) && sender.partition === partition;
+    return [...this.senders.values()].find(isMeant)?.refused;
+  }
+
   private take(event: SenderEvent): void {
     const sender = 'sender' in event ? this.senders.get(event.sender) : undefined;
     switch (event.type) {
@@ -97,6 +107,8 @@ export class NodeSender {
         return sender?.took(event.slab);
       case 'answered':
         return this.hub.answered(event.request, event.outcome);
+      case 'decided':
+        return sender?.decided(event.offset, event.decision);
       case 'detach':
         return sender?.detach();
       case 'readFailed':
@@ -155,8 +167,8 @@ export class NodeSender {
   /** Notifies the partition senders whenever the health of their remote changes. */
   private tellHealth(): void {
     for (const remote of this.remotes.values()) {
-      if (remote.health.failure?.state === remote.toldReason) continue;
-      remote.toldReason = remote.health.failure?.state;
+      if (remote.health.failure?.state === remote.announcedState) continue;
+      remote.announcedState = remote.health.failure?.state;
       for (const sender of this.senders.values()) if (sender.link.remote === remote) sender.tell();
     }
   }

@@ -9,8 +9,8 @@ const REPEAT_MS = 60_000;
 
 export class PartitionLog implements Runnable {
   /** The last logged reason why the partition is stalled; undefined after the partition recovers. */
-  private told: StalledState | undefined;
-  private toldMs = 0;
+  private loggedState: StalledState | undefined;
+  private loggedMs = 0;
   private warnedMs = Number.NEGATIVE_INFINITY;
   private fullMs = Number.NEGATIVE_INFINITY;
   /** The offsets of records already logged as blocked, to suppress repeated log lines. */
@@ -26,9 +26,9 @@ export class PartitionLog implements Runnable {
   /** Logs a change of the partition's state. `provenMs` is when the target server last accepted records or passed a check. */
   tell(condition: Condition, provenMs: number): void {
     if (isStalled(condition.state)) return this.stalled(condition.state, condition.status);
-    if (condition.state !== 'running' || this.told === undefined || provenMs < this.toldMs) return;
-    this.log({ type: 'runningAgain', level: 'info', after: this.told });
-    this.told = undefined;
+    if (condition.state !== 'running' || this.loggedState === undefined || provenMs < this.loggedMs) return;
+    this.log({ type: 'runningAgain', level: 'info', after: this.loggedState });
+    this.loggedState = undefined;
   }
 
   /** Logs a stall warning that was deferred by the rate limit of one warning per minute. */
@@ -53,7 +53,7 @@ export class PartitionLog implements Runnable {
   }
 
   private stalled(state: StalledState, status: number | undefined): void {
-    if (state === this.told) return;
+    if (state === this.loggedState) return;
     const { nowMs, agenda } = this.hub;
     const level = needsFix(state) ? 'error' : 'warn';
     if (level === 'warn') {
@@ -61,8 +61,8 @@ export class PartitionLog implements Runnable {
       if (nowMs < dueMs) return agenda.set(this, dueMs);
       this.warnedMs = nowMs;
     }
-    this.told = state;
-    this.toldMs = nowMs;
+    this.loggedState = state;
+    this.loggedMs = nowMs;
     this.log({ type: 'stalled', level, remote: this.link.remote.name, state, ...(status !== undefined && { status }) });
   }
 

@@ -14,6 +14,7 @@ import type { PartitionReport } from './partition-report.js';
 import type { Slab } from './ports.js';
 import type { QueueOwner } from './queue-owner.js';
 import { queueCount, queueOf, type SourceRecord } from './record.js';
+import type { RefusalDecision, RefusedRecord } from './refused-record.js';
 import { type Condition, type StalledState, worstOf } from './states.js';
 import type { CheckAsker } from './target-check.js';
 
@@ -82,19 +83,30 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
       this.stalled,
       check.stop && { state: check.stop.state },
       ...(record.paused ? [] : [remote.health.failure, check.failed]),
-      ...this.queues.flatMap((queue) => [queue.condition, queue.blocked]),
+      ...this.queues.flatMap((queue) => [queue.condition, queue.refused]),
     ]);
     return worst.state === 'running' && record.paused ? { state: 'paused' } : worst;
+  }
+
+  /** The first record that blocks a send queue. */
+  get refused(): RefusedRecord | undefined {
+    return this.queues.flatMap((queue) => queue.refused ?? []).sort((a, b) => a.offset - b.offset)[0];
   }
 
   report(aheadMs: number): PartitionReport {
     const { name, link, partition, offset, sentAhead, startedMs, lastSuccessMs, queues } = this;
     const { verifiedMs } = link.check;
     const { state, status } = this.condition;
-    const blocked = queues.flatMap((queue) => queue.blocked ?? []).sort((a, b) => a.offset - b.offset)[0];
+    const blocked = this.refused;
     const unsentMs = queues.flatMap(({ front }) => front?.record.storedAtMs ?? []);
     return {
-      ...{ sender: name, child: link.record.child, partition, offset, sentAhead, state, status },
+      sender: name,
+      child: link.record.child,
+      partition,
+      offset,
+      sentAhead,
+      state,
+      status,
       startedMs: startedMs + aheadMs,
       lastSuccessMs: lastSuccessMs && lastSuccessMs + aheadMs,
       blockedAt: blocked && { offset: blocked.offset, state: blocked.state },
@@ -156,7 +168,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     this.notBeforeMs = 0;
     if (this.stalled !== undefined) this.stalled.dueMs = nowMs;
     for (const queue of this.queues) {
-      queue.hurry(nowMs);
+      queue.retryNow(nowMs);
       if (this.phase === 'sending') this.hub.run(queue);
     }
     this.hub.run(this);
@@ -307,8 +319,16 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     this.stalled = { state, status, dueMs: this.hub.nowMs + STALL_RETRY_MS, isRetried: false };
   }
 
-  checkNow(): void {
-    this.link.check.force();
-    this.checkBeside();
+  askAbout(record: RefusedRecord): void {
+    this.hub.emit({ type: 'refused', ...this.place(record.offset), record });
+  }
+
+  decided(offset: number, decision: RefusalDecision): void {
+    const queue = this.queues.find((each) => each.decided(offset, decision));
+    if (queue === undefined) return;
+    // If the records were dropped from memory meanwhile, read them again now.
+    if (decision === 'skip') this.notBeforeMs = 0;
+    this.hub.run(queue);
+    this.hub.run(this);
   }
 }

@@ -25,8 +25,8 @@ export type HttpOutcome =
   | HttpAnswer
   /** The sender's own address filter does not allow connections to the target server's address. */
   | { readonly type: 'refused' }
-  /** The TLS handshake failed, or the certificate is not valid for the target server. */
-  | { readonly type: 'tls' }
+  /** The TLS handshake failed, or the certificate is not valid for the target server. `code` is that of Node's error. */
+  | { readonly type: 'tls'; readonly code?: string }
   /** The request failed before the headers of an answer arrived. `timeout` is true if a time limit ended it. */
   | { readonly type: 'failed'; readonly timeout: boolean }
   /** The request was cancelled before it was sent, because the credential was replaced or the sender is shutting down. */

@@ -1,6 +1,7 @@
 import type { Hub, Observed } from './hub.js';
 import type { Link } from './link.js';
 import type { PartitionLog } from './partition-log.js';
+import type { RefusedRecord } from './refused-record.js';
 import type { StalledState } from './states.js';
 
 export interface QueueOwner extends Observed {
@@ -24,6 +25,6 @@ export interface QueueOwner extends Observed {
   accepted(): void;
   stall(state: StalledState, status: number | undefined): void;
   clearStall(): void;
-  /** Requests an immediate check of the target topic. No more records are sent until that check has run. */
-  checkNow(): void;
+  /** Asks the application whether a refused record is skipped. The event `decided` brings the answer. */
+  askAbout(record: RefusedRecord): void;
 }

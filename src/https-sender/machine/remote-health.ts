@@ -2,6 +2,7 @@
  * This node's circuit breaker for one remote. Every request needs a permit. While the breaker is open, one probe request is
  * allowed after each backoff. After recovery, the waiting send queues resume gradually, to avoid overloading the server.
  */
+import { backoffMs } from '../../core/backoff.js';
 import type { Jitter } from './ports.js';
 import type { Condition } from './states.js';
 
@@ -139,11 +140,13 @@ export class RemoteHealth {
     }
     const isFirstContact = failure === undefined && !this.isProven;
     if (reason === 'unavailable' && (isFirstContact || !wasProbe) && this.failures < TRIP_AFTER) return;
-    const next = Math.min(MAX_BACKOFF_MS, Math.max(FIRST_BACKOFF_MS, (failure?.backoffMs ?? 0) * 2));
-    const isTold = reason === 'throttled' && retryAfterMs !== 0;
-    if (!isTold) return this.fail(reason, nowMs, next, next * (1 - this.random.next()));
-    const told = Math.max(retryAfterMs, next);
-    this.fail(reason, nowMs, told, this.spread(told));
+    // Double the last backoff, which can stem from `Retry-After`.
+    const next =
+      failure === undefined ? FIRST_BACKOFF_MS : backoffMs({ initialMs: failure.backoffMs, maxMs: MAX_BACKOFF_MS }, 1);
+    const hasRetryAfter = reason === 'throttled' && retryAfterMs !== 0;
+    if (!hasRetryAfter) return this.fail(reason, nowMs, next, next * (1 - this.random.next()));
+    const leastMs = Math.max(retryAfterMs, next);
+    this.fail(reason, nowMs, leastMs, this.spread(leastMs));
   }
 
   /**
@@ -167,9 +170,9 @@ export class RemoteHealth {
     return this.prober === undefined && this.waiting.size + this.idle.size > 0 ? this.failure.untilMs : undefined;
   }
 
-  private fail(state: RemoteFailure, nowMs: number, backoffMs: number, waitMs: number): void {
+  private fail(state: RemoteFailure, nowMs: number, delayMs: number, waitMs: number): void {
     if (this.isGood) this.epoch++;
-    this.failure = { state, backoffMs, untilMs: nowMs + waitMs };
+    this.failure = { state, backoffMs: delayMs, untilMs: nowMs + waitMs };
     this.release = undefined;
     this.released.clear();
   }

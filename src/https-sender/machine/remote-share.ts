@@ -22,7 +22,7 @@ export class RemoteShare {
   /** Identifies the credential in use by remote ID and credential version. Empty until a credential is available. */
   credential = '';
   readonly health: RemoteHealth;
-  toldReason: RemoteFailure | undefined;
+  announcedState: RemoteFailure | undefined;
   readonly slots = new Slots();
   /** The target server's batch size limit and support for compression. They are detected again periodically. */
   capabilities = DEFAULT_CAPABILITIES;

@@ -11,6 +11,7 @@ const TO_FIX = [
   'auth_failed',
   'forbidden',
   'target_missing',
+  'target_read_only',
   'no_batch_produce',
   'redirect_refused',
   'tls_failed',

@@ -68,7 +68,7 @@ export class TargetCheck {
     private readonly remote: RemoteShare,
     private readonly link: () => StoredLink,
     private readonly counters: LinkCounters,
-    private readonly told: (hasResumed: boolean) => void,
+    private readonly onChecked: (hasResumed: boolean) => void,
   ) {}
 
   force(): void {
@@ -82,7 +82,7 @@ export class TargetCheck {
   }
 
   /** If a problem with the target topic has stopped replication, rechecks the topic now, in case an operator has fixed it. */
-  hurry(): void {
+  retryNow(): void {
     if (this.stop !== undefined) this.stop.dueMs = this.hub.nowMs;
   }
 
@@ -142,7 +142,7 @@ export class TargetCheck {
       this.reached(running, prober, isCurrent);
     } else this.requestFailed(running, prober, result, isCurrent);
     this.hasAccepted = false;
-    this.told(stop !== undefined && this.stop === undefined);
+    this.onChecked(stop !== undefined && this.stop === undefined);
     for (const asker of askers) asker.checked();
   }
 

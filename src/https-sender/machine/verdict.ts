@@ -16,9 +16,7 @@ type AnswerAction =
   /** The batch exceeded the target server's limit of messages per request: resend its records in smaller batches. */
   | 'recapacity'
   /** The target server refused a record of the batch: split the batch until that record is isolated. */
-  | 'narrow'
-  /** The target topic currently rejects all records. Block the send queue until its first record is accepted. */
-  | 'blockFront';
+  | 'narrow';
 
 export interface ChunkOutcome {
   readonly outcome: HttpOutcome;
@@ -44,6 +42,10 @@ export interface Verdict extends Meaning {
   readonly status?: number;
 }
 
+/** An error text such as `message 12: ...` names the refused record. */
+const NAMED_RECORD = /^message (\d{1,9}):/;
+const MAX_REASON_LENGTH = 1_000;
+
 const UNAVAILABLE: Meaning = { action: 'retry', state: 'unavailable' };
 const AMBIGUOUS: Meaning = { ...UNAVAILABLE, ambiguous: true };
 const EDGE: Meaning = { ...UNAVAILABLE, class: 'edge' };
@@ -54,10 +56,19 @@ export function judgeAnswer({ outcome, count, compressed }: ChunkOutcome): Verdi
   if (outcome.type !== 'answer') return { ...AMBIGUOUS, shrinks: outcome.type === 'failed' && outcome.timeout };
   const { status, retryAfterMs } = outcome;
   const error = errorText(outcome);
-  // An error text such as `message 12: ...` names the refused record.
-  const [, named] = /^message (\d{1,9}):/.exec(error ?? '') ?? [];
+  const [, named] = NAMED_RECORD.exec(error ?? '') ?? [];
   const index = named === undefined ? undefined : Number(named);
   return { ...meaningOf(outcome, error, count, compressed), index, retryAfterMs, status };
+}
+
+/** The target server's error text as one line of limited length, without the index of the record; undefined if there is none. */
+export function reasonOf(outcome: HttpOutcome): string | undefined {
+  const error = outcome.type === 'answer' ? errorText(outcome) : undefined;
+  return error
+    ?.replace(NAMED_RECORD, '')
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim()
+    .slice(0, MAX_REASON_LENGTH);
 }
 
 /** Maps an HTTP response to the sender's next action. `error` is the message from a JSON error body, if there is one. */
@@ -78,7 +89,8 @@ function meaningOf(answer: HttpAnswer, error: string | undefined, count: number,
   if (status === 401) return { action: 'failRemote', state: 'auth_failed' };
   if (status === 403) return { action: 'stall', state: 'forbidden' };
   if (status === 404) return { action: 'stall', state: 'target_missing' };
-  if (status === 409) return { action: 'blockFront', state: 'rejected_record' };
+  // The topic takes no records from producers, because another topic feeds it or it only forwards. No record is at fault.
+  if (status === 409) return { action: 'stall', state: 'target_read_only' };
   if (status === 408 || status >= 500) return AMBIGUOUS;
   const isTarget = status >= 400 && status !== 415 && error !== undefined;
   return isTarget ? { action: 'narrow', state: 'rejected_record' } : EDGE;

@@ -19,6 +19,7 @@ export type LinkWrite =
   /** Ends the pause of a replication link, and stores the current ID of the target topic. */
   | { readonly type: 'resume'; readonly child: string; readonly attachEpoch: number; readonly targetId: string }
   | { readonly type: 'pause'; readonly child: string; readonly attachEpoch: number; readonly reason: string }
+  /** Adds an entry to `skips`. The registry may remove the entries before the stored cursor of their partition. */
   | { readonly type: 'skip'; readonly child: string; readonly attachEpoch: number; readonly skip: SkipEntry };
 
 export type LinkWriteAnswer =

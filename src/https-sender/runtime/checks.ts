@@ -2,9 +2,11 @@
  * Checks the target server from all cluster members when a replication link is created, resumed or tested. Without a host
  * allowlist, results contain only the failure category, so that users cannot use the checks to scan the network.
  */
+import { Backoff, sleepOrAbort } from '../../platform/index.js';
 import {
   checkMember,
   foldChecks,
+  type HttpOutcome,
   type MemberCheck,
   type MemberReport,
   type RemoteLookup,
@@ -17,6 +19,9 @@ import type { SenderParts } from './parts.js';
 const PACE_MS = 5_000;
 const MEMBER_MS = 15_000;
 const FAN_OUT_MS = 20_000;
+/** A throttled request is repeated only if this much time is left for its answer. */
+const LEAST_ANSWER_MS = 1_000;
+const THROTTLED_BACKOFF = { initialMs: 1_000, maxMs: 4_000 };
 
 export type PassedCheck = Required<Exclude<LinkAnswer, LinkRefusal>>;
 
@@ -42,14 +47,33 @@ export class Checks {
     const lookup = this.lookup(remote);
     const credential = lookup.state === 'ready' ? `${lookup.remoteId}/${lookup.credentialVersion}` : '';
     const ports = {
-      ...{ lookup, hasAllowedHosts, nowMs },
+      lookup,
+      hasAllowedHosts,
+      nowMs,
       dialMs: () => transport.dials.get(remote)?.lastDialMs,
-      send: (request: SenderRequest) => transport.send(remote, credential, request, Math.max(1, endMs - clock.now())),
+      send: (request: SenderRequest) => this.send(remote, credential, request, endMs),
     };
     try {
       return await checkMember(node, ports, check);
     } finally {
       this.last.set(remote, nowMs);
+    }
+  }
+
+  /**
+   * Sends one request of a check, and repeats it while it is throttled and time is left. If the whole check began again instead,
+   * it would never pass a rate limit that allows no burst.
+   */
+  private async send(remote: string, credential: string, request: SenderRequest, endMs: number): Promise<HttpOutcome> {
+    const { transport, clock, signal } = this.parts;
+    const backoff = new Backoff(clock, THROTTLED_BACKOFF);
+    for (;;) {
+      const outcome = await transport.send(remote, credential, request, Math.max(1, endMs - clock.now()));
+      if (outcome.type !== 'answer' || outcome.status !== 429) return outcome;
+      const waitMs = outcome.retryAfterMs || backoff.nextMs();
+      if (clock.now() + waitMs + LEAST_ANSWER_MS >= endMs) return outcome;
+      await sleepOrAbort(clock, waitMs, signal);
+      if (signal.aborted) return outcome;
     }
   }
 

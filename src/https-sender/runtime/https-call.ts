@@ -22,6 +22,8 @@ const DRAIN_BYTES = 4_096;
 export interface DialCounts {
   /** The duration of the last attempt to connect in milliseconds, including the name lookup. */
   lastDialMs?: number;
+  /** Why the last TLS handshake failed, as the code of Node's error, such as `CERT_HAS_EXPIRED`; absent after a success. */
+  tlsFailure?: string;
   readonly refused: { [reason in RefusalReason]?: number };
 }
 
@@ -64,7 +66,9 @@ export function callHttps(parts: CallParts): Promise<HttpOutcome> {
     };
     const fail = (error: Error | 'timeout'): void => {
       if (!isOver && error instanceof DialRefused) countRefusal(dials, error.reason);
-      finish(answer === undefined ? outcomeOf(error, stage) : answer());
+      const outcome = answer === undefined ? outcomeOf(error, stage) : answer();
+      if (!isOver && outcome.type === 'tls' && outcome.code !== undefined) dials.tlsFailure = outcome.code;
+      finish(outcome);
     };
     const onAbort = () => (isSent ? fail(new Error('aborted')) : finish({ type: 'notSent' }));
     const nextStep = (next: Stage, ms: number): void => {
@@ -84,7 +88,13 @@ export function callHttps(parts: CallParts): Promise<HttpOutcome> {
 
     const { host, port } = target;
     const call = httpsRequest({
-      ...{ agent: pool, host, port, method: request.method, path, headers, maxHeaderSize: MAX_HEADER_BYTES },
+      agent: pool,
+      host,
+      port,
+      method: request.method,
+      path,
+      headers,
+      maxHeaderSize: MAX_HEADER_BYTES,
     });
     const limit = setTimeout(() => fail('timeout'), timeoutMs);
     signal.addEventListener('abort', onAbort, { once: true });
@@ -98,6 +108,7 @@ export function callHttps(parts: CallParts): Promise<HttpOutcome> {
         nextStep('handshake', HANDSHAKE_MS);
       });
       socket.once('secureConnect', () => {
+        delete dials.tlsFailure;
         pool.made(socket);
         send();
       });
@@ -148,7 +159,7 @@ function outcomeOf(error: Error | 'timeout', stage: Stage): HttpOutcome {
   const isOfTls = code === 'EPROTO' || code.startsWith('ERR_SSL_');
   // During the handshake, network errors have a system error code. Any other code comes from the check of the certificate.
   const isOfHandshake = stage === 'handshake' && code !== '' && !(code in constants.errno);
-  return isOfTls || isOfHandshake ? { type: 'tls' } : { type: 'failed', timeout: false };
+  return isOfTls || isOfHandshake ? { type: 'tls', code } : { type: 'failed', timeout: false };
 }
 
 /** Reads the header Retry-After, which contains whole seconds, or from some proxies an HTTP date. */

@@ -5,72 +5,51 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
-import { callHost, systemClock } from '../../platform/index.js';
+import {
+  callHost,
+  pollUntil,
+  sharedAbortController,
+  sleepOrAbort,
+  systemClock,
+  withSignals,
+} from '../../platform/index.js';
 import { canonicalUrl } from '../address-filter/index.js';
 import { CredentialKeys } from '../credentials/index.js';
-import { checkTopicName, MAX_QUEUES, type SenderState, type StalledState } from '../machine/index.js';
+import { type CheckWarning, checkTopicName, MAX_QUEUES, type RefusedRecord } from '../machine/index.js';
 import type { StoredRemote } from '../ports/index.js';
-import { openSenderStore, type SenderStore, type TopicRecord } from '../store/index.js';
+import { checkRecord, openSenderStore, type SenderStore, type TopicRecord } from '../store/index.js';
+import type { HttpsSender, HttpsSenderOptions, HttpsSenderStatus } from './https-sender-types.js';
 import type { LinkRefusal } from './link-answers.js';
 import type { SenderLogger } from './log.js';
-import { type RemoteDraft, sealedRemote } from './new-remote.js';
+import type { RefusalHandler } from './machine-run.js';
+import { sealedRemote } from './new-remote.js';
+import { OUTBOX, Outbox } from './outbox.js';
 import { createRemoteSender, type RemoteSender } from './remote-sender.js';
+import { replicatorPorts, type SenderReplicationOptions, type SenderReplicationPorts } from './replicator-ports.js';
 
-export interface HttpsRemote extends Omit<RemoteDraft, 'name' | 'password'> {
-  readonly topic: string;
-  /** The password of the user, 1 to 72 bytes of UTF-8. It is kept in memory only. */
-  readonly password: string;
-}
-
-export interface HttpsSenderOptions {
-  /** The folder that keeps the records until the target server has them. Only one process may use it. */
-  readonly folder: string;
-  readonly remote: HttpsRemote;
-  /** How many requests may be sent at the same time, 1 to 8; default 4. The records of a key are sent one after the other. */
-  readonly queues?: number;
-  /** The destination of log lines. Default: warnings and errors go to `console`. */
-  readonly logger?: SenderLogger;
-}
-
-export interface HttpsSenderStatus {
-  /** The sender's state: `running`, or why it is not sending. During startup, this can be a connection test's error. */
-  readonly state: SenderState | 'stopped' | NonNullable<LinkRefusal['class']>;
-  readonly status?: number;
-  /** The number of stored records that the target server does not have yet; undefined until the folder is open. */
-  readonly unsent: number | undefined;
-  /** The record that blocks sending, because the target server refuses it or keeps failing on it. Call `skip` to drop it. */
-  readonly blockedAt?: { readonly offset: number; readonly state: StalledState };
-}
-
-export interface HttpsSender {
-  /**
-   * Resolves with the offset of the record once it is on disk. From then on the record arrives at least once, even if the program
-   * is killed. Rejects if it cannot be stored.
-   */
-  send(record: TopicRecord): Promise<number>;
-  /** Resolves once all records that the sender had stored locally before this call have reached the target server. */
-  flush(): Promise<void>;
-  status(): HttpsSenderStatus;
-  /** Skips the record that blocks sending, so that later records are sent. Rejects if `offset` is not that record's offset. */
-  skip(offset: number): Promise<void>;
-  /** Resumes a sender that stopped because the target topic was deleted and recreated (state `target_replaced`). */
-  acceptTarget(): Promise<void>;
-  /** Stops sending. Unsent records stay in the folder, and the next sender continues with them. */
-  stop(): Promise<void>;
-}
-
-const TOPIC = 'outbox';
 const REMOTE = 'target';
 const CHECK_RETRY_MS = 6_000;
 const POLL_MS = 20;
+const STOP_TIMEOUT_MS = 3_000;
 /** The largest payload in bytes that a target server accepts. */
 const MOST_PAYLOAD_BYTES = 1024 * 1024;
 
 const CONSOLE: SenderLogger = { error: console.error, warn: console.warn, info: () => undefined };
 
+const WARNINGS: Readonly<Record<CheckWarning, string>> = {
+  certificate_ends_soon: 'the certificate of the target expires within 14 days',
+  target_has_schema: 'the target topic has a schema, so it can refuse records: see the option onRefused',
+  no_loop_detection: 'the target does not report whether its topic is copied onward',
+  no_topic_id: 'the target topic has no ID, so the sender cannot notice if it is replaced',
+  users_not_served: 'the target does not show whether the user is an administrator',
+  short_retention: 'the source topic keeps its records for less than 72 hours',
+  small_batches: 'the target accepts only 100 records per request',
+};
+
 /** Creates and starts a sender. Throws `invalidArgument` for invalid options. If the folder cannot be opened, `send` rejects. */
 export function createHttpsSender(options: HttpsSenderOptions): HttpsSender {
-  return new FolderSender({ ...options, queues: options.queues ?? 4, logger: options.logger ?? CONSOLE });
+  const { queues = 4, logger = CONSOLE, onRefused = 'wait' } = options;
+  return new FolderSender({ ...options, queues, logger, onRefused });
 }
 
 interface Running {
@@ -79,8 +58,9 @@ interface Running {
 }
 
 class FolderSender implements HttpsSender {
-  private readonly stopping = new AbortController();
+  private readonly stopping = sharedAbortController();
   private readonly opened: Promise<Running>;
+  private readonly outbox = new Outbox((call) => this.use(({ store }) => call(store)));
   private running: Running | undefined;
   private attaching: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
@@ -88,54 +68,80 @@ class FolderSender implements HttpsSender {
   private refusal: LinkRefusal | undefined;
 
   constructor(private readonly options: Required<HttpsSenderOptions>) {
-    const { folder, remote, queues } = options;
+    const { folder, remote, queues, onRefused } = options;
     // Without a folder, the records would be only in memory, and lost with the process.
     if (typeof folder !== 'string' || folder === '') {
       throw new IsthmusError('invalidArgument', `folder ${show(folder)}: it must be the path of a folder`);
     }
     checkTopicName('topic', remote.topic);
     checkInteger('queues', queues, 1, MAX_QUEUES);
+    if (onRefused !== 'wait' && onRefused !== 'skip' && typeof onRefused !== 'function') {
+      throw new IsthmusError('invalidArgument', `onRefused ${show(onRefused)}: it must be wait, skip or a function`);
+    }
     // Encrypt the stored password with a throwaway key. The caller supplies the password at every start, so the key is not kept.
     const keys = new CredentialKeys({ secret: `0a${randomBytes(32).toString('hex')}`, salt: randomBytes(16) });
     this.opened = this.open(keys, sealedRemote({ ...remote, name: REMOTE }, keys, { leastPasswordBytes: 1 }).remote);
     // If the folder cannot be opened, every call of `send` rejects with that error. Log it too, in case the application never
     // calls `send`.
-    this.opened.catch((error: unknown) => this.logError('the sender cannot start', messageOf(error)));
+    this.opened.catch((error: unknown) => this.log('error', 'the sender cannot start', { reason: messageOf(error) }));
   }
 
   async send(record: TopicRecord): Promise<number> {
     checkRecord(record);
-    return this.use(({ store }) => store.topics.append(TOPIC, 0, record));
+    const size = Buffer.byteLength(record.payload);
+    if (size < 1 || size > MOST_PAYLOAD_BYTES) {
+      throw new IsthmusError('invalidArgument', `a payload of ${size} bytes: it must have 1 to ${MOST_PAYLOAD_BYTES}`);
+    }
+    return this.use(({ store }) => store.topics.append(OUTBOX, 0, record));
   }
 
-  async flush(): Promise<void> {
+  async flush({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    signal?.throwIfAborted();
     const { topics } = (await this.opened).store;
     await topics.flushed();
-    const end = await this.use(() => topics.next(TOPIC, 0));
-    const hasUnsent = () => topics.count(TOPIC, 0, 0) > topics.count(TOPIC, 0, end);
-    while (await this.use(hasUnsent)) await systemClock.sleep(POLL_MS, this.stopping.signal);
+    const end = await this.use(() => topics.next(OUTBOX, 0));
+    const isSent = () => this.use(() => topics.count(OUTBOX, 0, 0) <= topics.count(OUTBOX, 0, end));
+    await withSignals([this.stopping.signal, ...(signal === undefined ? [] : [signal])], (either) =>
+      pollUntil(systemClock, isSent, { intervalMs: POLL_MS, signal: either }),
+    );
   }
 
   status(): HttpsSenderStatus {
     if (this.lastStatus !== undefined) return this.lastStatus;
-    const link = this.running?.sender.status().links[0];
+    const { links: [link] = [], remotes: [remote] = [] } = this.running?.sender.status() ?? {};
     const { offset = 0, sentAhead = 0 } = link?.partitions[0] ?? {};
-    const unsent = this.running?.store.topics.count(TOPIC, 0, offset + sentAhead);
-    if (link === undefined) return { state: this.refusal?.class ?? 'unknown', unsent };
-    const { state, status, blockedAt } = link.summary;
+    const unsent = this.running?.store.topics.count(OUTBOX, 0, offset + sentAhead);
+    const { state = this.refusal?.class ?? 'unknown', status } = link?.summary ?? {};
+    const blocked = this.blockedRecord();
+    const reason =
+      state === 'tls_failed' ? remote?.dials.tlsFailure : state === blocked?.state ? blocked.reason : undefined;
+    const skipped = link?.report?.fanoutRemoteSkippedRecordsTotal ?? 0;
     return {
-      ...{ state, unsent },
+      state,
+      unsent,
       ...(status !== undefined && { status }),
-      ...(blockedAt !== undefined && { blockedAt: { offset: blockedAt.offset, state: blockedAt.state } }),
+      ...(reason !== undefined && { reason }),
+      ...(blocked !== undefined && { blockedAt: { offset: blocked.offset, state: blocked.state } }),
+      ...(skipped > 0 && { skipped }),
     };
   }
 
+  blockedRecord(): RefusedRecord | undefined {
+    return this.running?.sender.blockedRecord(OUTBOX, 0);
+  }
+
   async skip(offset: number): Promise<void> {
-    done(await this.use(({ sender }) => sender.skip(TOPIC, 0, offset)));
+    done(await this.use(({ sender }) => sender.skip(OUTBOX, 0, offset)));
   }
 
   async acceptTarget(): Promise<void> {
-    done(await this.use(({ sender }) => sender.resume(TOPIC, { acceptTarget: true })));
+    const answer = await this.use(({ sender }) => sender.resume(OUTBOX, { acceptTarget: true }));
+    if (answer.type === 'done') this.warn(answer.warnings);
+    done(answer);
+  }
+
+  replicatorPorts(options: SenderReplicationOptions): SenderReplicationPorts {
+    return replicatorPorts(this.outbox, options);
   }
 
   stop(): Promise<void> {
@@ -146,10 +152,13 @@ class FolderSender implements HttpsSender {
   private async close(): Promise<void> {
     this.stopping.abort();
     const running = await this.opened.catch(() => undefined);
-    await this.attaching;
+    // Stop the sender first: that ends a check of the target server that is in progress.
     await running?.sender.stop();
+    await this.attaching;
+    await this.outbox.settled();
     await running?.store.topics.flushed();
-    this.lastStatus = { state: 'stopped', unsent: this.status().unsent };
+    const { unsent, skipped } = this.status();
+    this.lastStatus = { state: 'stopped', unsent, ...(skipped !== undefined && { skipped }) };
     await running?.store.close();
   }
 
@@ -159,27 +168,38 @@ class FolderSender implements HttpsSender {
     return call(running);
   }
 
-  private logError(message: string, reason: string): void {
-    callHost('logger', () => this.options.logger.error(message, { reason }));
+  private log(level: 'error' | 'warn', message: string, fields: Readonly<Record<string, string>>): void {
+    callHost('logger', () => this.options.logger[level](message, fields));
+  }
+
+  private warn(warnings: readonly CheckWarning[]): void {
+    for (const warning of warnings) this.log('warn', WARNINGS[warning], { warning });
   }
 
   private async open(keys: CredentialKeys, remote: StoredRemote): Promise<Running> {
     const store = await openSenderStore(this.options.folder);
-    await store.topics.create(TOPIC);
-    await store.registry.setRemote(remote);
-    const { remote: to, queues } = this.options;
-    const [link] = store.registry.current.links;
-    // If the configured target topic has changed since the last run, send the remaining records to the new topic.
-    if (link !== undefined && link.topic !== to.topic) await store.registry.detach(TOPIC);
-    else if (link !== undefined && link.queues !== queues) await store.registry.setQueues(queues);
+    const { remote: to, queues, logger, onRefused } = this.options;
+    try {
+      await store.topics.create(OUTBOX);
+      await store.registry.setRemote(remote);
+      const [link] = store.registry.current.links;
+      // If the configured target topic has changed since the last run, send the remaining records to the new topic.
+      if (link !== undefined && link.topic !== to.topic) await store.registry.detach(OUTBOX);
+      else if (link !== undefined && link.queues !== queues) await store.registry.setQueues(queues);
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
     const { registry, topics: parents, cursors } = store;
     const { host, port } = canonicalUrl(remote.binding.url);
+    const guard = { allowedHosts: [host], allowedPorts: [port], allowAddresses: ownAddresses(host) };
+    const decide: RefusalHandler = typeof onRefused === 'function' ? onRefused : () => onRefused;
     const sender = createRemoteSender(
-      { registry, parents, cursors, logger: this.options.logger },
-      { keys, guard: { allowedHosts: [host], allowedPorts: [port], allowAddresses: ownAddresses(host) } },
+      { registry, parents, cursors, logger },
+      { keys, guard, onRefused: decide, stopTimeoutMs: STOP_TIMEOUT_MS },
     );
     sender.start();
-    sender.takePartition(TOPIC, 0);
+    sender.takePartition(OUTBOX, 0);
     this.running = { store, sender };
     this.attaching = this.attach(this.running);
     return this.running;
@@ -189,14 +209,15 @@ class FolderSender implements HttpsSender {
   private async attach({ store, sender }: Running): Promise<void> {
     const { remote, queues } = this.options;
     const { signal } = this.stopping;
-    const link = { parent: TOPIC, child: TOPIC, remote: REMOTE, topic: remote.topic, queues };
+    const link = { parent: OUTBOX, child: OUTBOX, remote: REMOTE, topic: remote.topic, queues };
     while (!signal.aborted && store.registry.current.links.length === 0) {
       const answer = await sender.attach({ ...link, from: 'earliest' });
-      if (answer.type === 'done') return;
-      if (answer.reason !== this.refusal?.reason)
-        this.logError('the target is not ready, so records wait', answer.reason);
+      if (answer.type === 'done') return this.warn(answer.warnings);
+      if (answer.reason !== this.refusal?.reason && !signal.aborted) {
+        this.log('error', 'the target is not ready, so records wait', { reason: answer.reason });
+      }
       this.refusal = answer;
-      await systemClock.sleep(CHECK_RETRY_MS, signal).catch(() => undefined);
+      await sleepOrAbort(systemClock, CHECK_RETRY_MS, signal);
     }
   }
 }
@@ -209,16 +230,6 @@ function ownAddresses(host: string): readonly string[] {
   if (host === 'localhost') return ['127.0.0.0/8', '::1/128'];
   const bits = { 0: 0, 4: 32, 6: 128 }[isIP(host)];
   return bits ? [`${host}/${bits}`] : [];
-}
-
-function checkRecord({ key = '', payload }: TopicRecord): void {
-  for (const [name, value] of Object.entries({ key, payload })) {
-    if (typeof value === 'string' || value instanceof Uint8Array) continue;
-    throw new IsthmusError('invalidArgument', `${name} ${show(value)}: it must be text or a Uint8Array`);
-  }
-  const size = Buffer.byteLength(payload);
-  if (size >= 1 && size <= MOST_PAYLOAD_BYTES) return;
-  throw new IsthmusError('invalidArgument', `a payload of ${size} bytes: it must have 1 to ${MOST_PAYLOAD_BYTES}`);
 }
 
 function done(answer: { readonly type: 'done' } | LinkRefusal): void {

@@ -27,7 +27,7 @@ export interface AttachRequest {
   readonly remote: string;
   readonly topic: string;
   readonly from: StartMode;
-  /** Send queues per partition, 1 to 8; default 1. More queues send more at once, and keep the order of each key. */
+  /** Send queues per partition, 1 to 8; default 1. More queues send more at once, and still send each key in order. */
   readonly queues?: number;
   /** The replication delay: a record is sent only once it is this many milliseconds old; default 0. */
   readonly delayMs?: number;
@@ -90,7 +90,7 @@ export class LinkWrites {
     // Allow skipping only the record that blocks the partition now. Skip requests never expire, so a request with a wrong offset
     // could drop another record later.
     const answers = await this.members.askAll({ type: 'blocked', child, partition }, BLOCKED_MS);
-    return answers.some(({ told }) => told?.offset === offset)
+    return answers.some(({ answer }) => answer?.offset === offset)
       ? this.write({ type: 'skip', child, attachEpoch: link.attachEpoch, skip: { partition, offset } })
       : refused(409, `partition ${partition} is not reported as blocked at offset ${offset}: see blockedAt`);
   }

@@ -9,10 +9,14 @@ export type RuntimeEvent =
   /** Reading the registry of remotes and replication links failed. The sender continues with the last known configuration. */
   | { readonly type: 'registryUnread'; readonly level: 'error'; readonly reason: string }
   | { readonly type: 'remoteUnusable'; readonly level: 'error'; readonly remote: string; readonly reason: string }
+  /** A TLS connection to a remote failed. `reason` is the code of Node's error, such as `CERT_HAS_EXPIRED`. */
+  | { readonly type: 'tlsFailed'; readonly level: 'error'; readonly remote: string; readonly reason: string }
   | { readonly type: 'linkUnusable'; readonly level: 'error'; readonly child: string; readonly reason: string }
   | (PartitionName & { readonly type: 'cursorUnread'; readonly level: 'error'; readonly reason: string })
   | (PartitionName & { readonly type: 'cursorUnwritten'; readonly level: 'error'; readonly reason: string })
   | (PartitionName & { readonly type: 'parentUnread'; readonly level: 'warn'; readonly reason: string })
+  /** The application's `onRefused` threw an error or gave no valid answer, so the refused record waits. */
+  | (PartitionName & { readonly type: 'onRefusedFailed'; readonly level: 'error'; readonly reason: string })
   /** The nodes of the consensus group do not use TLS, so their log, with the encrypted passwords, can be read in transit. */
   | { readonly type: 'plaintextRaft'; readonly level: 'warn' };
 
@@ -37,17 +41,19 @@ const WORDS: Readonly<Record<RemoteSenderEvent['type'], string>> = {
   keyExchange: 'key exchanges offered to remotes; X25519MLKEM768 needs a Node with OpenSSL 3.5',
   registryUnread: 'remotes and links could not be read',
   remoteUnusable: 'a stored remote cannot be used',
+  tlsFailed: 'a TLS connection to a remote failed',
   linkUnusable: 'a stored link cannot be used',
   cursorUnread: 'a cursor could not be read',
   cursorUnwritten: 'a cursor could not be written',
   parentUnread: 'a parent could not be read',
+  onRefusedFailed: 'onRefused failed, so the refused record waits',
   plaintextRaft: 'this cluster has remotes, but its consensus group does not use TLS',
 };
 
 const REPEAT_MS = 60_000;
 
 export class EventLog {
-  private readonly toldMs = new Map<string, number>();
+  private readonly loggedMs = new Map<string, number>();
 
   constructor(
     private readonly logger: SenderLogger | undefined,
@@ -66,8 +72,8 @@ export class EventLog {
     const nowMs = this.clock.now();
     const { reason: _, ...subject } = { reason: '', ...event };
     const key = JSON.stringify(subject);
-    if (nowMs - (this.toldMs.get(key) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
-    this.toldMs.set(key, nowMs);
+    if (nowMs - (this.loggedMs.get(key) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
+    this.loggedMs.set(key, nowMs);
     this.tell(event);
   }
 }

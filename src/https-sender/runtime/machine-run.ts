@@ -1,5 +1,5 @@
 /** Passes events to the state machine of a node's sender, and carries out its effects. */
-import { messageOf } from '../../core/errors.js';
+import { messageOf, show } from '../../core/errors.js';
 import { callHost, Timer } from '../../platform/index.js';
 import {
   type NodeReport,
@@ -7,6 +7,8 @@ import {
   type NodeSenderOptions,
   type PartitionName,
   type PartitionPlace,
+  type RefusalDecision,
+  type RefusedRecord,
   type SenderEffect,
   type SenderInput,
 } from '../machine/index.js';
@@ -20,6 +22,9 @@ export interface RequestWatch {
   took(remote: string, seconds: number): void;
 }
 
+/** Decides what becomes of a record that the target server refuses. If it throws or rejects, the record waits. */
+export type RefusalHandler<Refused = RefusedRecord> = (record: Refused) => RefusalDecision | Promise<RefusalDecision>;
+
 type EffectOf<Type extends SenderEffect['type']> = Extract<SenderEffect, { readonly type: Type }>;
 
 export class MachineRun {
@@ -27,13 +32,15 @@ export class MachineRun {
   private readonly machine: NodeSender;
   private readonly timer: Timer;
   private readonly reads = new Map<string, AbortController>();
+  private isStopped = false;
 
   constructor(
     private readonly parts: SenderParts,
     options: NodeSenderOptions,
     private readonly detached: (sender: string) => void,
+    private readonly onRefused?: RefusalHandler<RefusedRecord & PartitionName>,
   ) {
-    this.machine = new NodeSender(options);
+    this.machine = new NodeSender({ ...options, asksAboutRefusals: onRefused !== undefined });
     this.timer = new Timer(parts.clock, () => this.tell({ type: 'tick' }));
   }
 
@@ -47,6 +54,11 @@ export class MachineRun {
     return this.machine.report((clock.timeOfDay?.() ?? clock.now()) - clock.now());
   }
 
+  blockedRecord(child: string, partition: number): RefusedRecord | undefined {
+    const record = this.machine.blockedRecord(child, partition);
+    return record && copyOf(record);
+  }
+
   /** Ends a partition sender, and aborts a read that waits for records. */
   detach(sender: string): void {
     this.tell({ type: 'detach', sender });
@@ -54,6 +66,7 @@ export class MachineRun {
   }
 
   stop(): void {
+    this.isStopped = true;
     this.timer.clear();
   }
 
@@ -65,6 +78,8 @@ export class MachineRun {
         return void this.write(effect);
       case 'request':
         return void this.request(effect);
+      case 'refused':
+        return void this.decide(effect);
       case 'wake':
         return this.timer.set(effect.atMs);
       case 'log':
@@ -102,6 +117,20 @@ export class MachineRun {
     this.tell({ type: 'written', sender });
   }
 
+  private async decide({ record, ...place }: EffectOf<'refused'>): Promise<void> {
+    const name = nameOf(place);
+    let decision: RefusalDecision = 'wait';
+    try {
+      // The call is deferred, because the effects of the current event must be carried out before those of the answer.
+      const answer = await Promise.resolve({ ...copyOf(record), ...name }).then(this.onRefused);
+      if (answer !== 'skip' && answer !== 'wait') throw new Error(`it returned ${show(answer)}: expected skip or wait`);
+      decision = answer;
+    } catch (error) {
+      this.parts.log.repeat({ type: 'onRefusedFailed', level: 'error', ...name, reason: messageOf(error) });
+    }
+    if (!this.isStopped) this.tell({ type: 'decided', sender: place.sender, offset: record.offset, decision });
+  }
+
   private async request({ id, remote, credential, request, timeoutMs, waitedMs }: EffectOf<'request'>): Promise<void> {
     const begunMs = performance.now();
     const outcome = await this.parts.transport.send(remote, credential, request, timeoutMs);
@@ -114,6 +143,11 @@ export class MachineRun {
     }
     this.tell({ type: 'answered', request: id, outcome });
   }
+}
+
+/** The application gets its own bytes, because the sender may send the record again. */
+function copyOf(record: RefusedRecord): RefusedRecord {
+  return { ...record, key: Buffer.from(record.key), payload: Buffer.from(record.payload) };
 }
 
 function nameOf({ link, partition }: PartitionPlace): PartitionName {

@@ -20,7 +20,7 @@ export class Members {
   }
 
   askAll<Type extends MemberQuestion['type']>(question: Extract<MemberQuestion, { readonly type: Type }>, ms: number) {
-    return Promise.all(this.names.map(async (name) => ({ name, told: await this.ask<Type>(name, question, ms) })));
+    return Promise.all(this.names.map(async (name) => ({ name, answer: await this.ask<Type>(name, question, ms) })));
   }
 
   /** Returns undefined if the member does not answer within `ms`. */

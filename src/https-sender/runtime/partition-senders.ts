@@ -3,7 +3,7 @@
  * offset, and ends when its link is deleted or this node no longer owns the partition.
  */
 import { messageOf } from '../../core/errors.js';
-import { getOrCreate, Notifier } from '../../platform/index.js';
+import { getOrCreate, Notifier, sleepOrAbort } from '../../platform/index.js';
 import type { PartitionReport } from '../machine/index.js';
 import type { PartitionBacklog, StoredLink } from '../ports/index.js';
 import type { MachineRun } from './machine-run.js';
@@ -118,7 +118,7 @@ export class PartitionSenders {
         return;
       } catch (error) {
         log.repeat({ type: 'cursorUnread', level: 'error', parent, partition, child, reason: messageOf(error) });
-        await clock.sleep(RETRY_MS, signal).catch(() => undefined);
+        await sleepOrAbort(clock, RETRY_MS, signal);
         if (signal.aborted) this.places.delete(sender);
       }
     }

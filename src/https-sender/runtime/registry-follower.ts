@@ -1,10 +1,17 @@
 /** Watches the registry of remotes and replication links, and passes changes to the sender's transport and state machine. */
 
 import { messageOf } from '../../core/errors.js';
-import { RemoteLogin, RemoteLogins, trustAnchorOf } from '../credentials/index.js';
+import { type OpenFailure, RemoteLogin, RemoteLogins, trustAnchorOf } from '../credentials/index.js';
 import type { RemoteLookup, SenderInput } from '../machine/index.js';
 import type { StoredLink, StoredRemote } from '../ports/index.js';
 import type { SenderParts } from './parts.js';
+
+const OPEN_FAILURES: Readonly<Record<OpenFailure, string>> = {
+  newerVersion: 'a newer version of isthmus encrypted its password: upgrade this process',
+  unknownKey:
+    'this node lacks the key of its password: correct the master secret and the salt, or set the password again',
+  doesNotOpen: 'its URL, user, certificates or encrypted password were changed: set the password again',
+};
 
 export class RegistryFollower {
   readonly remotes = new Map<string, StoredRemote>();
@@ -14,7 +21,7 @@ export class RegistryFollower {
   /** The names of remotes with invalid settings. They are ignored until their settings change. */
   private readonly unusable = new Set<string>();
   /** Each remote's state as last reported to the sender's state machine, serialized as JSON to detect changes. */
-  private readonly told = new Map<string, string>();
+  private readonly reported = new Map<string, string>();
   private version: number | undefined;
   private hasWarned = false;
   private reading: Promise<void> | undefined;
@@ -34,7 +41,7 @@ export class RegistryFollower {
     let reading: Promise<void> | undefined;
     try {
       const version = registry.version();
-      if (version === this.version) return this.tellRemotes(this.told.keys());
+      if (version === this.version) return this.tellRemotes(this.reported.keys());
       reading = this.reading ??= this.read(version);
       await reading;
     } catch (error) {
@@ -62,11 +69,17 @@ export class RegistryFollower {
     return login instanceof RemoteLogin ? login : undefined;
   }
 
+  /** Why this node cannot decrypt the credential of a remote, and what to do; undefined if it can. */
+  loginFailure(name: string): string | undefined {
+    const login = this.logins.get(name);
+    return typeof login === 'string' ? OPEN_FAILURES[login] : undefined;
+  }
+
   private async read(version: number): Promise<void> {
     const { remotes, links } = await this.parts.registry.read();
     this.takeRemotes(remotes.map(withOwnAnchor));
-    this.tellRemotes(new Set([...this.told.keys(), ...this.remotes.keys(), ...links.map(({ remote }) => remote)]));
-    this.takeLinks(links);
+    this.tellRemotes(new Set([...this.reported.keys(), ...this.remotes.keys(), ...links.map(({ remote }) => remote)]));
+    this.takeLinks(links.map(withQueues));
     if (remotes.length > 0 && !this.hasWarned && !this.parts.security().raftTls) {
       this.hasWarned = true;
       this.parts.log.tell({ type: 'plaintextRaft', level: 'warn' });
@@ -86,6 +99,8 @@ export class RegistryFollower {
       transport.drop(name);
       this.unusable.delete(name);
       const login = this.login(name);
+      const reason = this.loginFailure(name);
+      if (reason !== undefined) log.repeat({ type: 'remoteUnusable', level: 'error', remote: name, reason });
       if (remote === undefined || login === undefined) continue;
       try {
         transport.set(remote, login);
@@ -102,8 +117,8 @@ export class RegistryFollower {
     for (const name of names) {
       const lookup = this.lookup(name);
       const text = JSON.stringify(lookup);
-      if (this.told.get(name) === text) continue;
-      this.told.set(name, text);
+      if (this.reported.get(name) === text) continue;
+      this.reported.set(name, text);
       this.tell({ type: 'remote', remote: name, lookup });
       isNew = true;
     }
@@ -127,6 +142,11 @@ export class RegistryFollower {
     }
     for (const child of before.keys()) this.tell({ type: 'link', child, record: undefined });
   }
+}
+
+/** The first release stored the number of send queues under the name `lanes`. */
+function withQueues(link: StoredLink & { readonly lanes?: number }): StoredLink {
+  return link.queues === undefined && link.lanes !== undefined ? { ...link, queues: link.lanes } : link;
 }
 
 /**

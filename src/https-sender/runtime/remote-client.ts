@@ -42,7 +42,9 @@ export class RemoteClient {
       autoSelectFamilyAttemptTimeout: 1_000,
       rejectUnauthorized: true,
       secureContext: createSecureContext({
-        ...{ minVersion: 'TLSv1.2', ciphers: CIPHERS, ecdhCurve: groups },
+        minVersion: 'TLSv1.2',
+        ciphers: CIPHERS,
+        ecdhCurve: groups,
         ...(caPem && { ca: caPem }),
       }),
       ...(typeof target === 'object' && { lookup: target.lookup }),
@@ -74,7 +76,11 @@ export class RemoteClient {
       pool.closeOld();
       const { path, href } = this.#url;
       const outcome = await callHttps({
-        ...{ target, request, pool, signal, dials: this.#dials },
+        target,
+        request,
+        pool,
+        signal,
+        dials: this.#dials,
         path: `${path}${request.path}`,
         headers: headersOf(request),
         timeoutMs: Math.max(1, timeoutMs - (performance.now() - begunMs)),

@@ -3,11 +3,20 @@
  * records and the offset storage.
  */
 import { checkInteger, IsthmusError } from '../../core/errors.js';
-import { callHost, defaultCodecs, EventStream, sharedAbortController, systemClock } from '../../platform/index.js';
+import {
+  after,
+  callHost,
+  defaultCodecs,
+  EventStream,
+  sharedAbortController,
+  sleepOrAbort,
+  systemClock,
+  systemRandom,
+} from '../../platform/index.js';
 import type { Clock, Random } from '../../ports/index.js';
 import { Guard, type GuardOptions, type ResolveHost } from '../address-filter/index.js';
 import { CredentialKeys, type CredentialStore, type Reencrypted, reencrypt } from '../credentials/index.js';
-import type { Compress } from '../machine/index.js';
+import type { Compress, PartitionName, RefusedRecord } from '../machine/index.js';
 import type {
   ClusterMembers,
   LinkCursors,
@@ -20,7 +29,7 @@ import { Checks } from './checks.js';
 import type { LinkAnswer, LinkRefusal } from './link-answers.js';
 import { type AttachRequest, LinkWrites, type TestRequest } from './link-writes.js';
 import { EventLog, type RemoteSenderEvent, type SenderLogger } from './log.js';
-import { MachineRun, type RequestWatch } from './machine-run.js';
+import { MachineRun, type RefusalHandler, type RequestWatch } from './machine-run.js';
 import { Members } from './members.js';
 import { PartitionSenders } from './partition-senders.js';
 import { RegistryFollower } from './registry-follower.js';
@@ -64,15 +73,27 @@ export interface RemoteSenderOptions {
   readonly compress?: Compress;
   /** Returns this node's security settings. The node sends only if `securityOn` is true and `legacyAuth` false (the defaults). */
   readonly security?: () => SecuritySettings;
+  /**
+   * Decides what becomes of a record that the target server names as invalid or too large. After `wait`, it is called again each
+   * time the record is refused, about every 30 s. A restart can repeat a call. Default: every refused record waits.
+   */
+  readonly onRefused?: RefusalHandler<RefusedRecord & PartitionName>;
+  /**
+   * How long `stop` waits for requests in flight, in milliseconds. The records of a request that it cuts off are sent again after
+   * the next start. Default: until the requests end or time out.
+   */
+  readonly stopTimeoutMs?: number;
 }
 
 /** A sender. Iterate over it to receive the events that happen from then on. */
 export interface RemoteSender extends AsyncIterable<RemoteSenderEvent> {
   /** Starts sending, and watches the registry for changes to remotes and replication links. Further calls have no effect. */
   start(): void;
-  /** Stops sending. Waits for requests in flight, then closes all connections. */
+  /** Stops sending. Waits for requests in flight, at most `stopTimeoutMs`, then closes all connections. */
   stop(): Promise<void>;
   status(): RemoteSenderStatus;
+  /** The record that blocks a partition on this node, with the target server's explanation; undefined if there is none. */
+  blockedRecord(child: string, partition: number): RefusedRecord | undefined;
   /** This node now owns the partition. Each replication link continues at its stored offset. */
   takePartition(parent: string, partition: number): void;
   /** This node no longer owns the partition. Resolves once the node has stopped sending it, so the next owner can start. */
@@ -108,14 +129,17 @@ export interface RemoteSender extends AsyncIterable<RemoteSenderEvent> {
 /** Creates a sender for one node; `start` starts it. Throws `invalidArgument` for invalid options. */
 export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSenderOptions): RemoteSender {
   const { registry, parents, cursors } = ports;
-  const { clock = systemClock, random = { next: Math.random }, resolve = systemResolver } = ports;
-  const { keys, guard = {}, node = 'local', maxHeldBytes, security = () => SECURE } = options;
+  const { clock = systemClock, random = systemRandom, resolve = systemResolver } = ports;
+  const { keys, guard = {}, node = 'local', maxHeldBytes, stopTimeoutMs, security = () => SECURE } = options;
   if (!(keys instanceof CredentialKeys)) throw new IsthmusError('invalidArgument', 'keys must be CredentialKeys');
+  if (stopTimeoutMs !== undefined) checkInteger('stopTimeoutMs', stopTimeoutMs);
   const stopping = sharedAbortController();
   const { signal } = stopping;
   const events = new EventStream<RemoteSenderEvent>();
   const log = new EventLog(ports.logger, clock, (event) => events.emit(event));
-  const transport = new HttpsTransport(new Guard(guard), resolve);
+  const transport = new HttpsTransport(new Guard(guard), resolve, (remote, reason) =>
+    log.repeat({ type: 'tlsFailed', level: 'error', remote, reason }),
+  );
   const hasAllowedHosts = (guard.allowedHosts ?? []).length > 0;
   const parts = { node, registry, parents, cursors, clock, keys, transport, log, security, hasAllowedHosts, signal };
   let { compress: compressor } = options;
@@ -125,6 +149,7 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
     parts,
     { random, compress, ...(maxHeldBytes !== undefined && { maxHeldBytes }) },
     (sender) => places.detached(sender),
+    options.onRefused,
   );
   const follower = new RegistryFollower(
     parts,
@@ -171,7 +196,7 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
         lagDueMs = clock.now() + LAG_TICK_MS;
         void places.refreshLag(partitions());
       }
-      await clock.sleep(FOLLOW_MS, signal).catch(() => undefined);
+      await sleepOrAbort(clock, FOLLOW_MS, signal);
     }
   }
 
@@ -185,14 +210,18 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
       if (state === 'stopped') return;
       state = 'stopping';
       stopping.abort();
+      const cancelTimeout =
+        stopTimeoutMs === undefined ? undefined : after(clock, stopTimeoutMs, () => transport.close());
       await following;
       await places.disownAll();
+      cancelTimeout?.();
       machine.stop();
       transport.close();
       state = 'stopped';
       events.close();
     },
     status: () => statusOf({ ...parts, state, follower, places, report: machine.report() }),
+    blockedRecord: (child, partition) => machine.blockedRecord(child, partition),
     takePartition(parent, partition) {
       checkInteger('partition', partition);
       if (!signal.aborted) places.own(parent, partition);

@@ -3,6 +3,7 @@
  * result could be stale.
  */
 import { messageOf } from '../../core/errors.js';
+import { ConcurrencyLimit } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 
 export type RunResult<Answer> =
@@ -29,15 +30,15 @@ interface Subject<Answer> {
 
 export class SharedRuns<Answer> {
   private readonly subjects = new Map<string, Subject<Answer>>();
-  /** The names of the jobs that are queued because the concurrency limit `maxRunning` is reached. */
-  private readonly line: string[] = [];
-  private running = 0;
+  private readonly limit: ConcurrencyLimit;
 
   constructor(
     private readonly limits: RunLimits,
     private readonly clock: Clock,
     private readonly work: (subject: string) => Promise<Answer>,
-  ) {}
+  ) {
+    this.limit = new ConcurrencyLimit(Math.min(limits.maxRunning, Number.MAX_SAFE_INTEGER));
+  }
 
   /** Returns the result of the next run of the job `name`, never of a run that is already in progress. Never rejects. */
   async ask(name: string): Promise<RunResult<Answer>> {
@@ -46,26 +47,17 @@ export class SharedRuns<Answer> {
     const retryAfterMs = subject.startedMs + this.limits.paceMs - this.clock.now();
     const isIdle = !subject.isRunning && subject.waiting.length === 0;
     if (isIdle && retryAfterMs > 0) return { type: 'paced', retryAfterMs };
-    if (isIdle) this.line.push(name);
-    return new Promise((resolve) => {
-      subject.waiting.push(resolve);
-      this.start();
-    });
+    if (isIdle) this.enqueue(name, subject);
+    return new Promise((resolve) => subject.waiting.push(resolve));
   }
 
-  private start(): void {
-    while (this.running < this.limits.maxRunning) {
-      const name = this.line.shift();
-      const subject = this.subjects.get(name ?? '');
-      if (name === undefined || subject === undefined) return;
-      void this.run(name, subject);
-    }
+  private enqueue(name: string, subject: Subject<Answer>): void {
+    void this.limit.run(() => this.run(name, subject));
   }
 
   private async run(name: string, subject: Subject<Answer>): Promise<void> {
     const callers = subject.waiting;
     Object.assign(subject, { isRunning: true, startedMs: this.clock.now(), waiting: [] });
-    this.running++;
     let result: RunResult<Answer>;
     try {
       result = { type: 'answer', answer: await this.work(name) };
@@ -73,10 +65,8 @@ export class SharedRuns<Answer> {
       result = { type: 'failed', reason: messageOf(error) };
       subject.startedMs = Number.NEGATIVE_INFINITY;
     }
-    this.running--;
     subject.isRunning = false;
-    if (subject.waiting.length > 0) this.line.push(name);
+    if (subject.waiting.length > 0) this.enqueue(name, subject);
     for (const tell of callers) tell(result);
-    this.start();
   }
 }

@@ -17,6 +17,8 @@ export interface RemoteStatus {
   readonly remote: string;
   /** `ready`, or why this node cannot use the remote. */
   readonly state: 'ready' | SenderState;
+  /** In the state `credential_unreadable`: the cause, and what to do. */
+  readonly reason?: string | undefined;
   readonly credentialVersion?: number | undefined;
   readonly fingerprint?: string | undefined;
   /** True if the node's current key encrypted the credential. Otherwise re-encrypt it before the previous key is removed. */
@@ -91,6 +93,7 @@ function remoteStatus({ follower, transport, report, keys }: Sources, stored: St
   return {
     remote,
     state: lookup.state,
+    reason: follower.loginFailure(remote),
     credentialVersion: lookup.state === 'ready' ? lookup.credentialVersion : undefined,
     fingerprint: follower.login(remote)?.fingerprint,
     isKeyCurrent: stored.envelope.kv === keys.current.kv,
@@ -112,7 +115,13 @@ function linkStatus({ places, report }: Sources, link: StoredLink, nowMs: number
       return { ...partition, oldestUnsentMs: partition.oldestUnsentMs ?? storedMs, lagMessages: backlog.records };
     });
   return {
-    ...{ child, parent, remote, topic, paused, retentionMs, partitions },
+    child,
+    parent,
+    remote,
+    topic,
+    paused,
+    retentionMs,
+    partitions,
     summary: foldLink(partitions, { retentionMs, nowMs }),
     report: report.links[child],
   };

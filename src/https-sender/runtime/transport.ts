@@ -31,10 +31,12 @@ export class HttpsTransport {
   readonly dials = new Map<string, DialCounts>();
   readonly #guard: Guard;
   readonly #resolve: ResolveHost;
+  readonly #onTlsFailure: ((remote: string, code: string) => void) | undefined;
   readonly #clients = new Map<string, RemoteClient>();
   readonly #closing = sharedAbortController();
 
-  constructor(guard: Guard, resolve: ResolveHost) {
+  constructor(guard: Guard, resolve: ResolveHost, onTlsFailure?: (remote: string, code: string) => void) {
+    this.#onTlsFailure = onTlsFailure;
     this.#guard = guard;
     this.#resolve = resolve;
   }
@@ -65,7 +67,9 @@ export class HttpsTransport {
     if (client === undefined || !isCurrent()) return { type: 'notSent' };
     const sent = client.send(request, timeoutMs, this.#closing.signal, isCurrent);
     // Node refused to send the request. Hide its error, which may contain the credential.
-    return sent.catch(() => ({ type: 'failed', timeout: false }));
+    const outcome = await sent.catch((): HttpOutcome => ({ type: 'failed', timeout: false }));
+    if (outcome.type === 'tls' && outcome.code !== undefined) this.#onTlsFailure?.(remote, outcome.code);
+    return outcome;
   }
 
   close(): void {

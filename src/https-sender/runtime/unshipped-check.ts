@@ -129,7 +129,7 @@ export class UnshippedCheck {
     // that is committed between the two questions would not be counted.
     const backlogs = await this.members.askAll({ type: 'backlog', parent }, ASK_MS);
     const counts = await Promise.all(
-      backlogs.map(async ({ name: member, told: backlog }): Promise<[string, MemberCount]> => {
+      backlogs.map(async ({ name: member, answer: backlog }): Promise<[string, MemberCount]> => {
         // Do not query an unresponsive member again. Waiting for it twice would exceed the overall deadline, and the resulting
         // error would not say which member is unresponsive.
         const lags = backlog && (await this.members.ask(member, { type: 'lags', parent }, ASK_MS));

@@ -35,7 +35,9 @@ export class WriteRules {
   /** Returns a refusal if the configuration change is not allowed now, otherwise undefined. */
   async refusal(change: Change, isHopEncrypted = false): Promise<LinkRefusal | undefined> {
     const isLink = LINK_CHANGES.includes(change);
-    const retryAfterMs = (isLink ? this.linkChanges : this.remoteChanges).take(this.parts.clock.now());
+    const pace = isLink ? this.linkChanges : this.remoteChanges;
+    // Skips have no rate limit. Each needs a blocked record, and a topic can have thousands of those in a row.
+    const retryAfterMs = change === 'skip' ? 0 : pace.take(this.parts.clock.now());
     if (retryAfterMs > 0) {
       const limit = isLink ? '60 link changes' : '10 changes of remotes';
       return { ...refused(429, `this node accepts at most ${limit} per minute`), retryAfterMs };
@@ -57,9 +59,9 @@ export class WriteRules {
   /** Refuses a configuration change if any cluster member is unreachable, insecure, or lacks the encryption key `neededKey`. */
   private async wrongPosture(neededKey: string | undefined): Promise<LinkRefusal | undefined> {
     const postures = await this.members.askAll({ type: 'posture' }, POSTURE_MS);
-    const without = (isMet: (told: Posture) => boolean) =>
-      postures.filter(({ told }) => told !== undefined && !isMet(told)).map(({ name }) => name);
-    const silent = postures.filter(({ told }) => told === undefined).map(({ name }) => name);
+    const without = (isMet: (answer: Posture) => boolean) =>
+      postures.filter(({ answer }) => answer !== undefined && !isMet(answer)).map(({ name }) => name);
+    const silent = postures.filter(({ answer }) => answer === undefined).map(({ name }) => name);
     if (silent.length > 0) return unmet('old_release', silent);
     const insecure = without(({ securityOn, legacyAuth }) => securityOn && !legacyAuth);
     if (insecure.length > 0) return unmet('node_insecure', insecure);

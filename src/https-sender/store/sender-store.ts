@@ -1,3 +1,5 @@
+import { IsthmusError, isRecord, messageOf, show } from '../../core/errors.js';
+import { Sequence } from '../../platform/index.js';
 import type { CredentialStore, Envelope, ReplaceResult, SealedRemote } from '../credentials/index.js';
 import type {
   LinkCursors,
@@ -18,19 +20,30 @@ interface Registry {
 
 /**
  * Opens or creates the sender's store in `folder`, or in memory if no folder is given. A folder has a single writer: once a newer
- * process has written to it, the writes of this process are fenced.
+ * process has written to it, the writes of this process are fenced. Rejects with `invalidArgument` if the folder is damaged,
+ * contains other data, or has a newer format.
  */
 export async function openSenderStore(folder?: string): Promise<SenderStore> {
-  return new SenderStore(folder === undefined ? memoryTables() : await lmdbTables(folder));
+  if (folder === undefined) return new SenderStore(memoryTables());
+  const tables = await lmdbTables(folder);
+  try {
+    return new SenderStore(tables);
+  } catch (cause) {
+    await tables.close();
+    throw new IsthmusError('invalidArgument', `folder ${show(folder)} is damaged: ${messageOf(cause)}`, { cause });
+  }
 }
 
 export class SenderStore {
   readonly topics: StoredTopics;
   readonly registry: StoredRegistry;
   readonly cursors: LinkCursors;
+  /** @internal */
+  readonly tables: Tables;
 
   /** Made by `openSenderStore`. @internal */
-  constructor(private readonly tables: Tables) {
+  constructor(tables: Tables) {
+    this.tables = tables;
     this.topics = new StoredTopics(tables);
     this.registry = new StoredRegistry(tables);
     this.cursors = {
@@ -65,10 +78,12 @@ const cursorKey = (child: string, attachEpoch: number, partition: number) =>
 export class StoredRegistry implements RemoteRegistry, CredentialStore {
   /** @internal */
   current: Registry;
-  private writing: Promise<unknown> = Promise.resolve();
+  private readonly writes = new Sequence();
 
   constructor(private readonly tables: Tables) {
-    this.current = (tables.get('registry') as Registry | undefined) ?? { version: 0, remotes: [], links: [] };
+    const stored = tables.get('registry') ?? { version: 0, remotes: [], links: [] };
+    if (!isRegistry(stored)) throw new Error('its list of remotes and links cannot be read');
+    this.current = stored;
   }
 
   version(): number {
@@ -119,14 +134,21 @@ export class StoredRegistry implements RemoteRegistry, CredentialStore {
       }
       const link = links.find(({ child, attachEpoch }) => child === change.child && attachEpoch === change.attachEpoch);
       if (link === undefined) return `link ${change.child} does not exist any more`;
-      const changed = { ...link, ...changeOf(link, change) };
+      const changed = this.withoutOldSkips({ ...link, ...changeOf(link, change) });
       return { links: links.map((other) => (other === link ? changed : other)) };
     });
   }
 
+  /** Removes the skips of records before the stored cursor, which are never read again. */
+  private withoutOldSkips(link: StoredLink): StoredLink {
+    const cursor = (partition: number) =>
+      this.tables.get(cursorKey(link.child, link.attachEpoch, partition)) as number | undefined;
+    return { ...link, skips: link.skips.filter(({ partition, offset }) => offset >= (cursor(partition) ?? 0)) };
+  }
+
   /** Applies changes one after the other. If `update` returns a string, the change is refused with it as the reason. */
   private change(update: (current: Registry) => Partial<Registry> | string): Promise<LinkWriteAnswer> {
-    const written = this.writing.then(async (): Promise<LinkWriteAnswer> => {
+    return this.writes.run(async (): Promise<LinkWriteAnswer> => {
       const changed = update(this.current);
       if (typeof changed === 'string') return { type: 'refused', reason: changed };
       const next = { ...this.current, ...changed, version: this.current.version + 1 };
@@ -134,9 +156,12 @@ export class StoredRegistry implements RemoteRegistry, CredentialStore {
       this.current = next;
       return { type: 'written' };
     });
-    this.writing = written.catch(() => undefined);
-    return written;
   }
+}
+
+function isRegistry(value: unknown): value is Registry {
+  if (!isRecord(value)) return false;
+  return typeof value.version === 'number' && Array.isArray(value.remotes) && Array.isArray(value.links);
 }
 
 function changeOf(link: StoredLink, change: Exclude<LinkWrite, { type: 'attach' }>): Partial<StoredLink> {

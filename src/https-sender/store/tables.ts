@@ -1,6 +1,7 @@
 /** A key-value store, in memory or on disk with LMDB. */
-import { mkdirSync, realpathSync } from 'node:fs';
+import type { RootDatabase } from 'lmdb';
 import { IsthmusError, messageOf, show } from '../../core/errors.js';
+import { preparedFolder, syncFolder } from '../../platform/index.js';
 
 export interface Tables {
   get(key: string): unknown;
@@ -23,15 +24,23 @@ export function memoryTables(): Tables {
   };
 }
 
+type Database = RootDatabase<unknown, string>;
+
 /** The key that identifies the newest writer process. All older writers are fenced. */
 const OWNER = 'owner';
+
+/** The key of the folder's format number. A folder that has an owner and no number is of format 1. */
+const FORMAT_KEY = 'format';
+/** Raise this number when an older version would misread the keys or values. An older version ignores keys that it does not know. */
+const FORMAT = 1;
 
 /** The folders that this process has open. If it opened one twice, LMDB would block the whole process for ever. */
 const OPEN_FOLDERS = new Set<string>();
 
 /**
- * Opens a folder, and creates it if there is none. Rejects if this process has it open already. Needs the package `lmdb`. Each
- * write is synced to disk. Once another process has written to the folder, all writes of this one are refused.
+ * Opens a folder, and creates it if there is none. Rejects, and changes no data, if this process has it open already, or if it
+ * contains data that this version cannot read. Needs the package `lmdb`. Each write is synced to disk. Once another process has
+ * written to the folder, all writes of this one are refused.
  */
 export async function lmdbTables(folder: string): Promise<Tables> {
   const { open } = await import('lmdb').catch((cause: unknown) => {
@@ -39,20 +48,22 @@ export async function lmdbTables(folder: string): Promise<Tables> {
       cause,
     });
   });
-  const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false } as const;
-  let path: string;
-  let database: ReturnType<typeof open<unknown, string>>;
+  const path = preparedFolder(folder);
+  if (OPEN_FOLDERS.has(path)) throw unusable(folder, 'another sender of this process uses it');
+  let database: Database;
   try {
-    mkdirSync(folder, { recursive: true });
-    path = realpathSync(folder);
-    if (OPEN_FOLDERS.has(path)) throw new Error('another sender of this process uses it');
-    database = open<unknown, string>(folder, options);
-    OPEN_FOLDERS.add(path);
+    database = open(path, { noSubdir: false, overlappingSync: false, eventTurnBatching: false });
   } catch (cause) {
-    throw new IsthmusError('invalidArgument', `folder ${show(folder)} cannot be opened: ${messageOf(cause)}`, {
-      cause,
-    });
+    throw unusable(folder, messageOf(cause), { cause });
   }
+  try {
+    checkFormat(folder, database);
+  } catch (error) {
+    await database.close();
+    throw error;
+  }
+  OPEN_FOLDERS.add(path);
+  syncFolder(path);
   const owner = `${process.pid} ${performance.timeOrigin} ${Math.random()}`;
   let hasWritten = false;
   return {
@@ -60,8 +71,12 @@ export async function lmdbTables(folder: string): Promise<Tables> {
     write: (changes) =>
       // Use a child transaction, because only there does LMDB undo all changes when the function throws.
       database.childTransaction(() => {
-        if (!hasWritten) database.putSync(OWNER, owner);
-        else if (database.get(OWNER) !== owner) {
+        if (!hasWritten) {
+          // Check again, because a newer version may have converted the folder since this process opened it.
+          checkFormat(folder, database);
+          database.putSync(OWNER, owner);
+          database.putSync(FORMAT_KEY, FORMAT);
+        } else if (database.get(OWNER) !== owner) {
           throw new IsthmusError('invalidArgument', `folder ${show(folder)}: another process uses it now`);
         }
         hasWritten = true;
@@ -75,4 +90,32 @@ export async function lmdbTables(folder: string): Promise<Tables> {
       OPEN_FOLDERS.delete(path);
     },
   };
+}
+
+/** Throws unless the database is empty, or was written by a sender in the format that this version reads. */
+function checkFormat(folder: string, database: Database): void {
+  const [firstKey] = database.getKeys({ limit: 1 });
+  if (firstKey === undefined) return;
+  const format = database.doesExist(FORMAT_KEY) ? readFormat(database) : undefined;
+  if (typeof format === 'number' && format > FORMAT) {
+    throw unusable(folder, `it has format ${format}, and this version reads format ${FORMAT}: upgrade this process`);
+  }
+  // Every write of a sender stores the owner.
+  if (!database.doesExist(OWNER)) {
+    const found = `it contains other data, with the key ${show(firstKey)}, for example the topics of \`openStore\``;
+    throw unusable(folder, `${found}: give the sender a folder of its own`);
+  }
+  if (format !== undefined && format !== FORMAT) throw unusable(folder, `its format number is ${show(format)}`);
+}
+
+function readFormat(database: Database): unknown {
+  try {
+    return database.get(FORMAT_KEY);
+  } catch {
+    return 'unreadable';
+  }
+}
+
+function unusable(folder: string, reason: string, options?: { cause: unknown }): IsthmusError {
+  return new IsthmusError('invalidArgument', `folder ${show(folder)} cannot be opened: ${reason}`, options);
 }

@@ -7,9 +7,17 @@ import type { Tables } from './tables.js';
 
 /** A record to store. Texts are stored as UTF-8. */
 export interface TopicRecord {
-  /** Records with the same key keep their order. If this is absent or empty, the record has no key. */
+  /** Records with the same key are sent in order. If this is absent or empty, the record has no key. */
   readonly key?: string | Uint8Array;
   readonly payload: string | Uint8Array;
+}
+
+/** Throws `invalidArgument` unless key and payload are text or bytes. */
+export function checkRecord({ key = '', payload }: TopicRecord): void {
+  for (const [name, value] of Object.entries({ key, payload })) {
+    if (typeof value === 'string' || value instanceof Uint8Array) continue;
+    throw new IsthmusError('invalidArgument', `${name} ${show(value)}: it must be text or a Uint8Array`);
+  }
 }
 
 interface StoredTopic extends ParentTopic {
@@ -18,13 +26,16 @@ interface StoredTopic extends ParentTopic {
 
 interface Append {
   readonly log: string;
-  readonly record: Omit<SourceRecord, 'offset'>;
-  readonly resolve: (offset: number) => void;
+  readonly records: readonly Omit<SourceRecord, 'offset'>[];
+  /** Other values that are stored in the same commit. */
+  readonly values: ReadonlyMap<string, unknown>;
+  readonly resolve: (firstOffset: number) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** The most records that are stored in one commit. */
-const MOST_RECORDS = 4_096;
+/** The most appends that are stored in one commit. */
+const MOST_APPENDS = 4_096;
+const NO_VALUES: ReadonlyMap<string, unknown> = new Map();
 
 const topicKey = (topic: string) => `topic/${topic}`;
 const logKey = (topic: string, partition: number) => `${topic}/${partition}`;
@@ -49,14 +60,29 @@ export class StoredTopics implements ParentTopics {
   }
 
   /** Resolves with the offset of the record once it is stored. Records are stored in the order of the calls. */
-  append(topic: string, partition: number, { key = '', payload }: TopicRecord): Promise<number> {
+  append(topic: string, partition: number, record: TopicRecord): Promise<number> {
+    return this.appendAll(topic, partition, [record], NO_VALUES);
+  }
+
+  /** Stores all records and `values`, or nothing. Resolves with the offset of the first record. @internal */
+  appendAll(
+    topic: string,
+    partition: number,
+    given: readonly TopicRecord[],
+    values: ReadonlyMap<string, unknown>,
+  ): Promise<number> {
     if (partition < 0 || !(partition < (this.topic(topic)?.partitions ?? 0))) {
       throw new IsthmusError('invalidArgument', `partition ${show(partition)}: topic ${show(topic)} does not have it`);
     }
     // Copy the bytes, so that the caller may use its buffers again.
-    const record = { key: Buffer.from(key), payload: Buffer.from(payload), storedAtMs: Date.now() };
+    const storedAtMs = Date.now();
+    const records = given.map(({ key = '', payload }) => ({
+      key: Buffer.from(key),
+      payload: Buffer.from(payload),
+      storedAtMs,
+    }));
     return new Promise((resolve, reject) => {
-      this.waiting.push({ log: logKey(topic, partition), record, resolve, reject });
+      this.waiting.push({ log: logKey(topic, partition), records, values, resolve, reject });
       this.committing ??= this.commit();
     });
   }
@@ -134,11 +160,13 @@ export class StoredTopics implements ParentTopics {
     // Wait, so that records that are appended in the same turn of the event loop join this commit.
     await undefined;
     while (this.waiting.length > 0) {
-      const appends = this.waiting.splice(0, MOST_RECORDS);
+      const appends = this.waiting.splice(0, MOST_APPENDS);
       const changes = new Map<string, unknown>();
-      const offsets = appends.map(({ log, record }) => {
+      const offsets = appends.map(({ log, records, values }) => {
         const offset = (changes.get(nextKey(log)) as number | undefined) ?? this.offset(nextKey, log);
-        changes.set(recordKey(log, offset), record).set(nextKey(log), offset + 1);
+        for (const [at, record] of records.entries()) changes.set(recordKey(log, offset + at), record);
+        for (const [key, value] of values) changes.set(key, value);
+        changes.set(nextKey(log), offset + records.length);
         return offset;
       });
       try {

@@ -4,8 +4,39 @@
  *
  * @packageDocumentation
  */
-export * from '../fake-target/index.js';
-export * from './link-cursors-suite.js';
-export * from './members-suite.js';
-export * from './parents-suite.js';
-export * from './registry-suite.js';
+export {
+  type CertificateAuthority,
+  type CertificateOptions,
+  createAuthority,
+  edgeAnswer,
+  errorAnswer,
+  FakeTarget,
+  type FakeTargetOptions,
+  jsonAnswer,
+  type OpenZstd,
+  type RequestKind,
+  type Responder,
+  routeMissing,
+  type SeenRequest,
+  type SentMessage,
+  type ServerCertificate,
+  startFakeTarget,
+  type TargetAnswer,
+  TargetBroker,
+  type TargetChild,
+  type TargetHead,
+  type TargetSettings,
+  type TargetTopic,
+  type TargetUser,
+  textAnswer,
+  topicOf,
+} from '../fake-target/index.js';
+export { type LinkCursorsFactory, type LinkCursorsSetup, testLinkCursors } from './link-cursors-suite.js';
+export { type ClusterMembersFactory, type ClusterMembersSetup, testClusterMembers } from './members-suite.js';
+export {
+  type ParentRecord,
+  type ParentTopicsFactory,
+  type ParentTopicsSetup,
+  testParentTopics,
+} from './parents-suite.js';
+export { type RemoteRegistryFactory, type RemoteRegistrySetup, testRemoteRegistry } from './registry-suite.js';

@@ -46,9 +46,9 @@ export function testClusterMembers(setup: ClusterMembersFactory, test: RegisterT
   itWhen(counted)('ask() delivers each question once and returns the answer, both unchanged', async ({ members }) => {
     received.length = 0;
     for (const [at, question] of QUESTIONS.entries()) {
-      const told = await members.ask('n2', question, signal());
+      const answer = await members.ask('n2', question, signal());
       checkEqual(received[at], question, 'the other member must receive the same question');
-      checkEqual(told, { ...ANSWER, number: at + 1 }, 'ask() must return the current answer of the other member');
+      checkEqual(answer, { ...ANSWER, number: at + 1 }, 'ask() must return the current answer of the other member');
     }
     checkEqual(received.length, QUESTIONS.length, 'the other member must receive each question once');
   });
@@ -93,7 +93,10 @@ const QUESTIONS: readonly [MemberQuestion, ...MemberQuestion[]] = [
       id: '00000000000000bb',
       createdAt: 1_600_000_000,
       schema: '{"type":"record","name":"Größe"}',
-      ...{ retentionMs: 0, children: 1, remoteChildren: 1, isChild: false },
+      retentionMs: 0,
+      children: 1,
+      remoteChildren: 1,
+      isChild: false,
     },
     credentialVersion: Number.MAX_SAFE_INTEGER,
   },

@@ -49,8 +49,8 @@ export function testParentTopics(setup: ParentTopicsFactory, test: RegisterTest)
   const it = testsOf('ParentTopics', () => setup(RECORDS), test);
 
   it('describe() returns an existing topic, and undefined for an unknown name', async ({ parents, parent }) => {
-    const told = await parents.describe(parent);
-    check(told?.name === parent, `describe() returns the name ${told?.name}`);
+    const described = await parents.describe(parent);
+    check(described?.name === parent, `describe() returns the name ${described?.name}`);
     check((await parents.describe(`${parent}-2`)) === undefined, 'describe() returns a topic that does not exist');
   });
 

@@ -40,6 +40,9 @@ export function needed<Hook>(hook: Hook | undefined, name: string): Hook {
   return hook ?? skip(`the setup has no \`${name}\`, so the rest of this rule is not tested`);
 }
 
+/** The body of a test. If it resolves with `again`, it runs once more with a fresh adapter and the next round number. */
+export type Work<Made> = (made: Made, round: number) => Promise<void> | Promise<'again' | undefined>;
+
 /**
  * Returns a function that registers one test of a port. Each test gets a fresh adapter, which is closed afterwards, and a function
  * that waits for a condition.
@@ -48,18 +51,20 @@ export function testsOf<Setup extends SuiteSetup>(
   port: string,
   setup: () => Promise<Setup> | Setup,
   test: RegisterTest,
-): (title: string, work: (made: Setup & { readonly eventually: Eventually }) => Promise<void>) => void {
+): (title: string, work: Work<Setup & { readonly eventually: Eventually }>) => void {
   return (title, work) =>
     test(`${port}: ${title}`, async (...[context]) => {
-      const made = await setup();
       let reason: string | undefined;
-      try {
-        await work({ ...made, eventually: eventuallyWithin(made.patienceMs ?? 2_000) });
-      } catch (error) {
-        if (!(error instanceof Skipped)) throw error;
-        reason = error.message;
-      } finally {
-        await made.teardown?.();
+      for (let round = 0, isDone = false; !isDone && reason === undefined; round++) {
+        const made = await setup();
+        try {
+          isDone = (await work({ ...made, eventually: eventuallyWithin(made.patienceMs ?? 2_000) }, round)) !== 'again';
+        } catch (error) {
+          if (!(error instanceof Skipped)) throw error;
+          reason = error.message;
+        } finally {
+          await made.teardown?.();
+        }
       }
       if (reason === undefined) return;
       const runner = context as { skip?: (reason: string) => void } | undefined;

@@ -16,6 +16,7 @@ import type {
   PulsarClient,
   Refusal,
   SubscribeOptions,
+  TopicSchema,
 } from '../../../src/adapters/pulsar/protocol/index.js';
 import type { EntryBuffers } from '../../../src/core/entry/index.js';
 
@@ -126,6 +127,7 @@ export class FakeClient implements PulsarClient {
   readonly producerAnswers: (Refusal | undefined)[] = [];
   readonly subscribeAnswers: (Refusal | undefined)[] = [];
   lastSequenceId = -1n;
+  schema: TopicSchema | undefined;
   largestMessageBytes = 5 * 1024 * 1024;
 
   async openProducer(options: ProducerOptions, events: ProducerEvents) {
@@ -144,10 +146,14 @@ export class FakeClient implements PulsarClient {
     return { type: 'subscribed', consumer } as const;
   }
 
+  async getSchema() {
+    const { schema } = this;
+    return schema === undefined ? refusal(11) : ({ type: 'found', schema, version: undefined } as const);
+  }
+
   openLayoutSession = unused;
   maxMessageBytes = unused;
   watchTopics = unused;
-  getSchema = unused;
   getOrCreateSchema = unused;
   close = unused;
 }

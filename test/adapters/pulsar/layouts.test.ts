@@ -122,7 +122,8 @@ describe('PulsarLayouts', () => {
     sessions.layout = SPLIT;
     for (const waited of [100, 200]) {
       await until(() => clock.awaited.length === 1);
-      expect(clock.awaited).toEqual([clock.now() + waited]);
+      expect(clock.awaited[0]).toBeGreaterThanOrEqual(clock.now() + waited / 2);
+      expect(clock.awaited[0]).toBeLessThanOrEqual(clock.now() + waited);
       clock.advance(waited);
     }
     expect((await layouts.load()).epoch).toBe(1);

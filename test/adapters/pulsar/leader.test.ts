@@ -53,7 +53,7 @@ class Lock {
     openProducer: async (options: ProducerOptions, events: ProducerEvents): Promise<OpenProducerResult> => {
       const { access, topicEpoch, connection } = options;
       this.asked.push(`${options.name} ${access} ${topicEpoch ?? ''}`.trim());
-      expect(connection).toBe('control');
+      expect(connection).toBe('lock');
       const refusal = this.refusals.shift() ?? this.refusalOf(options);
       if (refusal !== undefined) return refusal;
       const producer = new LockProducer(this, options, events);
@@ -139,6 +139,7 @@ describe('leaderships', () => {
     lock.cut();
     for (let i = 0; i < 2; i++) {
       await until(() => lock.asked.length === i + 2 && lock.clock.awaited.length === 2);
+      expect(a.turns[0]?.holds()).toBe(false);
       lock.clock.advance(250);
     }
     await until(() => lock.holder !== undefined);
@@ -204,7 +205,7 @@ describe('leaderships', () => {
     };
     const a = contender(lock, 'a', { onFailure });
     for (const waited of [500, 1_000]) {
-      await until(() => lock.clock.awaited.includes(lock.clock.now() + waited));
+      await until(() => lock.clock.awaited.some((atMs) => atMs >= lock.clock.now() + waited / 2));
       lock.clock.advance(waited);
     }
     await until(() => a.turns.length === 1);

@@ -61,6 +61,7 @@ export class MemoryBroker {
     if (!this.logs.has(topic)) this.logs.set(topic, new Log());
   }
 
+  /** Readers learn of the end at once. As on a real broker, `append` can still add entries whose writes were in flight. */
   seal(topic: string): void {
     this.log(topic).isSealed = true;
     this.log(topic).wake();

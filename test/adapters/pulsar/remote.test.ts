@@ -4,7 +4,7 @@ import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../src/adapters/pulsar/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../src/adapters/pulsar/requests.js';
-import { batchMessage, encodeBatch, encodeMessage } from '../../../src/core/entry/index.js';
+import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
 import { chain, sendOf } from '../../../src/testing/remote-lane.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { until } from '../../support/until.js';
@@ -18,6 +18,7 @@ import {
 } from './fake-client.js';
 
 const LAYOUT = createLayout({ segments: 2, nowMs: 0 });
+const ONE_SEGMENT = createLayout({ segments: 1, nowMs: 0 });
 
 function requestsWith(requests: Partial<TopicRequests>): TopicRequests {
   return {
@@ -99,14 +100,27 @@ describe('pulsarRemote: opening a producer', () => {
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({ type });
   });
 
+  it('if the topic enforces its schema, the producer names the latest one', async () => {
+    const made = stage();
+    made.client.schema = { name: 'orders', type: 2, data: Uint8Array.of(1), properties: [] };
+    made.client.producerAnswers.push(refusal(18));
+    expect((await laneOf(made, 0)).broker.options.schema).toBe(made.client.schema);
+  });
+
   it('the pin subscription is created before a producer is opened', async () => {
     const { client, calls, broker } = await laneOf(stage(), 0);
-    expect(broker.options).toEqual({ topic: 'segment://t/n/orders/0000-7fff-0', name: 'isthmus.a.5' });
+    expect(broker.options).toEqual({
+      topic: 'segment://t/n/orders/0000-7fff-0',
+      name: 'isthmus.a.5',
+      encrypted: true,
+      asksForTransactions: true,
+    });
     expect(calls).toEqual(['isthmus.pin.a']);
     expect(client.consumers[0]?.options).toEqual({
       topic: 'segment://t/n/orders/0000-7fff-0',
       subscription: 'isthmus.pin.a',
       durable: true,
+      startsAtEnd: true,
     });
     expect(client.consumers[0]?.permits).toBe(0);
   });
@@ -125,7 +139,9 @@ describe('pulsarRemote: opening a producer', () => {
       reason: 'error 401',
     });
     isAllowed = true;
-    client.subscribeAnswers.push(refusal(5, 'Topic reached max consumers limit'));
+    client.consumers[0]?.events.onClosed(CLOSED_BY_BROKER);
+    const full = refusal(5, 'Topic reached max consumers limit');
+    client.subscribeAnswers.push(full, full);
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({
       type: 'throttled',
     });
@@ -163,6 +179,34 @@ describe('pulsarRemote: opening a producer', () => {
 });
 
 describe('pulsarRemote: sending', () => {
+  const entry = (more: Partial<OuterFields>, size = 1) => {
+    const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: 1_000, ...more };
+    return { ...sendOf('7:1'), buffers: encodeMessage(new Uint8Array(size), { outer }) };
+  };
+  const encrypted = { encryptionKeys: [{ key: 'k', value: Uint8Array.of(1) }] };
+
+  it.each([
+    ['is larger', entry(encrypted, 2_000)],
+    ['has a longer delay', entry({ ...encrypted, deliverAtMs: 9_000 })],
+    ['is the first without encryption', entry({})],
+  ])(
+    'no send follows an entry that %s until the broker has stored it; the next such entry does not wait',
+    async (_, one) => {
+      const { producer, broker } = await laneOf(stage(), 0);
+      for (const send of [entry(encrypted), one, one, entry(encrypted)]) producer.send(send);
+      broker.receipt(0);
+      expect(broker.sent).toHaveLength(2);
+      broker.receipt(1);
+      expect(broker.sent).toHaveLength(4);
+    },
+  );
+
+  it('an entry that is not encrypted is rejected by a topic that requires it, and no later one goes out', async () => {
+    const { broker, types } = await laneOf(stage(), 2);
+    broker.events.onSendError({ sequenceId: 0n, code: 1, message: 'Messages must be encrypted' });
+    expect([types(), broker.sent.length]).toEqual(['rejected ambiguous', 1]);
+  });
+
   it("a producer continues from the broker's last sequence id for its name, and each send carries the entry's message count", async () => {
     const made = stage();
     made.client.lastSequenceId = 41n;
@@ -171,6 +215,7 @@ describe('pulsarRemote: sending', () => {
     const messages = ['x', 'y', 'z'].map((text) => batchMessage({ payload: Buffer.from(text) }));
     const buffers = encodeBatch(messages, { outer, compression: 'none', codecs: {} });
     producer.send({ ...sendOf('7:2'), buffers });
+    broker.receipt(0);
     expect(broker.sent).toEqual([
       { sequenceId: 42n, messages: 1 },
       { sequenceId: 43n, messages: 3 },
@@ -179,13 +224,14 @@ describe('pulsarRemote: sending', () => {
 
   it('sends are queued while too many bytes are in flight, and then continue in order', async () => {
     const made = await laneOf(stage(), 1);
+    made.broker.receipt(0);
     made.broker.hasRoom = false;
     for (const step of chain(2, 4)) made.producer.send(sendOf(...step));
     expect(made.broker.sent).toHaveLength(2);
     made.broker.makeRoom();
     await settled();
     expect(made.broker.sent).toHaveLength(4);
-    for (const place of [0, 1, 2, 3]) made.broker.receipt(place);
+    for (const place of [1, 2, 3]) made.broker.receipt(place);
     expect(made.types()).toBe('stored stored stored stored');
     expect(made.results[3]).toEqual({ type: 'stored', at: { ledgerId: 9n, entryId: 3n } });
   });
@@ -234,7 +280,7 @@ describe('pulsarRemote: sending', () => {
   );
 
   it.each([
-    ['an ambiguous error', (broker: FakeProducer) => broker.error(0, 2)],
+    ['an ambiguous error', (broker: FakeProducer) => broker.error(1, 2)],
     ['a close by the broker', (broker: FakeProducer) => broker.events.onClosed(CLOSED_BY_BROKER)],
   ])(
     'after %s, unanswered sends get the result `sealed` if the segment is sealed, and `ambiguous` otherwise',
@@ -244,12 +290,13 @@ describe('pulsarRemote: sending', () => {
         [refusal(8), 'ambiguous'],
         [undefined, 'ambiguous'],
       ] as const) {
-        const { broker, client, types } = await laneOf(stage(), 2);
+        const { broker, client, types } = await laneOf(stage(), 3);
+        broker.receipt(0);
         client.producerAnswers.push(answer);
         end(broker);
-        broker.error(1, 15);
+        broker.error(2, 15);
         await settled();
-        expect(types()).toBe(`${type} ${type}`);
+        expect(types()).toBe(`stored ${type} ${type}`);
         const probe = client.producers[1];
         expect(probe?.closes).toBe(answer === undefined ? 1 : undefined);
         expect(probe?.options.name).toBeUndefined();
@@ -397,10 +444,9 @@ describe('pulsarRemote: pin', () => {
   });
 
   it('while another process is connected to the pin, this process cannot move the pin, but moves it after that process has ended', async () => {
-    const { remote, client, clock } = stage();
-    client.subscribeAnswers.push(refusal(5, 'Exclusive consumer is already connected'));
+    const { remote, client, clock } = stage({}, ONE_SEGMENT);
+    client.subscribeAnswers.push(...Array(3).fill(refusal(5, 'Exclusive consumer is already connected')));
     expect(await remote.pin.position(0)).toBeUndefined();
-    client.subscribeAnswers.push(refusal(5, 'Exclusive consumer is already connected'));
     await remote.pin.move(0, at(8));
     clock.advance(30_000);
     await until(() => client.consumers[0]?.acks.length === 1);
@@ -408,7 +454,7 @@ describe('pulsarRemote: pin', () => {
   });
 
   it('the consumer of the pin is opened again after each failure until the segment is deleted', async () => {
-    const { remote, client, clock } = stage();
+    const { remote, client, clock } = stage({}, ONE_SEGMENT);
     await remote.pin.position(0);
     client.consumers[0]?.events.onClosed(CLOSED_BY_BROKER);
     clock.advance(1_000);
@@ -418,10 +464,10 @@ describe('pulsarRemote: pin', () => {
     clock.advance(1_000);
     await settled();
     expect(clock.awaited).toEqual([]);
-    await expect(remote.pin.position(1)).resolves.toBeUndefined();
+    await expect(remote.pin.position(0)).resolves.toBeUndefined();
     await remote.close();
     expect(client.consumers[2]?.closes).toBe(1);
-    await expect(remote.pin.position(1)).rejects.toThrow('the remote is closed');
+    await expect(remote.pin.position(0)).rejects.toThrow('the remote is closed');
   });
 
   it('the pin is added to segments that were sealed before it existed, even if the first read of the layout fails', async () => {
@@ -433,7 +479,7 @@ describe('pulsarRemote: pin', () => {
     };
     const { remote, client } = stage({ layouts: { load, watch: async function* () {} } });
     const open = () => remote.open({ segmentId: 5, createdAtMs: 0 }, 1, () => undefined);
-    await expect(open()).rejects.toThrow('no layout');
+    expect(await open()).toEqual({ type: 'unavailable', reason: 'no layout' });
     await open();
     expect(client.consumers.map(({ options }) => options.topic)).toContain('segment://t/n/orders/0000-7fff-0');
   });
@@ -449,7 +495,8 @@ describe('pulsarRemote: pin', () => {
     const { remote, client } = stage({}, layout);
     await remote.pin.position(0);
     await remote.pin.position(1);
-    const [onSealed, onActive] = client.consumers as [FakeConsumer, FakeConsumer];
+    // The first consumer has found the sealed segment empty, and is closed.
+    const [, onActive, onSealed] = client.consumers as [FakeConsumer, FakeConsumer, FakeConsumer];
     for (const consumer of [onSealed, onActive]) consumer.answer = { type: 'answered', last: at(8), markDelete: at(7) };
     await remote.pin.move(0, at(7));
     expect(onSealed.closes).toBe(0);
@@ -459,7 +506,7 @@ describe('pulsarRemote: pin', () => {
   });
 
   it('after the topic was deleted and created again, no producer is opened, and the pin is not moved to positions of the deleted topic', async () => {
-    let layout = LAYOUT;
+    let layout = ONE_SEGMENT;
     const load = async () => layout;
     const watch = async function* () {
       yield layout;
@@ -467,12 +514,42 @@ describe('pulsarRemote: pin', () => {
     const { remote, client } = stage({ layouts: { load, watch } });
     for await (const _ of remote.layouts(new AbortController().signal)) break;
     await remote.pin.move(0, at(1));
-    layout = createLayout({ segments: 2, nowMs: 9 });
+    layout = createLayout({ segments: 1, nowMs: 9 });
     expect((await remote.open({ segmentId: 0, createdAtMs: 0 }, 0, () => undefined)).type).toBe('unavailable');
     client.consumers[0]?.events.onClosed(CLOSED_BY_BROKER);
     await expect(remote.pin.move(0, at(8))).rejects.toThrow('the topic was deleted and created again');
-    expect(client.consumers.map(({ acks }) => acks)).toEqual([[at(1)], []]);
+    expect(client.consumers.flatMap(({ acks }) => acks)).toEqual([at(1)]);
     expect(client.consumers[1]?.closes).toBe(1);
+  });
+
+  it('the pin is released once, only without producers, and the next producer creates it again', async () => {
+    const { remote, client, calls, producer } = await laneOf(stage({}, ONE_SEGMENT), 0);
+    const release = (isUnused = async () => true) => remote.pin.release?.(isUnused);
+    expect(await release()).toBe(false);
+    await producer.close();
+    expect(await release(async () => false)).toBe(false);
+    const sendsMeanwhile = async () => {
+      await (await laneOf({ ...stage(), remote, client }, 0)).producer.close();
+      return true;
+    };
+    expect(await release(sendsMeanwhile)).toBe(false);
+    expect([await release(), await release(), client.consumers[0]?.closes]).toEqual([true, true, 1]);
+    await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined);
+    expect(calls).toEqual(['isthmus.pin.a', 'remove isthmus.pin.a', 'isthmus.pin.a']);
+  });
+
+  it('a move some seconds after a producer was opened creates the pin again, which another process may have released', async () => {
+    const { remote, calls, clock } = await laneOf(stage(), 0);
+    clock.advance(10_000);
+    for (const entryId of [1, 2]) await remote.pin.move(0, at(entryId));
+    expect(calls).toEqual(['isthmus.pin.a', 'isthmus.pin.a']);
+  });
+
+  it('a segment on which consumers may not create the pin is used without it', async () => {
+    const { remote, client } = stage({}, ONE_SEGMENT);
+    client.subscribeAnswers.push(...Array(3).fill(refusal(12)));
+    expect(await remote.pin.position(0)).toBeUndefined();
+    await expect(remote.pin.move(0, at(1))).resolves.toBeUndefined();
   });
 
   it('the pin is deleted after its consumers were closed, and is not created again', async () => {
@@ -480,7 +557,7 @@ describe('pulsarRemote: pin', () => {
     await remote.pin.position(0);
     await remote.pin.remove();
     expect(client.consumers[0]?.closes).toBe(1);
-    expect(calls).toEqual(['remove isthmus.pin.a']);
+    expect(calls).toEqual(['isthmus.pin.a', 'remove isthmus.pin.a']);
     await expect(remote.pin.position(0)).rejects.toThrow('the remote is closed');
   });
 });

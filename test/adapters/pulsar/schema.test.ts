@@ -1,4 +1,4 @@
-/** Tests which translations of schema versions are cached, and which are repeated. */
+/** Tests the translation of schema versions between two Pulsar clusters. */
 import { describe, expect, it } from 'vitest';
 import type { GetSchemaResult, RegisterSchemaResult } from '../../../src/adapters/pulsar/protocol/index.js';
 import { schemaTranslator } from '../../../src/adapters/pulsar/schema.js';
@@ -9,6 +9,7 @@ const FOUND: GetSchemaResult = { type: 'found', schema: SCHEMA, version: undefin
 const UNREACHABLE = { type: 'unreachable', reason: 'no answer' } as const;
 const refused = (code: number) => ({ type: 'refused', code, message: 'no' }) as const;
 const version = (n: number) => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, n);
+const registered = (n: number) => ({ type: 'registered', version: version(n) }) as const;
 
 function translator(gets: GetSchemaResult[], registers: RegisterSchemaResult[]) {
   const asked = { gets: 0, registers: 0 };
@@ -25,14 +26,18 @@ function translator(gets: GetSchemaResult[], registers: RegisterSchemaResult[]) 
 }
 
 describe('schemaTranslator', () => {
-  it('each schema version is translated only once between two clusters', async () => {
-    const { asked, translate } = translator([FOUND, FOUND], [{ type: 'registered', version: version(7) }]);
+  it('concurrent calls share one answer, and a later call asks both clusters again', async () => {
+    const { asked, translate } = translator([FOUND, FOUND], [registered(7), registered(8)]);
     const results = await Promise.all([translate(version(0)), translate(version(0))]);
-    results.push(await translate(version(0)));
     for (const result of results) expect(result).toEqual({ type: 'translated', version: version(7) });
     expect(asked).toEqual({ gets: 1, registers: 1 });
-    await translate(version(1));
-    expect(asked.gets).toBe(2);
+    expect(await translate(version(0))).toEqual({ type: 'translated', version: version(8) });
+  });
+
+  it('a version whose schema the source has deleted keeps its last translation', async () => {
+    const { translate } = translator([FOUND, refused(11)], [registered(7)]);
+    await translate(version(0));
+    expect(await translate(version(0))).toEqual({ type: 'translated', version: version(7) });
   });
 
   it('if the destination refuses a schema, or the source does not have it, the schema counts as incompatible', async () => {

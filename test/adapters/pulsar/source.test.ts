@@ -27,6 +27,8 @@ class Topic {
   readonly broker = new MemoryBroker();
   readonly changed = new Notifier();
   readonly deleted: (readonly string[])[] = [];
+  /** How often the subscription was registered on the topic, and how many of the next attempts fail. */
+  readonly registrations = { done: 0, refused: 0 };
   layout: Layout;
 
   constructor(segments = 2) {
@@ -67,6 +69,8 @@ class Topic {
       identity: async () => undefined,
       hasSubscription: async (name) => topics().some((topic) => this.broker.has(topic, name)),
       ensureSubscription: async (name) => {
+        if (this.registrations.refused > 0) throw new Error(`refusal ${this.registrations.refused--}`);
+        this.registrations.done++;
         for (const topic of topics()) this.broker.subscribe(topic, name);
       },
       deleteSubscription: async (name, legacy) => {
@@ -154,6 +158,15 @@ describe('pulsarSource: subscription', () => {
     }
   });
 
+  it('a source with the deprecated option `startAt: latest` skips existing entries by itself', async () => {
+    const topic = new Topic();
+    topic.append(0, 3);
+    const source = topic.source({ startAt: 'latest' } as Partial<PulsarSourceOptions>);
+    for await (const _ of source.layouts(signal)) break;
+    expect(topic.backlog(0)).toBe(0);
+    await source.close();
+  });
+
   it('when an interrupted start with `startAt: latest` is retried, segments that were already subscribed keep their start position', async () => {
     const topic = new Topic();
     topic.append(0, 50);
@@ -184,8 +197,50 @@ describe('pulsarSource: subscription', () => {
     await expect(source.read(0, undefined, PLENTY)).rejects.toThrow(/the subscription was released/);
   });
 
+  it.each(['a segment is sealed', 'its consumer is closed'])(
+    'the source registers its subscription again when %s, until that succeeds',
+    async (event) => {
+      const topic = new Topic();
+      const client = topic.broker.client();
+      const source = topic.source({ client });
+      const layouts = source.layouts(signal)[Symbol.asyncIterator]();
+      await layouts.next();
+      await source.acknowledged(1);
+      topic.registrations.refused = 1;
+      const next = layouts.next();
+      if (event === 'a segment is sealed') topic.split(0);
+      else topic.broker.cut(client);
+      if (event === 'a segment is sealed') await next;
+      await until(() => topic.registrations.refused === 0);
+      expect(topic.registrations.done).toBe(1);
+      await until(async () => (await source.backlog(1)) === 0 && topic.registrations.done === 2);
+      await source.close();
+    },
+  );
+
   it.each(['', 'pulsar.repl.b'])('the source refuses the subscription name %j', (subscription) => {
     expect(() => new Topic().source({ subscription })).toThrow(/subscription/);
+  });
+});
+
+describe('pulsarSource: the end of a segment', () => {
+  it('an entry that the broker stores after it has reported the end, but before the layout shows the seal, is read', async () => {
+    const topic = new Topic();
+    const { clock, slept } = hurriedClock();
+    const source = topic.source({ clock });
+    topic.append(0, 1);
+    const [first] = await readTo(source, 0, 1);
+    topic.broker.seal(topic.topic(0));
+    let hasReturned = false;
+    const reading = source.read(0, first, PLENTY).finally(() => {
+      hasReturned = true;
+    });
+    await until(() => hasReturned || slept.length > 3);
+    topic.append(0, 1);
+    topic.split(0);
+    const { entries } = await reading;
+    expect(entries.map(({ position }) => position.entryId)).toEqual([1n]);
+    expect(await source.read(0, entries[0]?.position, PLENTY)).toEqual({ entries: [], ended: true });
   });
 });
 
@@ -267,6 +322,42 @@ it('a restarted replicator does not mistake acknowledged markers on the source f
   expect(second.replicator.status().counters.lostAtSource).toBe(0);
   await second.stop();
 });
+
+it.each(['active', 'sealed'])(
+  'markers of a segment that is %s stay unacknowledged while the cursor cannot be stored, so a successor reports no loss',
+  async (state) => {
+    const topic = new Topic(1);
+    const destination = new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, nowMs: 1 }) });
+    const cursors = destination.cursors('a');
+    let failures: number | undefined;
+    const write: typeof cursors.write = async (records) => {
+      if (failures === undefined || !records.has(0)) return cursors.write(records);
+      failures++;
+      throw new Error('the destination is unreachable');
+    };
+    const replicate = () => {
+      const source = topic.source();
+      const ports = { source, remote: destination.remote('a'), cursors: { ...cursors, write } };
+      const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1, backlogDelayMs: 5, stopTimeoutMs: 10 });
+      replicator.start();
+      return { replicator, stop: () => replicator.stop().then(() => source.close()) };
+    };
+    const first = replicate();
+    topic.append(0, 2);
+    await until(() => destination.entries(0).length === 2 && topic.backlog(0) === 0);
+    failures = 0;
+    topic.append(0, 1, 1000);
+    if (state === 'sealed') topic.split(0);
+    await until(() => (failures ?? 0) > 1);
+    await first.stop();
+    expect(topic.backlog(0)).toBe(1);
+    failures = undefined;
+    const second = replicate();
+    await until(() => topic.backlog(0) === 0);
+    expect(second.replicator.status().counters.lostAtSource).toBe(0);
+    await second.stop();
+  },
+);
 
 describe('pulsarSource: reading', () => {
   it('after a cut connection, reading continues with a new consumer and a new reader', async () => {
@@ -373,8 +464,8 @@ describe('pulsarSource: claims', () => {
     const refusals: (string | undefined)[] = [];
     const source = topic.source({ clock, onRefused: (_, reason) => refusals.push(reason) });
     const claiming = source.claim(0, signal);
-    await expect.poll(() => slept.length).toBeGreaterThan(5);
-    expect(slept.slice(0, 6)).toEqual([1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
+    await expect.poll(() => slept.length).toBeGreaterThan(7);
+    expect(slept.slice(0, 8)).toEqual([250, 500, 1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
     expect(refusals).toEqual([]);
     topic.broker.refusals.push({ type: 'refused', code: 4, message: 'not allowed' });
     await expect.poll(() => refusals).toEqual(['not allowed (error 4)', undefined]);
@@ -453,37 +544,68 @@ describe('pulsarSource: claims', () => {
     const source = topic.source({ members, clock });
     for await (const _ of source.layouts(signal)) break;
     const first = await source.claim(0, signal);
-    const other = await topic.source().claim(1, signal);
+    // The second process counts as alive when the segments are divided, but does not claim its segment.
     let isClaimed = false;
     const claiming = source.claim(1, signal).finally(() => {
       isClaimed = true;
     });
-    const pass = async (seconds: number) => {
-      for (let i = 0; i < seconds; i++) {
-        clock.advance(1_000);
-        for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
-      }
-    };
-    await pass(90);
+    await pass(clock, 59);
     expect(isClaimed).toBe(false);
-    // The second process releases its segment, but is still counted as alive when segments are divided among processes.
-    await other.release();
-    await pass(90);
+    await pass(clock, 2);
     expect(isClaimed).toBe(true);
     await Promise.all([first.release(), claiming.then((claim) => claim.release())]);
+  });
+
+  it('a process that stands by takes a segment that is unclaimed for a minute, and offers it back two minutes later', async () => {
+    const topic = new Topic();
+    const clock = new HandClock();
+    const source = topic.source({
+      members: { share: () => 0, standsBy: true, onChange: () => () => undefined },
+      clock,
+    });
+    for await (const _ of source.layouts(signal)) break;
+    const seen: string[] = [];
+    const claiming = source.claim(0, signal).then(async (claim) => {
+      seen.push('claimed');
+      seen.push(await claim.ending);
+      await claim.release();
+    });
+    for (const [seconds, expected] of [
+      [59, []],
+      [2, ['claimed']],
+      [117, ['claimed']],
+      [4, ['claimed', 'asked']],
+    ] as const) {
+      await pass(clock, seconds);
+      expect(seen).toEqual(expected);
+    }
+    await claiming;
   });
 
   it('a process claims no segment before it knows how many processes share the topic', async () => {
     const topic = new Topic();
     const members = new FakeMembers();
     members.set(Number.POSITIVE_INFINITY);
-    const source = topic.source({ members });
+    const clock = new HandClock();
+    const source = topic.source({ members, clock });
     for await (const _ of source.layouts(signal)) break;
-    const claiming = source.claim(0, signal);
-    setTimeout(() => members.set(1), 10);
+    let isClaimed = false;
+    const claiming = source.claim(0, signal).finally(() => {
+      isClaimed = true;
+    });
+    await pass(clock, 200);
+    expect(isClaimed).toBe(false);
+    members.set(1);
     await (await claiming).release();
   });
 });
+
+async function pass(clock: HandClock, seconds: number): Promise<void> {
+  for (let i = 0; i < seconds; i++) {
+    clock.advance(1_000);
+    for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+  }
+}
 
 class FakeMembers implements Members {
   private live = 1;

@@ -184,24 +184,65 @@ describe('state topic: connections', () => {
   });
 });
 
-describe('state topic: invalid records', () => {
+describe('state topic: records that cannot be read', () => {
+  const OTHER = { topic: 'topic://public/default/other', remote: 'b' };
+  const LATER = '{"version":2,"progress":[]}';
+
   it.each([
-    ['invalid JSON', `cursor|${STORE}|1|1`, '{'],
-    ['a cursor without its fields', `cursor|${STORE}|1|1`, '{}'],
+    ['invalid JSON', `cursor|${STORE}|1|1`, '{', /JSON is needed/],
+    ['a cursor without its fields', `cursor|${STORE}|1|1`, '{}', /drained is undefined/],
+    ['a cursor of a later version', `cursor|${STORE}|1|1`, LATER, /has version 2.*upgrade this process$/],
+    ['a bundle of a later version', `bundle|${STORE}|p|1`, LATER, /has version 2.*upgrade this process$/],
     [
-      'a cursor of a later version',
+      'an invalid position',
       `cursor|${STORE}|1|1`,
-      '{"version":2,"drained":false,"skipped":[],"checkpoints":{}}',
+      '{"settled":"7","drained":false,"skipped":[],"checkpoints":{}}',
+      /"7"/,
     ],
-    ['an invalid position', `cursor|${STORE}|1|1`, '{"settled":"7","drained":false,"skipped":[],"checkpoints":{}}'],
-    ['a key with too many parts', `cursor|${STORE}|1|1|1`, '{}'],
-    ['a key with an invalid segment id', `cursor|${STORE}|01|1`, '{}'],
-    ['a bundle without a session', `bundle|${STORE}|p|1`, '{"puts":{"1":{}},"removed":[]}'],
-    ['a heartbeat that is a string', 'member|p', '"alive"'],
-  ])('reading the state topic fails at an invalid record: %s', async (_, key, value) => {
+    ['a key with too many parts', `cursor|${STORE}|1|1|1`, '{}', /5 parts/],
+    ['a key with an invalid segment id', `cursor|${STORE}|01|1`, '{}', /a decimal number/],
+    ['a bundle without a session', `bundle|${STORE}|p|1`, '{"puts":{"1":{}},"removed":[]}', /a stored cursor/],
+  ])('%s blocks the cursors of its own topic only, until it is deleted', async (_, key, value, reason) => {
     const broker = newBroker();
+    const state = stateOn(broker.client());
+    await state.cursors(NAME).write(new Map([[1, record(0, '7:1')]]));
     put(broker, key, value);
-    await expect(storeOn(broker).load()).rejects.toThrow(/the state topic cannot be read/);
+    await expect(state.cursors(NAME).load()).rejects.toThrow(reason);
+    await expect(storeOn(broker).load()).rejects.toThrow(reason);
+    expect(await state.cursors(OTHER).write(new Map([[1, record(1, '8:1')]]))).toEqual({ type: 'written' });
+    expect(await stateOn(broker.client()).cursors(OTHER).load()).toEqual(new Map([[1, record(1, '8:1')]]));
+    put(broker, key, '');
+    expect(await state.cursors(NAME).load()).toEqual(new Map([[1, record(0, '7:1')]]));
+  });
+
+  it('a cursor of a later version fences the process that had the segment before', async () => {
+    const broker = newBroker();
+    put(broker, `cursor|${STORE}|1|5`, LATER);
+    expect(await storeOn(broker).write(new Map([[1, record(4, '7:1')]]))).toEqual({ type: 'fenced', session: 5 });
+  });
+
+  it('a cursor of a later version does not matter after a higher session has replaced it', async () => {
+    const broker = newBroker();
+    put(broker, `cursor|${STORE}|1|5`, LATER);
+    await storeOn(broker).write(new Map([[1, record(6, '7:1')]]));
+    expect(await storeOn(broker).load()).toEqual(new Map([[1, record(6, '7:1')]]));
+  });
+
+  it('no cursor write succeeds while a bundle of a later version may have fenced it', async () => {
+    const broker = newBroker();
+    put(broker, `bundle|${STORE}|p|1`, LATER);
+    await expect(storeOn(broker).write(new Map([[1, record(4, '7:1')]]))).rejects.toThrow('upgrade this process');
+  });
+
+  it('a heartbeat, a request, a pause and a subscription of a later version block no cursor', async () => {
+    const broker = newBroker();
+    const state = stateOn(broker.client());
+    await state.writeSubscription(NAME, 's', { atMs: 1, ends: new Map() });
+    for (const key of ['member|p', 'call|1', `pause|${STORE}|3`, `subscription|${STORE}|s`]) put(broker, key, LATER);
+    expect((await state.cursors(NAME).load()).size).toBe(0);
+    expect(await state.membersOf()).toEqual(['p']);
+    expect(await state.paused(NAME)).toEqual(new Set([3]));
+    expect((await state.loadSubscriptions(NAME)).size).toBe(0);
   });
 
   it('a record of an unknown kind in the state topic is ignored', async () => {
@@ -327,8 +368,7 @@ describe('state topic: members', () => {
     await expect.poll(() => members.share(5)).toBe(5);
     b.join(NAME);
     await expect.poll(() => members.share(5)).toBe(3);
-    expect(a.join({ ...NAME, remote: 'c' }).share(5)).toBe(0);
-    await expect.poll(() => a.join({ ...NAME, remote: 'c' }).share(5)).toBe(5);
+    expect(a.join({ ...NAME, remote: 'c' }).share(5)).toBe(5);
     await b.close();
     await expect.poll(() => members.share(5)).toBe(5);
     expect(shares).toEqual([5, 3, 5, 3, 5]);
@@ -338,6 +378,19 @@ describe('state topic: members', () => {
     await Promise.all([a.close(), c.close()]);
     broker.compact(TOPIC);
     expect(broker.keys(TOPIC)).toEqual([]);
+  });
+
+  it('a process stands by while one beside the source is alive', async () => {
+    const broker = newBroker();
+    const [far, near] = [stateOn(broker.client(), { heartbeatMs: 100 }), stateOn(broker.client())];
+    const members = far.join(NAME, { from: 'a', to: 'b', nearCluster: 'b' });
+    await expect.poll(() => members.share(5)).toBe(5);
+    const preferred = near.join(NAME, { from: 'a', to: 'b', nearCluster: 'a' });
+    await expect.poll(() => [members.share(5), members.standsBy, preferred.share(5)]).toEqual([0, true, 5]);
+    expect([...far.nearClusters()].sort()).toEqual(['a', 'b']);
+    await near.close();
+    await expect.poll(() => [members.share(5), members.standsBy]).toEqual([5, false]);
+    await far.close();
   });
 
   it('a process that only reads cursors gets no share of the segments, and leaves no record in the state topic', async () => {

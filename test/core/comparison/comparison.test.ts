@@ -110,11 +110,17 @@ const arbWorld = fc
   .tuple(fc.tuple(fc.integer({ min: 1, max: 2 }), fc.integer({ min: 1, max: 4 })), fc.array(arbStep, { maxLength: 16 }))
   .map(([segments, steps]) => replicated(segments, steps));
 
-function compare({ source, destination }: World, skipped: ReadonlySet<string> = new Set()) {
+function compare({ source, destination }: World, skipped: ReadonlySet<string> = new Set(), isLayoutKnown = false) {
   const options = { from: 'a', to: 'b', layout: source.layout, codecs, ttlMs: 0, nowMs, skipped };
   const comparison = new Comparison(options);
   for (const [segment, stored] of source.read()) comparison.addEntry(segment, stored);
   for (const [segment, stored] of destination.read()) comparison.addCopy(segment, stored);
+  // Like a Pulsar broker, the destination does not say whether it had entries before its oldest one.
+  const kept = Array.from(destination.layout.segments.values(), (segment) => {
+    const { ledgerId, entryId } = destination.log(segment.segmentId)[0]?.position ?? { ledgerId: 999n, entryId: 0n };
+    return { segment, deletedUpTo: { ledgerId, entryId: entryId - 1n } };
+  });
+  if (isLayoutKnown) comparison.absences.learn({ nowMs, cursors: new Map(), destination: kept, needsRecord: false });
   const spans = comparison.differences();
   const examination = new Examination(comparison);
   for (const [segment, stored] of destination.read()) examination.addCopy(segment, stored);
@@ -154,16 +160,17 @@ const arbCopy = fc
     return { world, log, index: at % log.length };
   });
 
-it('an absent copy is reported as missing if the destination still has an older copy, otherwise as possibly deleted by retention', () => {
+it('an absent copy is missing if its segment has an older copy and is active or has a later one, and otherwise may be deleted', () => {
   fc.assert(
     fc.property(arbCopy, ({ world, log, index }) => {
       const [removed] = log.splice(index, 1) as [StoredEntry];
       const [ledger, entry] = sourceOf(removed);
-      const isKept = log.slice(0, index).some((other) => {
-        const [otherLedger, otherEntry] = sourceOf(other);
-        return otherLedger === ledger && otherEntry !== entry;
-      });
-      const { differences, deleted, moved } = compare(world);
+      const isOther = (other: StoredEntry) => sourceOf(other)[0] === ledger && sourceOf(other)[1] !== entry;
+      const isActive = world.destination.layout.active.some(
+        ({ segmentId }) => world.destination.log(segmentId) === log,
+      );
+      const isKept = log.slice(0, index).some(isOther) && (isActive || log.slice(index).some(isOther));
+      const { differences, deleted, moved } = compare(world, new Set(), true);
       const missing = total(differences.map((difference) => difference.missing));
       expect({ missing: missing + deleted, moved }).toEqual({ missing: countOf(removed), moved: [] });
       if (isKept)

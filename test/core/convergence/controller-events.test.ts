@@ -18,6 +18,7 @@ import { expect, it } from 'vitest';
 import { IsthmusError } from '../../../src/core/errors.js';
 import { executeOperation, type Layout, shapeOf } from '../../../src/core/layout/index.js';
 import { checkPlan, checkRemoval, checkStatement, checkWrite } from '../../../src/simulator/layout-invariants.js';
+import { cases } from '../../support/cases.js';
 import { arbControllerEvent, arbControllerOptions } from '../../support/controller-events.js';
 
 const START_MS = 1_700_000_000_000;
@@ -173,7 +174,7 @@ it('for any sequence of events, a layout controller keeps its invariants, and th
         throw new Error(`after\n${witness.story.map((what) => fc.stringify(what)).join('\n')}`, { cause: error });
       }
     }),
-    { seed: 1, numRuns: 120 },
+    { seed: 1, numRuns: cases(120) },
   );
 });
 

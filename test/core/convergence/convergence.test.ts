@@ -25,13 +25,14 @@ import {
 } from '../../../src/core/layout/index.js';
 import { equalWidthSplits, overlaps } from '../../../src/core/ring/index.js';
 import { NO_FAULTS } from '../../../src/testing/lossy-network.js';
+import { cases } from '../../support/cases.js';
 import { ConvergenceWorld, PULSAR_OPERATIONS, type WorldPolicy } from './world.js';
 
 const nowMs = 1_700_000_000_000;
 const ANTI_ENTROPY_MS = 60_000;
 
 /** Number of random simulations per test. Set CONVERGENCE_RUNS for more. */
-const RUNS = Number(process.env.CONVERGENCE_RUNS ?? 40);
+const RUNS = Number(process.env.CONVERGENCE_RUNS ?? cases(40));
 const TIMEOUT_MS = 120_000 + RUNS * 500;
 
 /** The kinds of random events, and their relative frequency. */

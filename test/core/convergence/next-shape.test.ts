@@ -14,6 +14,7 @@ import { boundariesOf, equalShapes, joinShapes, type Shape } from '../../../src/
 import { overlaps } from '../../../src/core/ring/index.js';
 import { arbShape } from '../../../src/testing/layouts.js';
 import { arbColdMarks, arbPeerState } from '../../../src/testing/peer-states.js';
+import { cases } from '../../support/cases.js';
 import { marks, peer, shape, shapeText } from './shorthand.js';
 
 interface Case {
@@ -368,7 +369,7 @@ it('nextShape excludes two oversized peer layouts without computing their union,
 
 describe('the next layout, for random clusters and peers', () => {
   const check = (law: (from: NextShapeInput & { readonly base: readonly number[] }) => void) => {
-    fc.assert(fc.property(arbInput, law), { numRuns: 150 });
+    fc.assert(fc.property(arbInput, law), { numRuns: cases(150) });
   };
 
   it('the order of the peers does not change the next layout', () => {

@@ -134,7 +134,7 @@ describe('parsePeerState', () => {
     expect(refusalOf(() => parsePeerState(value))).toMatch(message);
   });
 
-  it.each(['term', 'epoch', 'revision', 'protocolVersion', 'sentAtMs', 'receiverTerm', 'caps.maxSegments'])(
+  it.each(['term', 'epoch', 'revision', 'sentAtMs', 'receiverTerm', 'caps.maxSegments'])(
     'in the state of a peer, %s may be up to the last safe integer, and is refused above it (B46 rounded ids)',
     (name) => {
       const most = Number.MAX_SAFE_INTEGER;

@@ -19,6 +19,7 @@ import {
 } from '../../../src/core/layout/index.js';
 import { equalWidthSplits, unionBoundaries } from '../../../src/core/ring/index.js';
 import { arbLayout } from '../../../src/testing/layouts.js';
+import { cases } from '../../support/cases.js';
 
 const nowMs = 1_700_000_000_000;
 const HOUR = 3_600_000;
@@ -803,7 +804,7 @@ describe('every decision', () => {
       fc.property(arbWorld, (world) =>
         rule({ ...world, decision: thresholdPolicy(world.settings).decide(world.seen) }),
       ),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
 
   it('the auto-scaling policy respects both its own segment and bucket limits and the lowest limits of any cluster (C20 caps)', () => {

@@ -16,6 +16,7 @@ import {
   type SourceSegment,
 } from '../../../src/core/routing/index.js';
 import { arbLayoutHistory, type LayoutHistory, type LayoutStep, layoutAfter } from '../../../src/testing/layouts.js';
+import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { refusal } from '../../support/expect.js';
 import {
@@ -316,7 +317,7 @@ describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup
         expect(log).toHaveLength(sent.length);
         expect(byKey(log)).toEqual(byKey(sent));
       }),
-      { numRuns: 120 },
+      { numRuns: cases(120) },
     );
   });
 
@@ -327,7 +328,7 @@ describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup
         expect(log).toHaveLength(sent.length);
         expect(byKey(log)).toEqual(byKey(sent));
       }),
-      { numRuns: 120 },
+      { numRuns: cases(120) },
     );
   });
 
@@ -337,7 +338,7 @@ describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup
         const { sent, log } = play(schedule, false);
         expect(byKey(log)).toEqual(byKey(sent));
       }),
-      { numRuns: 120 },
+      { numRuns: cases(120) },
     );
   });
 });

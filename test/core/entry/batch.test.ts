@@ -14,6 +14,7 @@ import {
   readBatch,
   verifyChecksum,
 } from '../../../src/core/entry/index.js';
+import { cases } from '../../support/cases.js';
 import { codecs, itEachZstd } from '../../support/codecs.js';
 import {
   arbAnyEntry,
@@ -90,7 +91,7 @@ describe('encodeBatch and encodeMessage', () => {
           expect(entry.metadata.stamp).toEqual({ min: Math.min(...hashes), max: Math.max(...hashes) });
           expect(entry.metadata.numMessagesInBatch).toBe(messages.length);
         }),
-        { numRuns: 300 },
+        { numRuns: cases(300) },
       );
     },
   );
@@ -257,7 +258,7 @@ describe('readBatch', () => {
           off === 0 ? undefined : 'undecodableBatch',
         );
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 

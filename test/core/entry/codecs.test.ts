@@ -13,6 +13,7 @@ import {
   readBatch,
 } from '../../../src/core/entry/index.js';
 import { defaultCodecs } from '../../../src/platform/index.js';
+import { cases } from '../../support/cases.js';
 import { CODEC_NAMES, codecs, itEachZstd, recording, ZSTD_PROVIDERS } from '../../support/codecs.js';
 import { frameEntry, rawField } from '../../support/entries.js';
 import { refusal, sameBytes } from '../../support/expect.js';
@@ -104,7 +105,7 @@ describe('codecs', () => {
         expect(sameBytes(open(stored, name, input.length), input)).toBe(true);
         if (name !== 'lz4') expect(sameBytes(open(stored, name, undefined), input)).toBe(true);
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 });

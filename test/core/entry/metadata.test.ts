@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Outer, parseEntry, readBatch } from '../../../src/core/entry/index.js';
 import { bucketHash, hashKey, segmentHash } from '../../../src/core/ring/index.js';
+import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { arbAnyEntry, frameEntry, rawField, splitFields } from '../../support/entries.js';
 import { hex, refusal } from '../../support/expect.js';
@@ -78,7 +79,7 @@ describe('the outer metadata', () => {
           expect(unknown.map((field) => hex(field.bytes)).sort()).toEqual(unknownFields.map(hex).sort());
         },
       ),
-      { numRuns: 400 },
+      { numRuns: cases(400) },
     );
   });
 

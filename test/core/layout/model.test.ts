@@ -14,6 +14,7 @@ import {
   type Segment,
   splitSegment,
 } from '../../../src/core/layout/index.js';
+import { cases } from '../../support/cases.js';
 
 const CELLS = 65_536;
 const nowMs = 1_700_000_000_000;
@@ -168,6 +169,6 @@ it('random layout operations give the same result as a naive reference implement
       const layout = createLayout({ segments, buckets: 1, nowMs });
       fc.modelRun(() => ({ model: new NaiveRing(segments, []), real: { layout } }), sequence);
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });

@@ -22,6 +22,7 @@ import {
 } from '../../../src/core/layout/index.js';
 import { equalWidthSplits, formatRange } from '../../../src/core/ring/index.js';
 import { arbLayoutHistory, arbShape, layoutAfter } from '../../../src/testing/layouts.js';
+import { cases } from '../../support/cases.js';
 
 const nowMs = 1_700_000_000_000;
 const pulsar = { maxBuckets: 1024 };
@@ -261,7 +262,7 @@ describe('planOperations, for random layouts and targets', () => {
         }
         if (unreachable.length === 0) expect(equalShapes(shapeOf(end), target)).toBe(true);
       }),
-      { numRuns: 1000 },
+      { numRuns: cases(1000) },
     );
   });
 
@@ -272,7 +273,7 @@ describe('planOperations, for random layouts and targets', () => {
         const again = planOperations(executed(layout, plan.operations), target, { ...pulsar, base });
         expect(again).toEqual({ operations: [], unreachable: plan.unreachable });
       }),
-      { numRuns: 1000 },
+      { numRuns: cases(1000) },
     );
   });
 
@@ -283,7 +284,7 @@ describe('planOperations, for random layouts and targets', () => {
         const again = planOperations(executed(layout, plan.operations.slice(0, 1)), target, { ...pulsar, base });
         expect(again).toEqual({ operations: plan.operations.slice(1), unreachable: plan.unreachable });
       }),
-      { numRuns: 1000 },
+      { numRuns: cases(1000) },
     );
   });
 });

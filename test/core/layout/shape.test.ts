@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   createLayout,
-  equalShapes,
+  isAtLeastAsFine,
   joinShapes,
   parseShape,
   type Shape,
@@ -11,6 +11,7 @@ import {
 } from '../../../src/core/layout/index.js';
 import { equalWidthSplits } from '../../../src/core/ring/index.js';
 import { arbLayout, arbShape } from '../../../src/testing/layouts.js';
+import { cases } from '../../support/cases.js';
 
 const nowMs = 1_700_000_000_000;
 
@@ -37,8 +38,12 @@ function union(a = '', b = ''): string {
   return `${a.startsWith('|') || b.startsWith('|') ? '|' : ''}${splits}`;
 }
 
-/** True if `a` has every boundary of `b`. */
-const hasAllOf = (a: Shape, b: Shape) => equalShapes(joinShapes(a, b), a);
+it('isAtLeastAsFine needs every segment boundary and every bucket boundary of the other shape', () => {
+  const fine = shape([0, [100, 200]], [0x8000, [100]]);
+  expect(isAtLeastAsFine(fine, shape([0, [100]]))).toBe(true);
+  expect(isAtLeastAsFine(fine, shape([0, [200]]))).toBe(false);
+  expect(isAtLeastAsFine(fine, shape([0], [0x4000]))).toBe(false);
+});
 
 describe('joining layouts, algebraic rules', () => {
   const two = fc.tuple(arbShape(), arbShape());
@@ -69,9 +74,9 @@ describe('joining layouts, algebraic rules', () => {
     fc.assert(
       fc.property(three, ([a, b, c]) => {
         const join = joinShapes(a, b);
-        expect(hasAllOf(join, a) && hasAllOf(join, b)).toBe(true);
-        expect(hasAllOf(c, join)).toBe(hasAllOf(c, a) && hasAllOf(c, b));
-        expect(hasAllOf(joinShapes(a, b, c), join)).toBe(true);
+        expect(isAtLeastAsFine(join, a) && isAtLeastAsFine(join, b)).toBe(true);
+        expect(isAtLeastAsFine(c, join)).toBe(isAtLeastAsFine(c, a) && isAtLeastAsFine(c, b));
+        expect(isAtLeastAsFine(joinShapes(a, b, c), join)).toBe(true);
       }),
     );
   });
@@ -93,7 +98,7 @@ describe('joinShapes', () => {
         expect(wrong).toBe(-1);
         expect(parseShape(join)).toEqual(join);
       }),
-      { numRuns: 20 },
+      { numRuns: cases(20) },
     );
   });
 

@@ -73,7 +73,7 @@ describe('when a cursor is written', () => {
 
   it('a cursor that has not advanced is persisted only on explicit request, or when its segment is fully replicated', () => {
     const cursor = cursorOf();
-    cursor.hurry();
+    cursor.writeSoon();
     expect([cursor.isClean, cursor.nextAtMs]).toEqual([false, undefined]);
     expect(cursor.due(0, LANES)).toStrictEqual({ session: 2, drained: false, skipped: [], checkpoints: CHECKPOINTS });
     cursor.written();
@@ -98,7 +98,7 @@ describe('when a cursor is written', () => {
     expect(waits).toEqual([10, 20, 40]);
     cursor.due(1_000, LANES);
     cursor.written();
-    cursor.hurry();
+    cursor.writeSoon();
     cursor.due(1_000, LANES);
     cursor.failed(retryAt(1_000));
     expect(waits.at(-1)).toBe(10);
@@ -109,7 +109,7 @@ describe('when a cursor is written', () => {
     cursor.advance(at(0), 3, 0);
     cursor.due(0, LANES);
     cursor.advance(at(1), 1, 0);
-    cursor.hurry();
+    cursor.writeSoon();
     cursor.abandon();
     expect([cursor.isClean, cursor.isWriting, cursor.due(1_000, LANES)]).toEqual([true, false, undefined]);
   });
@@ -136,4 +136,11 @@ describe('skipped entries in a cursor', () => {
     cursor.advance(at(119), 120, 0);
     expect(cursor.due(0, LANES)?.skipped).toEqual(Array.from({ length: 130 }, (_, i) => at(20 + i)));
   });
+});
+
+it('a cursor refuses to move backwards', () => {
+  const settled = { ledgerId: 7n, entryId: 3n };
+  const record = { session: 1, settled, drained: false, skipped: [], checkpoints: new Map() };
+  const cursor = new Cursor(record, { cursorEntries: 1, cursorDelayMs: 0 });
+  expect(() => cursor.advance({ ledgerId: 7n, entryId: 2n }, 1, 0)).toThrow('cannot move back');
 });

@@ -56,3 +56,9 @@ describe('the list of entries after the cursor', () => {
     fc.assert(property, { seed: 1, numRuns: 60 });
   });
 });
+
+it('EntryWindow refuses an entry whose position is not after the last one', () => {
+  const window = new EntryWindow();
+  window.add({ ledgerId: 7n, entryId: 3n }, new Uint8Array());
+  expect(() => window.add({ ledgerId: 7n, entryId: 3n }, new Uint8Array())).toThrow('positions must ascend');
+});

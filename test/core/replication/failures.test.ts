@@ -49,7 +49,7 @@ const stop = (type: string): Row => ({
   lane: `failed; ${type}: ${reason}`,
 });
 const hold = (type: string): Row => ({
-  told: [`notice held 7:0, ${type}: ${reason}`],
+  told: [`notice held 7:0, ${type}: ${reason}`, 'wake at 30s'],
   waitsFor: `an operator (held: ${reason})`,
   lane: 'open',
 });
@@ -71,14 +71,16 @@ const SENDS: Readonly<Record<FailureClass, Row>> = {
   tooLarge: hold('tooLarge'),
 };
 
+const SEARCHES = ['close 0', 'open 0 from 0:0: opened, found nothing', 'wake at 30s'];
+
 /**
  * Overrides of the replicator's expected reactions to send failures, for a remote without deduplication. For example, a rejected
  * send also makes the replicator read back the remote segment.
  */
 const READ_BACK: Partial<Record<FailureClass, Partial<Row>>> = {
   fenced: { told: ['close 0', 'write nothing, checkpoint 0:0 in 0: written', 'wake at 100ms'] },
-  rejected: { told: [...hold('rejected').told, 'close 0', 'open 0 from 0:0: opened, found nothing'] },
-  tooLarge: { told: [...hold('tooLarge').told, 'close 0', 'open 0 from 0:0: opened, found nothing'] },
+  rejected: { told: [`notice held 7:0, rejected: ${reason}`, ...SEARCHES] },
+  tooLarge: { told: [`notice held 7:0, tooLarge: ${reason}`, ...SEARCHES] },
 };
 
 function laneText({ machine }: Process): string | undefined {

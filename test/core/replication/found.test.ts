@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { type OuterFields, SOURCE_POSITION_PROPERTY, type SourcePosition } from '../../../src/core/entry/index.js';
 import { createLayout, type Segment } from '../../../src/core/layout/index.js';
-import { completeCopies, Found, type FoundCopy, readCopy } from '../../../src/core/replication/found.js';
+import { completeCopies, type FoundCopy, KnownCopies, readCopy } from '../../../src/core/replication/found.js';
 import { FULL_RANGE } from '../../../src/core/ring/index.js';
 import { OUTER, single } from '../../support/rebatch.js';
 
@@ -99,14 +99,14 @@ describe('reading a stored entry as a copy (R15 read-back)', () => {
 });
 
 describe('the stored parts of an entry', () => {
-  function found(...copies: FoundCopy[]): Found {
-    const all = new Found();
+  function found(...copies: FoundCopy[]): KnownCopies {
+    const all = new KnownCopies();
     all.addCopies(copies, 2);
     return all;
   }
 
   it('if only a part of a batch is found on the remote, only the messages in the hash ranges of that part count as replicated (R15 read-back)', () => {
-    expect(new Found().of(entry(1), SOURCE)).toEqual([]);
+    expect(new KnownCopies().of(entry(1), SOURCE)).toEqual([]);
     expect(found(copy(1)).of(entry(1), SOURCE)).toBe('all');
     expect(found(copy(1)).of(entry(2), SOURCE)).toEqual([]);
     expect(found(copy(1, part()), copy(1)).of(entry(1), SOURCE)).toBe('all');
@@ -123,7 +123,7 @@ describe('the stored parts of an entry', () => {
   });
 
   it('the watermark of a remote segment shows that a message is replicated only if its key is in the hash range of that segment (R13 inherited dedup)', () => {
-    const all = new Found();
+    const all = new KnownCopies();
     all.addWatermark(LOWER, { ...at(4), part: 0x1fff });
     expect(all.of(entry(3), SOURCE)).toEqual([{ range: LOWER, buckets: FULL_RANGE }]);
     expect(all.of(entry(4), SOURCE)).toEqual([{ range: LOWER, buckets: { start: 0, end: 0x1fff } }]);
@@ -173,7 +173,7 @@ describe('the stored parts of an entry', () => {
   ])(
     'an entry counts as completely stored only if its stored ranges include all hashes, here with %s',
     (_, ranges, isAll) => {
-      const all = new Found();
+      const all = new KnownCopies();
       for (const [start, end] of ranges) all.addWatermark({ start, end }, at(9));
       expect(all.of(entry(1), SOURCE) === 'all').toBe(isAll);
     },

@@ -92,36 +92,37 @@ describe('the checkpoint, after which copies are read back (R15 read-back)', () 
     expect(lane.checkpoint).toEqual(there(14));
   });
 
-  it('the checkpoint of a lane advances past an entry read back from the remote once that entry is matched to a settled source entry', () => {
+  it('the checkpoint of a lane passes a copy that was read back once the cursor has reached its source position', () => {
     const lane = laneFrom();
-    const copies = [copy(1, 1), copy(2, 2)];
-    lane.openedWith(copies, there(2), at(9));
-    lane.settledTo(at(2));
+    lane.found([copy(1, 1), copy(2, 2)]);
+    lane.searchedTo(there(5));
+    lane.settledTo(undefined);
     expect(lane.checkpoint).toBeUndefined();
-    lane.recognize(at(1));
-    lane.settledTo(at(2));
+    lane.settledTo(at(1));
     expect(lane.checkpoint).toEqual(there(1));
-    lane.recognize({ ...at(2), part: 0x7fff });
     lane.settledTo(at(2));
-    expect(lane.checkpoint).toEqual(there(2));
+    expect(lane.checkpoint).toEqual(there(5));
   });
 
-  it('if a lane finds copies from another source segment on the remote, its checkpoint stays before them until the backlog that the lane started with is settled', () => {
+  it('the checkpoint of a lane stays before a copy of a later position, also if the entries after that copy are settled', () => {
     const lane = laneFrom();
-    lane.openedWith([copy(100, 1)], there(1), at(4));
-    lane.storedAt(at(4), there(2));
+    lane.found([copy(4, 1)]);
+    lane.searchedTo(there(1));
+    lane.storedAt(at(3), there(2));
     lane.settledTo(at(3));
     expect(lane.checkpoint).toBeUndefined();
     lane.settledTo(at(4));
     expect(lane.checkpoint).toEqual(there(2));
-    lane.storedAt(at(5), there(3));
-    lane.settledTo(at(5));
-    expect(lane.checkpoint).toEqual(there(3));
   });
 
-  it('a lane that opens while its source segment is empty moves its checkpoint straight to the end of the remote segment', () => {
+  it('a lane that finds no copies moves its checkpoint straight to the end of the remote segment', () => {
     const lane = laneFrom();
-    lane.openedWith([copy(1, 1)], there(6), undefined);
+    lane.searchedTo(there(6));
+    lane.settledTo(undefined);
     expect(lane.checkpoint).toEqual(there(6));
+  });
+
+  it('a lane refuses to send before its producer was opened, and names both states', () => {
+    expect(() => laneFrom().begin()).toThrow('cannot go from gated to open');
   });
 });

@@ -25,9 +25,7 @@ it.each([
       for (let read = reading.next(undefined, nowMs); read !== undefined; read = reading.next(undefined, nowMs)) {
         const position = { ledgerId: 1n, entryId: BigInt(storedAtMs.length) };
         reading.arrived(
-          read.readId,
-          [{ position, bytes }],
-          false,
+          { type: 'read', readId: read.readId, entries: [{ position, bytes }], ended: false },
           () => 0,
           () => undefined,
         );

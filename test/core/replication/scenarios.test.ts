@@ -160,11 +160,15 @@ class Story {
         return;
       case 'cursor':
         return this.world.replaceRecord(recordOf(words.join(' ')));
+      case 'search':
+        this.world.search = first === 'everywhere' ? {} : { readBack: 'checkpoints' };
+        return;
       case 'acknowledged':
         return this.process.tell({ type: 'acknowledged', position: parseSourcePosition(first) });
       case 'end': {
         const until = words[3] === undefined ? undefined : parseSourcePosition(words[3]);
-        return this.process.tell({ type: 'end', segmentId: Number(first), at: parseSourcePosition(second), until });
+        const end = { type: 'end', segmentId: Number(first), at: parseSourcePosition(second), until } as const;
+        return this.process.tell(words.includes('searched') ? { ...end, isSearched: true } : end);
       }
       case 'take':
         await this.process.takeUp();

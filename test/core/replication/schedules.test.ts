@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { parseEntry, readBatch } from '../../../src/core/entry/index.js';
 import { applyShape, createLayout } from '../../../src/core/layout/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
+import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { batch, message, single } from '../../support/rebatch.js';
 import { type Kind, type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
@@ -224,7 +225,7 @@ describe('one source segment under random events (R5 held entries, R6 chunks, R1
           if (!mayRepeat) expect(repeats, stage.lines.join('\n')).toBe(0);
           expect(stage.source.acknowledged).toEqual(stage.source.lastPosition);
         }),
-        { numRuns: 150 },
+        { numRuns: cases(150) },
       );
     },
   );

@@ -4,6 +4,7 @@ import type { RemoteTopicLayout } from 'isthmus';
 import { newCounters, type OuterFields, type SegmentEvent, type SegmentReplicatorStart } from 'isthmus/core';
 import { arbCursorRecord } from 'isthmus/testing';
 import { it } from 'vitest';
+import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { arbAnyEntry, arbMessageFields, arbOuterFields } from '../../support/entries.js';
 import { arbSourceSegment } from '../../support/remote-values.js';
@@ -73,7 +74,7 @@ function drawn(seed: number, options: SegmentEventOptions): SegmentEvent {
 
 it('a segment replicator keeps its invariants and never throws, for any sequence of events', () => {
   const property = fc.property(GIVEN, arbRemoteTopicHistory(), (given, layouts) => play(given, layouts, false));
-  fc.assert(property, { seed: 1, numRuns: 75 });
+  fc.assert(property, { seed: 1, numRuns: cases(75) });
 });
 
 it('the cursor passes only entries that the remote has stored, and the source gets an acknowledgement only after the cursor is stored', () => {
@@ -81,7 +82,7 @@ it('the cursor passes only entries that the remote has stored, and the source ge
     const { ttlMs: _, ...options } = given.start.options;
     play({ ...given, start: { ...given.start, options } }, layouts, true);
   });
-  fc.assert(property, { seed: 1, numRuns: 150 });
+  fc.assert(property, { seed: 1, numRuns: cases(150) });
 });
 
 it("the replicator throws rather than send entries out of order if the remote's layout is replaced by an unrelated one (R12 order)", () => {
@@ -94,5 +95,5 @@ it("the replicator throws rather than send entries out of order if the remote's 
       if (!(cause instanceof Error && /^a send at .* is not after/.test(cause.message))) throw error;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  fc.assert(property, { seed: 1, numRuns: cases(50) });
 });

@@ -272,7 +272,7 @@ describe('what a segment replicator waits for', () => {
   });
 
   it('if several entries are held, the status shows the first one, and the timer is set to the earliest expiry (R5 held entries)', async () => {
-    const { stage, process } = stageOf({ end: 0xffff, options: { ttlMs: 60_000 } });
+    const { stage, process } = stageOf({ end: 0xffff, options: { ttlMs: 60_000, retryMaxMs: 90_000 } });
     await process.start();
     stage.held.add('sends');
     await append(stage, 'single 2.7', 'single c.7 age=20s');
@@ -289,7 +289,7 @@ describe('what a segment replicator waits for', () => {
   });
 
   it.each([undefined, 0])(
-    'with a TTL of %s, no timer is set for an entry that cannot be sent (R5 held entries)',
+    'with a TTL of %s, the only timer for a refused entry is that of its retry (R5 held entries)',
     async (ttlMs) => {
       const { stage, process } = stageOf({ options: { ttlMs } });
       await process.start();
@@ -297,7 +297,7 @@ describe('what a segment replicator waits for', () => {
       await append(stage, 'single 2.7');
       await process.result(0, { type: 'rejected', reason });
       expect(process.machine.report().held).toMatchObject({ reason: 'rejected' });
-      expect(process.wakeAtMs).toBeUndefined();
+      expect(process.wakeAtMs).toBe(START_MS + 30_000);
     },
   );
 

@@ -88,8 +88,8 @@ describe('reading from the source', () => {
     await process.endRead();
     await process.endRead('the source is down');
     await process.result(0, { type: 'rejected', reason: 'no' });
-    const told = await stage.told(() => stage.advance(60_000));
-    expect(told).toEqual([]);
+    const told = await stage.told(() => stage.advance(20_000));
+    expect(told).toEqual(['wake at 30s']);
     await process.tell({ type: 'skip', position: at(0) });
     expect(process.outstanding).toContain('read');
   });

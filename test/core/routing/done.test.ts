@@ -12,6 +12,7 @@ import {
   rebatch,
   type SourceSegment,
 } from '../../../src/core/routing/index.js';
+import { cases } from '../../support/cases.js';
 import {
   batch,
   batchOf,
@@ -100,7 +101,7 @@ describe('re-batching without acknowledged messages', () => {
         const last = list.at(-1)?.remote ?? remoteOf([0]);
         expectOnce(messages, deliver(messages, source, list, last));
       }),
-      { numRuns: 250 },
+      { numRuns: cases(250) },
     );
   });
 
@@ -110,7 +111,7 @@ describe('re-batching without acknowledged messages', () => {
       fc.property(arbMessages, arbSourceSegment(), attempts, arbRemoteLayout(), (messages, source, list, last) => {
         expectOnce(messages, deliver(messages, source, list, last));
       }),
-      { numRuns: 250 },
+      { numRuns: cases(250) },
     );
   });
 

@@ -23,6 +23,7 @@ import {
   type SourceSegment,
 } from '../../../src/core/routing/index.js';
 import { arbShape } from '../../../src/testing/layouts.js';
+import { cases } from '../../support/cases.js';
 import { CODEC_NAMES, codecs } from '../../support/codecs.js';
 import { arbAnyEntry, frameEntry, type RawField, rawField, splitFields } from '../../support/entries.js';
 import { hex, refusal, sameBytes } from '../../support/expect.js';
@@ -105,7 +106,7 @@ describe('rebatch, for all batches and layouts', () => {
           expect(toldBy(entry, source, remote, options)).toEqual(outlinesOf(messages, source, remote));
         },
       ),
-      { numRuns: 120 },
+      { numRuns: cases(120) },
     );
   });
 
@@ -184,7 +185,7 @@ describe('rebatch, for all batches and layouts', () => {
           }
         },
       ),
-      { numRuns: 100 },
+      { numRuns: cases(100) },
     );
   });
 
@@ -262,7 +263,7 @@ describe('rebatch, for all batches and layouts', () => {
           expect(partsOf(around(kept, shapeB))).toEqual(partsOf(around(kept, shapeA)));
         },
       ),
-      { numRuns: 80 },
+      { numRuns: cases(80) },
     );
   });
 });

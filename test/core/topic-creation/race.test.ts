@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Creation, type CreationPolicy, policyFromConfig } from '../../../src/core/topic-creation/index.js';
+import { cases } from '../../support/cases.js';
 import { policy } from './shapes.js';
 import { createOn, PLAIN, partitioned, scalable, Turns, topic } from './turns.js';
 
@@ -59,7 +60,7 @@ describe('topic creators that create a topic on two clusters at the same time', 
       }
       expect(names[0]).toBe(names[1]);
     };
-    await fc.assert(fc.asyncProperty(arbWanted, arbOrder, arbPlaces, law), { numRuns: 40, seed: 433 });
+    await fc.assert(fc.asyncProperty(arbWanted, arbOrder, arbPlaces, law), { numRuns: cases(40), seed: 433 });
   });
 
   it('if two clusters create a topic with different kinds or partition counts, both directions replicate or both stop, and no partition is orphaned', async () => {
@@ -73,7 +74,10 @@ describe('topic creators that create a topic on two clusters at the same time', 
       const reasons = /^stop (partitionMismatch|typeMismatch|kindMismatch|both|localIrregular)$/;
       expect(isAll(/^replicate/) || isAll(reasons)).toBe(true);
     };
-    await fc.assert(fc.asyncProperty(arbWanted, arbWanted, arbOrder, arbPlaces, law), { numRuns: 80, seed: 23124 });
+    await fc.assert(fc.asyncProperty(arbWanted, arbWanted, arbOrder, arbPlaces, law), {
+      numRuns: cases(80),
+      seed: 23124,
+    });
     for (const end of ['replicate sameShape', 'stop partitionMismatch', 'stop typeMismatch', 'stop kindMismatch']) {
       expect([...seen]).toContain(`${end}, ${end}`);
     }
@@ -86,7 +90,10 @@ describe('topic creators that create a topic on two clusters at the same time', 
       const { outcomes } = await race([a, b], order, places, allowed);
       expect(outcomes).toEqual(['replicate sameShape', 'replicate sameShape']);
     };
-    await fc.assert(fc.asyncProperty(arbCount, arbCount, arbOrder, arbPlaces, law), { numRuns: 40, seed: 24136 });
+    await fc.assert(fc.asyncProperty(arbCount, arbCount, arbOrder, arbPlaces, law), {
+      numRuns: cases(40),
+      seed: 24136,
+    });
   });
 
   function hasOrphans(cluster: string): boolean {

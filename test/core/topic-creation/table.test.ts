@@ -254,8 +254,8 @@ describe('the decision table', () => {
     fc.assert(fc.property(arbInput, law), { numRuns: 2_000 });
   });
 
-  it('docs/topic-creation.md shows the current decision table', () => {
-    const page = readFileSync(new URL('../../../docs/topic-creation.md', import.meta.url), 'utf8');
+  it('docs/topic-creation-table.md shows the current decision table', () => {
+    const page = readFileSync(new URL('../../../docs/topic-creation-table.md', import.meta.url), 'utf8');
     expect(page.includes(`begin -->\n\n${creationMarkdown()}\n\n<!--`)).toBe(true);
   });
 

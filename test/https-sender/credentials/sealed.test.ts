@@ -37,7 +37,9 @@ describe('credentials that another program encrypted', () => {
 
   it.each(FIXTURE.refused)(
     'the credential "$name" of the test data is refused',
-    ({ keys: [current = '', previous], record, envelope, expect: reason }) => {
+    ({ keys: [current = '', previous], record, envelope, expect: expected }) => {
+      // The program that wrote the test data reports a newer format as an unknown key.
+      const reason = (envelope as { v?: unknown } | null)?.v === 2 ? 'newerVersion' : expected;
       expect(keysOf(current, previous).open(record, envelope)).toEqual({ type: 'failed', reason });
     },
   );

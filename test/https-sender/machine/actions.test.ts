@@ -116,14 +116,13 @@ describe('the answer of a target server', () => {
     },
   );
 
-  it('HTTP 409 blocks a send queue at its first record, and the target topic is checked immediately', () => {
-    const world = started(manyRecords(10), {}, answering(failure(409, 'topic is a remote child')));
+  it('HTTP 409 stalls the link and blames no record, so a skip cannot drop one', () => {
+    const link = { skips: [{ partition: 0, offset: 0 }] };
+    const world = started(manyRecords(10), { link }, answering(failure(409, 'topic is a remote child')));
     world.run(1_000);
-    expect(world.state('c')).toBe('rejected_record');
-    expect(side(world)).toHaveLength(2);
+    expect(counters(world).partitions).toMatchObject([{ state: 'target_read_only', blockedAt: undefined }]);
     world.run(32_000, () => world.isDrained);
-    expect([side(world).length, world.isDrained]).toEqual([2, true]);
-    expect(sizes(world)).toEqual([10, 1, 9]);
+    expect([sizes(world), payloads(world).length]).toEqual([[10, 10], 10]);
   });
 
   it('HTTP 413 halves the request; if a single record is too large, it blocks its send queue', () => {

@@ -80,8 +80,8 @@ const ROWS: Readonly<Record<string, readonly Sample[]>> = {
   '403 from the target': [[failure(403, 'produce not allowed'), 'stall forbidden']],
   '404 from the target': [[failure(404, 'topic not found'), 'stall target_missing']],
   '409 from the target or a proxy': [
-    [edge(409), 'blockFront rejected_record'],
-    [failure(409, 'topic is a delay child'), 'blockFront rejected_record'],
+    [edge(409), 'stall target_read_only'],
+    [failure(409, 'topic is a delay child'), 'stall target_read_only'],
   ],
   '408 or 5xx from the target or a proxy': [
     [edge(408), 'retry unavailable ambiguous'],

@@ -19,7 +19,7 @@ const STATES: Readonly<Record<number, readonly string[]>> = {
   401: ['auth_failed'],
   403: ['forbidden', 'unavailable'],
   404: ['target_missing', 'no_batch_produce', 'unavailable'],
-  409: ['rejected_record'],
+  409: ['target_read_only'],
   413: ['record_too_large'],
   429: ['throttled'],
 };
@@ -151,8 +151,7 @@ export class Truth {
   private checkBlock(child: string, { offset, state }: { offset: number; state: string }): void {
     const { failures, steps } = this.history(child);
     const [first, second] = failures.filter(
-      ({ offsets, states, status }) =>
-        offsets[0] === offset && states.includes(state) && (offsets.length === 1 || status === 409),
+      ({ offsets, states }) => offsets[0] === offset && states.includes(state) && offsets.length === 1,
     );
     const isProven = state === 'unavailable' ? second !== undefined && steps.empty > second.step : first !== undefined;
     if (!isProven) this.lie(`${child} is blocked at record ${offset} (${state}), but no answer blames that record`);

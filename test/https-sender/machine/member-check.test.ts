@@ -109,6 +109,11 @@ describe('the checks of a member', () => {
   it.each<[Step, string, CheckClass | undefined, HttpOutcome]>([
     ['unauthorized', 'a redirect', 'redirect_refused', edge(302)],
     ['unauthorized', 'an answer without a password', 'target_security_off', json(200, TOPIC)],
+    ['unauthorized', 'an empty success', 'target_security_off', edge(204)],
+    ['unauthorized', 'a proxy without a server behind it', 'unavailable', edge(502)],
+    ['unauthorized', 'the rate limit of a proxy', 'throttled', edge(429)],
+    ['unauthorized', 'a proxy without the route', 'edge', edge(404)],
+    ['unauthorized', 'a proxy that forbids the client', 'edge', edge(403)],
     ['unauthorized', 'a wrong certificate', 'tls_failed', { type: 'tls' }],
     ['unauthorized', 'a refused connection', 'destination_refused', { type: 'refused' }],
     ['unauthorized', 'a connection that fails', 'unavailable', { type: 'failed', timeout: true }],
@@ -226,9 +231,9 @@ describe('the combined reports of all members', () => {
 });
 
 describe('the state of a replication link', () => {
-  it('SENDER_STATES is sorted by severity, and its first 14 states need operator intervention', () => {
-    expect(SENDER_STATES.filter(needsFix)).toEqual(SENDER_STATES.slice(0, 14));
-    expect(SENDER_STATES.filter(isStalled)).toEqual(SENDER_STATES.slice(0, 16));
+  it('SENDER_STATES is sorted by severity, and its first 15 states need operator intervention', () => {
+    expect(SENDER_STATES.filter(needsFix)).toEqual(SENDER_STATES.slice(0, 15));
+    expect(SENDER_STATES.filter(isStalled)).toEqual(SENDER_STATES.slice(0, 17));
     const forbidden = { state: 'forbidden', status: 403 } as const;
     expect(worstOf([{ state: 'throttled' }, undefined, forbidden, { state: 'paused' }])).toBe(forbidden);
     expect(worstOf([])).toEqual({ state: 'running' });

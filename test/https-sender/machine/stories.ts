@@ -1,6 +1,6 @@
 /** Helpers for sender tests: start a replication link with one partition, inspect its requests, and script the responses. */
 import type { SenderRequest, StoredLink } from '../../../src/https-sender/machine/index.js';
-import { manyRecords, type Passage, World } from './world.js';
+import { manyRecords, type Passage, World, type WorldOptions } from './world.js';
 
 export const isChunk = ({ pool }: SenderRequest) => pool === 'chunk';
 export const chunks = (world: World) => world.sent.filter(({ request }) => isChunk(request));
@@ -16,7 +16,7 @@ export const sizes = (world: World) =>
 /** Starts a simulated sender with one replication link, whose only source partition contains `records`. */
 export function started(
   records = manyRecords(10),
-  { link = {}, ...options }: { link?: Partial<StoredLink>; maxHeldBytes?: number } = {},
+  { link = {}, ...options }: { link?: Partial<StoredLink> } & WorldOptions = {},
   passage?: World['passage'],
 ): World {
   const world = new World(options);

@@ -8,6 +8,8 @@ import {
   DEFAULT_LIMITS,
   type HttpOutcome,
   NodeSender,
+  type RefusalDecision,
+  type RefusedRecord,
   type RemoteLookup,
   type SenderEffect,
   type SenderLog,
@@ -38,6 +40,8 @@ export interface WorldOptions {
   readonly random?: () => number;
   readonly maxHeldBytes?: number;
   readonly compress?: (body: Uint8Array) => Uint8Array;
+  /** The application's answer about a refused record, and how long it takes. */
+  readonly decide?: (record: RefusedRecord) => readonly [decision: RefusalDecision, inMs: number];
 }
 
 type Untimed<T> = T extends unknown ? Omit<T, 'nowMs'> : never;
@@ -83,6 +87,7 @@ export class World {
     return new NodeSender({
       random: { next: random },
       compress,
+      asksAboutRefusals: this.options.decide !== undefined,
       ...(maxHeldBytes === undefined ? {} : { maxHeldBytes }),
     });
   }
@@ -193,6 +198,11 @@ export class World {
         return this.write(effect);
       case 'request':
         return this.send(effect);
+      case 'refused': {
+        const [decision, inMs] = this.options.decide?.(effect.record) ?? ['wait', 0];
+        const { sender, offset } = effect;
+        return this.at(inMs, () => this.tell({ type: 'decided', sender, offset, decision }));
+      }
       case 'wake':
         return this.setTimer(effect.atMs);
       case 'log':

@@ -1,48 +1,10 @@
 /** Tests `createHttpsSender`, which stores the records of one program in a folder until they are sent. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { createHttpsSender, type HttpsSender, type HttpsSenderOptions } from 'isthmus/https-sender';
-import { type FakeTarget, type FakeTargetOptions, startFakeTarget } from 'isthmus/https-sender/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { refusal } from '../../support/expect.js';
 import { until } from '../../support/until.js';
-
-interface Program {
-  readonly target: FakeTarget;
-  readonly folder: string;
-  readonly lines: string[];
-  readonly start: (change?: Partial<HttpsSenderOptions>) => HttpsSender;
-  readonly stored: (topic?: string) => string[];
-}
-
-async function program(options: FakeTargetOptions = {}): Promise<Program> {
-  const target = await startFakeTarget(options);
-  const folder = mkdtempSync(join(tmpdir(), 'isthmus-sender-'));
-  const started: HttpsSender[] = [];
-  const lines: string[] = [];
-  const line = (message: string, fields: object) => void lines.push(`${message} ${JSON.stringify(fields)}`);
-  onTestFinished(async () => {
-    for (const sender of started) await sender.stop();
-    await target.down();
-    rmSync(folder, { recursive: true, force: true });
-  });
-  const { url, caPem, credential } = target;
-  const remote = { url, caPem, topic: 'orders', ...credential };
-  return {
-    target,
-    folder,
-    lines,
-    start(change) {
-      const sender = createHttpsSender({ folder, remote, logger: { error: line, warn: line, info: line }, ...change });
-      started.push(sender);
-      return sender;
-    },
-    stored: (topic) => target.stored(topic ?? 'orders').map(({ payload }) => Buffer.from(payload).toString()),
-  };
-}
+import { program } from './program.js';
 
 it('records that were stored during an outage are sent by the next process, in order', async () => {
   const { target, start, stored } = await program();
@@ -146,6 +108,7 @@ it('a sender refuses invalid options, and records that are empty, too large, or 
   const { target, start } = await program();
   const remote = { url: target.url, topic: 'orders', ...target.credential };
   expect(refusal(() => start({ queues: 9 }))).toBe('invalidArgument');
+  expect(refusal(() => start({ onRefused: 'drop' as never }))).toBe('invalidArgument');
   for (const folder of [undefined as never, '']) expect(refusal(() => start({ folder }))).toBe('invalidArgument');
   for (const wrong of [{ topic: undefined }, { password: undefined }, { password: '' }, { password: 'x'.repeat(73) }]) {
     expect(refusal(() => start({ remote: { ...remote, ...(wrong as object) } }))).toBe('invalidArgument');

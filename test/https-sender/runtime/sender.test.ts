@@ -1,4 +1,5 @@
 /** A running sender over real HTTPS, with a fake target server that answers as the broker does. */
+import { systemClock } from 'isthmus';
 import { describe, expect, it, vi } from 'vitest';
 import type { StoredLink } from '../../../src/https-sender/ports/index.js';
 import { readSlab } from '../../../src/https-sender/runtime/slab-reader.js';
@@ -68,18 +69,19 @@ describe('the records of a replication link', () => {
   });
 
   it('records that arrive within 25 ms of each other are sent in one request', async () => {
-    const stage = await Stage.start();
+    let nowMs = systemClock.now();
+    const stage = await Stage.start({ ports: { clock: { ...systemClock, now: () => nowMs } } });
     stage.link();
     await until(() => stage.parents.asked.length === 1);
     stage.parents.append(0, 'a=1');
     await until(() => stage.parents.asked.length === 2);
     stage.parents.append(0, 'a=2');
+    nowMs += 25;
     await until(() => stage.stored().length > 0);
     expect(stage.stored()).toEqual(['1', '2']);
     const [first, second] = stage.parents.asked;
     expect(first).toEqual({ offset: 0, waitMs: 1_000, limits: { maxRecords: 500, maxBytes: 1_048_576 } });
-    expect(second?.waitMs).toBeLessThanOrEqual(25);
-    expect(second?.waitMs).toBeGreaterThan(0);
+    expect(second?.waitMs).toBe(25);
   });
 
   it('when a partition moves to another node and back, its records continue from the stored cursor', async () => {
@@ -290,6 +292,7 @@ describe('the credential of a remote', () => {
     await until(() => stage.state() === 'credential_unreadable');
     expect(stage.target.requests).toEqual([]);
     expect(stage.lines.filter((line) => line.startsWith('error'))).toEqual([
+      expect.stringMatching(/^error a stored remote cannot be used .*set the password again/),
       'error this node cannot decrypt the credential of a remote {"remote":"b"}',
       expect.stringContaining('a link has stalled'),
     ]);

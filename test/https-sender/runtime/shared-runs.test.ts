@@ -24,43 +24,48 @@ class Jobs {
     });
   }
 
-  ask(caller: string, subject = 'orders'): void {
+  async ask(caller: string, subject = 'orders'): Promise<void> {
     void this.runs.ask(subject).then((result) => {
       const { type } = result;
       this.answers.push(
         `${caller} ${type === 'answer' ? result.answer : type === 'paced' ? result.retryAfterMs : type}`,
       );
     });
+    await settle();
   }
 
   async end(subject = 'orders', error?: Error): Promise<void> {
     const at = this.open.findIndex((run) => run.subject === subject);
     if (at >= 0) this.open.splice(at, 1)[0]?.end(error);
-    for (let turn = 0; turn < 5; turn++) await undefined;
+    await settle();
   }
+}
+
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < 10; turn++) await undefined;
 }
 
 it('runs of a shared job start at least 10 s apart, unless callers are already waiting when a run ends', async () => {
   const jobs = new Jobs(LEADER);
-  jobs.ask('a');
+  await jobs.ask('a');
   jobs.nowMs = 100;
-  jobs.ask('b');
-  jobs.ask('c');
+  await jobs.ask('b');
+  await jobs.ask('c');
   await jobs.end();
   await jobs.end();
   jobs.nowMs = 4_100;
-  jobs.ask('d');
+  await jobs.ask('d');
   jobs.nowMs = 10_100;
-  jobs.ask('e');
+  await jobs.ask('e');
   await jobs.end();
   expect(jobs.answers).toEqual(['a 1', 'b 2', 'c 2', 'd 6000', 'e 3']);
 });
 
 it('after a shared job fails, it can be rerun without waiting for the minimum interval between runs', async () => {
   const jobs = new Jobs(LEADER);
-  jobs.ask('a');
+  await jobs.ask('a');
   await jobs.end('orders', new Error('no leader'));
-  jobs.ask('b');
+  await jobs.ask('b');
   await jobs.end();
   expect(jobs.answers).toEqual(['a failed', 'b 2']);
 });
@@ -71,7 +76,7 @@ it('callers of a shared job never get the result of a run that started before th
     const jobs = new Jobs(MEMBER);
     let [asked, ended] = [0, 0];
     for (const { subject, isEnd } of steps) {
-      if (!isEnd) jobs.ask(`${jobs.begun.length} ${++asked}`, subject);
+      if (!isEnd) await jobs.ask(`${jobs.begun.length} ${++asked}`, subject);
       else await jobs.end(subject);
       if (isEnd) ended++;
       expect(jobs.begun.length).toBeLessThanOrEqual(ended + 2);

@@ -203,3 +203,25 @@ describe('reads from the fake target server', () => {
     expect(shown(ask(newBroker(change), given)).slice(0, expected === '200 ' ? 4 : undefined)).toBe(expected);
   });
 });
+
+describe('the login throttle of the fake target server', () => {
+  const status = (broker: TargetBroker, password: string) =>
+    ask(broker, { path: '/v1/topics/orders', password }).status;
+
+  it('after five different wrong passwords, logins get 429 without Retry-After, and one more is allowed every 12 s', () => {
+    let nowMs = 0;
+    const broker = newBroker((created) => Object.assign(created, { now: () => nowMs }));
+    expect(['1', '2', '3', '4', '5', '6', 'good'].map((password) => status(broker, password))).toEqual([
+      401, 401, 401, 401, 401, 429, 429,
+    ]);
+    expect(ask(broker, { password: '7' }).headers).not.toHaveProperty('retry-after');
+    nowMs = 12_000;
+    expect(['good', '8', '9', 'good'].map((password) => status(broker, password))).toEqual([200, 401, 429, 200]);
+  });
+
+  it('the same wrong password again is refused, and never throttled', () => {
+    const broker = newBroker();
+    expect(new Set(Array.from({ length: 20 }, () => status(broker, 'wrong')))).toEqual(new Set([401]));
+    expect(status(broker, 'good')).toBe(200);
+  });
+});

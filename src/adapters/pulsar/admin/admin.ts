@@ -5,9 +5,10 @@
 import { checkInteger, messageOf, show } from '../../../core/errors.js';
 import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
-import { AdminHttp, type AdminOptions, type AdminResult } from './http.js';
+import { AdminHttp } from './http.js';
 import { IdleWatch, type TopicActivity } from './idle-watch.js';
-import { namespacePath, segmentSuffix, topicPath } from './paths.js';
+import { nameObstacle, namespacePath, scalablePath, segmentSuffix, topicPath, twinFilter } from './paths.js';
+import type { AdminFailure, AdminOptions, AdminResult } from './types.js';
 
 /** The settings by which the cluster itself splits and merges segments; see `autoScalePolicy`. */
 export type AutoScalePolicy = Readonly<Record<string, number | boolean>>;
@@ -24,6 +25,8 @@ export interface TopicSubscription {
   readonly uncovered: readonly number[];
   /** Segments that are missing in `backlogs` because the broker could not read their statistics, for example during an unload. */
   readonly unavailable: readonly number[];
+  /** True for a group of checkpoint consumers, which has no cursors on the brokers. */
+  readonly isCheckpointGroup?: true;
 }
 
 /** The result of an admin REST request. The promise rejects only for invalid arguments or an aborted signal. */
@@ -44,34 +47,33 @@ export class PulsarAdmin {
   /** Creates a topic with 1..1,024 segments of equal width. The broker has no limit, and a large number would harm it. */
   async createScalable(topic: string, segments: number): AdminReply<void> {
     checkInteger('segments', segments, 1, 1_024);
-    return this.done('PUT', `${scalable(topic)}?numInitialSegments=${segments}`, { body: {} });
+    return this.done('PUT', `scalable/${topicPath(plain(topic), topic)}?numInitialSegments=${segments}`, { body: {} });
   }
 
   async scalableLayout(topic: string, signal?: AbortSignal): AdminReply<Layout> {
-    const path = scalable(topic);
-    return this.read(path, (value) => parseLayout(value), signal);
+    return this.readTopic(topic, '', (value) => parseLayout(value), signal);
   }
 
   /** Returns the full names of the scalable topics in a namespace, each as `topic://...`. */
   async scalableTopics(namespace: string): AdminReply<readonly string[]> {
-    return this.read(`scalable/${namespacePath(namespace)}`, texts);
+    return this.read(`scalable/${namespacePath(namespace)}`, (value) => twinFilter()(texts(value)));
   }
 
   async deleteScalable(topic: string): AdminReply<void> {
-    return this.done('DELETE', scalable(topic));
+    return this.changeTopic('DELETE', topic, '');
   }
 
   async split(topic: string, segmentId: number): AdminReply<void> {
-    return this.done('POST', `${scalable(topic)}/split/${segmentId}`);
+    return this.changeTopic('POST', topic, `/split/${segmentId}`);
   }
 
   async merge(topic: string, leftId: number, rightId: number): AdminReply<void> {
-    return this.done('POST', `${scalable(topic)}/merge/${leftId}/${rightId}`);
+    return this.changeTopic('POST', topic, `/merge/${leftId}/${rightId}`);
   }
 
   /** Divides a segment into 1 to 1,024 buckets of equal width, which replace its present ones. */
   async rebucket(topic: string, segmentId: number, buckets: number): AdminReply<void> {
-    return this.done('POST', `${scalable(topic)}/rebucket/${segmentId}?bucketCount=${buckets}`);
+    return this.changeTopic('POST', topic, `/rebucket/${segmentId}?bucketCount=${buckets}`);
   }
 
   /**
@@ -79,16 +81,16 @@ export class PulsarAdmin {
    * subscription, it prevents the pruning of sealed segments that have unacknowledged entries.
    */
   async putSubscription(topic: string, subscription: string, type = 'QUEUE'): AdminReply<void> {
-    const path = `${scalable(topic)}/subscriptions/${encodeURIComponent(subscription)}`;
-    return this.done('PUT', `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
+    const path = `/subscriptions/${encodeURIComponent(subscription)}`;
+    return this.changeTopic('PUT', topic, `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
   }
 
   async deleteSubscription(topic: string, subscription: string): AdminReply<void> {
-    return this.done('DELETE', `${scalable(topic)}/subscriptions/${encodeURIComponent(subscription)}`, { as: 'data' });
+    return this.changeTopic('DELETE', topic, `/subscriptions/${encodeURIComponent(subscription)}`, { as: 'data' });
   }
 
   async subscriptions(topic: string, signal?: AbortSignal): AdminReply<ReadonlyMap<string, TopicSubscription>> {
-    return this.read(`${scalable(topic)}/stats`, subscriptionsOf, signal);
+    return this.readTopic(topic, '/stats', subscriptionsOf, signal);
   }
 
   /**
@@ -96,12 +98,12 @@ export class PulsarAdmin {
    * topic, and the id and creation time of the topic's first segment.
    */
   async identity(topic: string): AdminReply<string> {
-    return this.read(`${scalable(topic)}/stats`, identityOf);
+    return this.readTopic(topic, '/stats', identityOf);
   }
 
   /** Returns the ids of the active segments that accept no messages because their Pulsar topic is terminated. */
   async terminatedSegments(topic: string): AdminReply<readonly number[]> {
-    return this.read(`${scalable(topic)}/stats`, terminatedOf);
+    return this.readTopic(topic, '/stats', terminatedOf);
   }
 
   /** Terminates the Pulsar topic that stores a segment, so that the segment accepts no more messages. Needs a super-user. */
@@ -116,13 +118,12 @@ export class PulsarAdmin {
 
   /** Returns the topic's own policy for automatic splits and merges; undefined if none is set at topic level. */
   async autoScalePolicy(topic: string): AdminReply<AutoScalePolicy | undefined> {
-    return this.read(`${scalable(topic)}/autoScalePolicy`, policyOf, undefined, 'layout');
+    return this.readTopic(topic, '/autoScalePolicy', policyOf, undefined, 'layout');
   }
 
   /** Sets or removes the topic's policy for automatic splits and merges. */
   async setAutoScalePolicy(topic: string, policy: AutoScalePolicy | undefined): AdminReply<void> {
-    const path = `${scalable(topic)}/autoScalePolicy`;
-    return policy === undefined ? this.done('DELETE', path) : this.done('POST', path, { body: policy });
+    return this.changeTopic(policy === undefined ? 'DELETE' : 'POST', topic, '/autoScalePolicy', { body: policy });
   }
 
   // Admin REST requests for namespaces. Namespace names are `tenant/namespace`.
@@ -163,6 +164,11 @@ export class PulsarAdmin {
     return this.read(`namespaces/${namespacePath(namespace)}/topics?mode=ALL`, texts);
   }
 
+  /** @internal Only the broker that owns the topic's name answers. */
+  async persistentStats(topic: string): AdminReply<unknown> {
+    return this.read(`${persistent(topic)}/stats`, (value) => value);
+  }
+
   async createPersistent(topic: string): AdminReply<void> {
     return this.done('PUT', persistent(topic));
   }
@@ -184,25 +190,39 @@ export class PulsarAdmin {
     return this.read('brokers/configuration/runtime', objectOf, undefined, 'layout');
   }
 
-  /** @internal Asks each broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */
+  /** @internal Asks each known broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */
   async topicActivity(): Promise<ReadonlyMap<string, TopicActivity>> {
-    const brokers = this.options.urls.map((url) => new PulsarAdmin({ ...this.options, urls: [url] }));
+    const brokers = this.http.urls.map((url) => new PulsarAdmin({ ...this.options, urls: [url] }));
     const reports = await Promise.all(
       brokers.map((one) => one.read('broker-stats/topics', activityOf, undefined, 'layout')),
     );
     return new Map(reports.flatMap((report) => (report.type === 'ok' ? report.value : [])));
   }
 
-  private async done(
-    method: 'PUT' | 'POST' | 'DELETE',
-    path: string,
-    { body, as = 'layout' }: { readonly body?: unknown; readonly as?: 'data' | 'layout' } = {},
-  ): AdminReply<void> {
+  /** @internal Reads what is at `suffix` below a scalable topic. */
+  async readTopic<T>(
+    topic: string,
+    suffix: string,
+    parse: (value: unknown) => T,
+    signal?: AbortSignal,
+    as?: 'data' | 'layout',
+  ): AdminReply<T> {
+    const path = scalable(topic) + suffix;
+    return refusalOfName(topic) ?? this.read(path, parse, signal, as);
+  }
+
+  private async changeTopic(method: Method, topic: string, suffix: string, change?: Change): AdminReply<void> {
+    const path = scalable(topic) + suffix;
+    return refusalOfName(topic) ?? this.done(method, path, change);
+  }
+
+  private async done(method: Method, path: string, { body, as = 'layout' }: Change = {}): AdminReply<void> {
     const result = await this.http.call({ method, path, body, as });
     return result.type === 'ok' ? { type: 'ok', value: undefined } : result;
   }
 
-  private async read<T>(
+  /** @internal */
+  async read<T>(
     path: string,
     parse: (value: unknown) => T,
     signal?: AbortSignal,
@@ -219,12 +239,29 @@ export class PulsarAdmin {
   }
 }
 
+type Method = 'PUT' | 'POST' | 'DELETE';
+
+interface Change {
+  readonly body?: unknown;
+  readonly as?: 'data' | 'layout';
+}
+
+/** No request is sent for such a topic, because the broker would take the encoded name for that of another topic. */
+function refusalOfName(topic: string): AdminFailure | undefined {
+  const reason = nameObstacle(topic);
+  return reason === undefined ? undefined : { type: 'refused', reason };
+}
+
+function plain(topic: string): string {
+  return topic.replace(/^topic:\/\//, '');
+}
+
 function scalable(topic: string): string {
-  return `scalable/${topicPath(topic.replace(/^topic:\/\//, ''), topic)}`;
+  return `scalable/${scalablePath(plain(topic), topic)}`;
 }
 
 function segmentTopic(topic: string, segment: Segment): string {
-  return `segments/${topicPath(topic.replace(/^topic:\/\//, ''), topic)}/${segmentSuffix(segment)}`;
+  return `segments/${scalablePath(plain(topic), topic)}/${segmentSuffix(segment)}`;
 }
 
 function persistent(topic: string): string {
@@ -262,7 +299,11 @@ export function subscriptionsOf(value: unknown): ReadonlyMap<string, TopicSubscr
         ({ connected, clientVersion }) => connected === true && clientVersion !== CLIENT_VERSION,
       );
       const counts = { backlogs: new Map(backlogs), consumers: applications.length };
-      return [name, { type: String(type), ...counts, uncovered, unavailable }];
+      const isGroup = found.length === 0 && applications.length > 0 && !Array.isArray(uncoveredSegmentIds);
+      return [
+        name,
+        { type: String(type), ...counts, uncovered, unavailable, ...(isGroup && { isCheckpointGroup: true }) },
+      ];
     }),
   );
 }

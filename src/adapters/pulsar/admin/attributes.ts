@@ -4,9 +4,12 @@
  */
 import { messageOf } from '../../../core/errors.js';
 import type { LookUp } from '../../../core/topic-creation/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
 import { objectOf, subscriptionsOf } from './admin.js';
-import type { AdminCall, AdminHttp } from './http.js';
+import { COMPACTION, durableOnly } from './durable.js';
+import type { AdminHttp } from './http.js';
+import type { AdminCall } from './types.js';
 
 /**
  * The policies that are copied to a new classic topic: how long messages are kept, and how consumers get them. Policies for
@@ -49,10 +52,11 @@ type Read = (path: string) => Promise<unknown>;
 async function readScalable(path: string, read: Read): Promise<TopicAttributes> {
   const [metadata, stats] = await Promise.all([read(path), read(`${path}/stats`)]);
   const { properties, autoScalePolicy } = objectOf(metadata);
+  const durable = await durableOnly(subscriptionsOf(stats), (id) => read(`${path}/segments/${id}/stats`));
   return {
     properties: propertiesOf(properties),
     policies: present({ autoScalePolicy }),
-    subscriptions: Object.fromEntries(Array.from(subscriptionsOf(stats), ([name, { type }]) => [name, type])),
+    subscriptions: Object.fromEntries(Array.from(durable, ([name, { type }]) => [name, type])),
   };
 }
 
@@ -60,10 +64,9 @@ async function readClassic(path: string, statsOf: string, read: Read): Promise<T
   const [properties, stats] = await Promise.all([read(`${path}/properties`), read(`${statsOf}/stats`)]);
   const policies: Record<string, unknown> = {};
   for (const name of CLASSIC_POLICIES) policies[name] = await read(`${path}/${name}`);
-  const subscriptions = Object.entries(objectOf(objectOf(stats).subscriptions ?? {})).flatMap(([name, value]) => {
-    // Leave out the subscription `__compaction`, because the broker creates it itself.
-    return objectOf(value).durable === true && name !== '__compaction' ? [[name, '']] : [];
-  });
+  const subscriptions = Object.entries(objectOf(objectOf(stats).subscriptions ?? {})).flatMap(([name, value]) =>
+    objectOf(value).durable === true && name !== COMPACTION ? [[name, '']] : [],
+  );
   return {
     properties: propertiesOf(properties),
     policies: present(policies),
@@ -71,50 +74,71 @@ async function readClassic(path: string, statsOf: string, read: Read): Promise<T
   };
 }
 
+/** The delays before the retries of a request that the cluster cannot serve now, as while a topic gets its controller. */
+const RETRY_MS = [200, 500, 1_000, 2_000];
+
 /**
- * Applies copied properties, policies and subscriptions to a new topic, and continues after failures. Cannot be aborted, because
- * isthmus copies them only once, when it creates the topic.
+ * Gives a new topic its subscriptions, policies and properties, and continues after failures. Cannot be aborted, because the
+ * caller must learn which of them are missing.
  */
 export async function giveAttributes(
   http: AdminHttp,
   path: string,
   attributes: TopicAttributes,
 ): Promise<CreationResult> {
-  const missing: string[] = [];
-  for (const [name, call] of callsFor(path, attributes)) {
-    const result = await http.call({ ...call, as: 'layout' });
-    if (result.type !== 'ok' && result.type !== 'conflict') missing.push(`${name}: ${result.reason}`);
+  const reasons: string[] = [];
+  const missing = { properties: {}, policies: {}, subscriptions: {} };
+  // All requests share the retries, so that their number does not multiply the time.
+  const delays = [...RETRY_MS];
+  for (const { label, part, call } of requestsFor(path, attributes)) {
+    let result = await http.call({ ...call, as: 'layout' });
+    while (result.type === 'unavailable' && delays.length > 0) {
+      await systemClock.sleep(delays.shift() ?? 0, new AbortController().signal);
+      result = await http.call({ ...call, as: 'layout' });
+    }
+    if (result.type === 'ok' || result.type === 'conflict') continue;
+    reasons.push(`${label}: ${result.reason}`);
+    for (const kind of KINDS) missing[kind] = { ...missing[kind], ...part[kind] };
   }
-  return missing.length === 0 ? { type: 'done' } : { type: 'incomplete', reason: missing.join('; ') };
+  return reasons.length === 0 ? { type: 'done' } : { type: 'incomplete', reason: reasons.join('; '), missing };
 }
 
-/** Yields the admin requests that configure a new topic, each with a label for error messages. */
-function* callsFor(
-  path: string,
-  { properties, policies, subscriptions }: TopicAttributes,
-): Iterable<readonly [string, Pick<AdminCall, 'method' | 'path' | 'body'>]> {
+const KINDS = ['properties', 'policies', 'subscriptions'] as const;
+
+interface Request {
+  /** The name of the attribute in error messages. */
+  readonly label: string;
+  /** The attributes that the request sets. */
+  readonly part: Partial<TopicAttributes>;
+  readonly call: Pick<AdminCall, 'method' | 'path' | 'body'>;
+}
+
+function* requestsFor(path: string, { properties, policies, subscriptions }: TopicAttributes): Iterable<Request> {
   const isScalable = path.startsWith('scalable/');
   for (const [name, type] of Object.entries(subscriptions)) {
     const at = encodeURIComponent(name);
-    yield [
-      `subscription ${name}`,
-      isScalable
+    yield {
+      label: `subscription ${name}`,
+      part: { subscriptions: { [name]: type } },
+      call: isScalable
         ? { method: 'PUT', path: `${path}/subscriptions/${at}?type=${encodeURIComponent(type)}` }
         : { method: 'PUT', path: `${path}/subscription/${at}`, body: EARLIEST },
-    ];
+    };
   }
-  for (const [name, value] of Object.entries(policies)) {
-    if (name === 'backlogQuotaMap') {
+  for (const [label, value] of Object.entries(policies)) {
+    const part = { policies: { [label]: value } };
+    if (label === 'backlogQuotaMap') {
       for (const [type, body] of Object.entries(objectOf(value))) {
-        yield [name, { method: 'POST', path: `${path}/backlogQuota?backlogQuotaType=${type}`, body }];
+        yield { label, part, call: { method: 'POST', path: `${path}/backlogQuota?backlogQuotaType=${type}`, body } };
       }
     } else {
-      const isQuery = name === 'messageTTL' || name === 'subscriptionExpirationTime';
-      yield [name, { method: 'POST', path: `${path}/${name}${isQuery ? `?${name}=${value}` : ''}`, body: value }];
+      const query = label === 'messageTTL' || label === 'subscriptionExpirationTime' ? `?${label}=${value}` : '';
+      yield { label, part, call: { method: 'POST', path: `${path}/${label}${query}`, body: value } };
     }
   }
   if (!isScalable && Object.keys(properties).length > 0) {
-    yield ['properties', { method: 'PUT', path: `${path}/properties`, body: properties }];
+    const call = { method: 'PUT', path: `${path}/properties`, body: properties } as const;
+    yield { label: 'properties', part: { properties }, call };
   }
 }
 

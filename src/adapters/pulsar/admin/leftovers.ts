@@ -3,8 +3,9 @@
  * without `force=true`, Pulsar 5.0.1 keeps the segments that have connected clients, with their messages. If such a segment is
  * terminated, the new topic cannot write to it.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { isLegacy, type Layout } from '../../../core/layout/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { AdminReply, PulsarAdmin } from './admin.js';
 import { segmentSuffix } from './paths.js';
 
@@ -54,7 +55,7 @@ export async function replaceTerminated(admin: PulsarAdmin, topic: string): Admi
     const terminated = await admin.terminatedSegments(topic);
     if (terminated.type !== 'ok') return terminated;
     if (terminated.value.length === 0) return { type: 'ok', value: replaced };
-    await sleep(LAYOUT_CHANGE_MS);
+    await systemClock.sleep(LAYOUT_CHANGE_MS, new AbortController().signal);
     const layout = await admin.scalableLayout(topic);
     if (layout.type !== 'ok') return layout;
     for (const { segmentId, entryBucketSplits } of layout.value.active) {

@@ -4,7 +4,7 @@
  */
 import { show } from '../../../core/errors.js';
 import { type PulsarAdmin, texts } from './admin.js';
-import type { AdminFailure, AdminResult } from './http.js';
+import type { AdminFailure, AdminResult } from './types.js';
 
 /** The value of a limit, or `unknown` if the credentials do not allow reading it. */
 export type Known<T> = T | 'unknown';
@@ -37,13 +37,22 @@ export interface BacklogQuota {
 }
 
 /** Returns the limits of a namespace, or `notFound` if it is missing. Limits that the credentials cannot read are `unknown`. */
-export async function namespaceLimits(admin: PulsarAdmin, namespace: string): Promise<AdminResult<NamespaceLimits>> {
+export function namespaceLimits(admin: PulsarAdmin, namespace: string): Promise<AdminResult<NamespaceLimits>> {
+  return readNamespace(admin, namespace, limitsOf);
+}
+
+/** Calls `parse` with the policies of a namespace and the settings of the broker. Each is undefined if it may not be read. */
+export async function readNamespace<T>(
+  admin: PulsarAdmin,
+  namespace: string,
+  parse: (own: Values | undefined, defaults: Values | undefined) => T,
+): Promise<AdminResult<T>> {
   const [policies, broker] = await Promise.all([admin.namespacePolicies(namespace), admin.brokerConfiguration()]);
   for (const result of [policies, broker]) if (isInTheWay(result)) return result;
   const own = policies.type === 'ok' ? policies.value : undefined;
   const defaults = broker.type === 'ok' ? broker.value : undefined;
   try {
-    return { type: 'ok', value: limitsOf(own, defaults) };
+    return { type: 'ok', value: parse(own, defaults) };
   } catch (error) {
     return {
       type: 'unavailable',
@@ -56,9 +65,9 @@ function isInTheWay(result: AdminResult<unknown>): result is AdminFailure {
   return result.type !== 'ok' && result.type !== 'unauthorized';
 }
 
-type Values = Readonly<Record<string, unknown>>;
+export type Values = Readonly<Record<string, unknown>>;
 
-function limitsOf(own: Values | undefined, defaults: Values | undefined): NamespaceLimits {
+export function limitsOf(own: Values | undefined, defaults: Values | undefined): NamespaceLimits {
   /** Returns the namespace's value if set, otherwise the broker's. A negative value means no limit, as 0 does. */
   const number = (policy: string, setting: string): Known<number> => {
     const set = own?.[policy] ?? undefined;
@@ -81,7 +90,7 @@ function limitsOf(own: Values | undefined, defaults: Values | undefined): Namesp
 /** Combines the backlog quotas for size and age into one. If either quota evicts entries, so does the combined quota. */
 function backlogQuotaOf(own: Values | undefined, defaults: Values | undefined): Known<BacklogQuota | undefined> {
   if (own === undefined) return 'unknown';
-  const quotas = Object.values(objectOf(own.backlog_quota_map)).map(objectOf);
+  const quotas = Object.values(valuesOf(own.backlog_quota_map)).map(valuesOf);
   if (quotas.length > 0) {
     const bytes = Math.max(0, ...quotas.map(({ limitSize }) => limitOf(limitSize ?? 0, 'limitSize')));
     const seconds = Math.max(0, ...quotas.map(({ limitTime }) => limitOf(limitTime ?? 0, 'limitTime')));
@@ -100,7 +109,7 @@ function backlogQuotaOf(own: Values | undefined, defaults: Values | undefined): 
 function publishRateOf(own: Values | undefined, defaults: Values | undefined): NamespaceLimits['publishRate'] {
   if (own === undefined) return 'unknown';
   // Publish rates are keyed by cluster name. Take the first, because these brokers belong to a single cluster.
-  const [set] = Object.values(objectOf(own.publishMaxMessageRate)).map(objectOf);
+  const [set] = Object.values(valuesOf(own.publishMaxMessageRate)).map(valuesOf);
   if (set !== undefined) {
     return {
       messagesPerSecond: limitOf(set.publishThrottlingRateInMsg ?? 0, 'publishThrottlingRateInMsg'),
@@ -115,12 +124,12 @@ function publishRateOf(own: Values | undefined, defaults: Values | undefined): N
 }
 
 /** Converts a number or a string, because broker configurations contain numbers as strings. */
-function limitOf(value: unknown, name: string): number {
+export function limitOf(value: unknown, name: string): number {
   const number = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;
   if (typeof number === 'number' && Number.isFinite(number)) return Math.max(0, number);
   throw new Error(`${name} is ${show(value)}: a number is needed`);
 }
 
-function objectOf(value: unknown): Values {
+export function valuesOf(value: unknown): Values {
   return typeof value === 'object' && value !== null ? (value as Values) : {};
 }

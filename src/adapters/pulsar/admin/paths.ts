@@ -1,4 +1,5 @@
 /** Encodes names for URL paths of the admin REST API. Refuses names such as `..`, to prevent path traversal. */
+import { unescape as percentDecoded } from 'node:querystring';
 import { IsthmusError, show } from '../../../core/errors.js';
 import type { Segment } from '../../../core/layout/index.js';
 
@@ -22,11 +23,36 @@ export function segmentSuffix({ range, segmentId }: Pick<Segment, 'range' | 'seg
 }
 
 /**
- * True if a URL can contain the name as it is. Brokers of 5.0.1 do not decode the names of scalable topics, so they cannot find
- * topics whose names must be encoded.
+ * Returns `tenant/namespace/name` for the requests on an existing scalable topic. Brokers of 5.0.1 decode its name only when they
+ * create it, so the name is sent as it is wherever a URL allows that.
  */
+export function scalablePath(topic: string, given = topic): string {
+  const path = topicPath(topic, given);
+  const name = topic.slice(topic.lastIndexOf('/') + 1);
+  return isPlainInPath(name) ? path.slice(0, path.lastIndexOf('/') + 1) + name : path;
+}
+
+/** True if a URL can contain the name as it is. An encoded dot or slash is excluded, because it could change the path. */
 export function isPlainInPath(name: string): boolean {
-  return encoded(name) === name;
+  return /^(?:[\w.~!'()*$&,:=@+-]|%(?!2[EF]|5C)[0-9A-F]{2})+$/i.test(name);
+}
+
+/** Returns why the admin REST API cannot serve a scalable topic, or undefined if it can. */
+export function nameObstacle(topic: string): string | undefined {
+  if (isPlainInPath(topic.slice(topic.lastIndexOf('/') + 1))) return undefined;
+  return 'its name has a character that a URL must encode, and the admin REST API of Pulsar 5.0.1 does not find such scalable topics';
+}
+
+/**
+ * Returns a filter that drops twins from the lists of one namespace, in the order in which the lists arrive. Beside a topic whose
+ * name must be encoded, a broker lists a twin with the encoded name, which has no layout.
+ */
+export function twinFilter(): (topics: readonly string[]) => readonly string[] {
+  const unserved = new Set<string>();
+  return (topics) => {
+    for (const topic of topics) if (nameObstacle(topic) !== undefined) unserved.add(topic);
+    return topics.filter((topic) => unserved.has(topic) || !unserved.has(percentDecoded(topic)));
+  };
 }
 
 function pathOf(name: string, length: number, fault: () => string): string {

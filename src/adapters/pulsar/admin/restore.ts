@@ -5,9 +5,7 @@
  */
 import { isLegacy } from '../../../core/layout/index.js';
 import type { AdminReply, PulsarAdmin } from './admin.js';
-
-/** Matches temporary reader subscriptions, whose names end in a UUID. The repair of missing segments skips them. */
-const IS_READER = /\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+import { durableOnly } from './durable.js';
 
 /**
  * Makes the broker create the missing Pulsar topics of active segments, by repeating the create request for existing
@@ -18,10 +16,16 @@ export async function restoreSegments(admin: PulsarAdmin, topic: string): AdminR
   if (layout.type !== 'ok') return layout;
   if (subscriptions.type !== 'ok') return subscriptions;
   const active = layout.value.active.filter((segment) => !isLegacy(segment));
+  const lacking = [...subscriptions.value].filter(
+    ([, { backlogs, uncovered }]) => uncovered.length === 0 && active.some(({ segmentId }) => !backlogs.has(segmentId)),
+  );
+  // A subscription whose segment does not answer is left out, because it may be that of a reader.
+  const durable = await durableOnly(new Map(lacking), async (segmentId) => {
+    const stats = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (value) => value);
+    return stats.type === 'ok' ? stats.value : {};
+  });
   const restored: string[] = [];
-  for (const [name, { type, backlogs, uncovered }] of subscriptions.value) {
-    const missing = active.filter(({ segmentId }) => !backlogs.has(segmentId));
-    if (missing.length === 0 || uncovered.length > 0 || IS_READER.test(name)) continue;
+  for (const [name, { type }] of durable) {
     const put = await admin.putSubscription(topic, name, type);
     if (put.type === 'ok') restored.push(name);
   }

@@ -20,8 +20,9 @@ import type {
 } from '../../../ports/index.js';
 import { objectOf, texts } from './admin.js';
 import { giveAttributes, readAttributes } from './attributes.js';
-import { type AdminCall, AdminHttp, type AdminOptions, reasonOf, saidIn } from './http.js';
-import { isPlainInPath, namespacePath, topicPath } from './paths.js';
+import { AdminHttp, reasonOf, saidIn } from './http.js';
+import { isPlainInPath, namespacePath, scalablePath, topicPath } from './paths.js';
+import type { AdminCall, AdminOptions } from './types.js';
 
 /**
  * Creates the `TopicAdmin` of a cluster. The replicators' subscriptions, recognised by `subscriptionPrefix` (default `isthmus`),
@@ -32,6 +33,8 @@ export function pulsarTopicAdmin(options: AdminOptions & { readonly subscription
   return {
     lookUps: lookUpsOf(http, `${options.subscriptionPrefix ?? 'isthmus'}.`),
     create: (...call) => create(http, ...call),
+    addAttributes: (topic, kind, attributes) =>
+      giveAttributes(http, kind === 'scalable' ? scalable(topic) : persistent(topic), attributes),
   };
 }
 
@@ -109,7 +112,7 @@ async function create(
     return { type: 'refused', reason: `${show(topic.name)} cannot be looked up` };
   }
   const path = isScalable ? scalable(topic) : persistent(topic);
-  const result = await sendOnce(http, callFor(path, creation, attributes), signal);
+  const result = await sendOnce(http, callFor(isScalable ? toCreate(topic) : path, creation, attributes), signal);
   return attributes === undefined || result.type !== 'done' ? result : giveAttributes(http, path, attributes);
 }
 
@@ -217,5 +220,9 @@ function persistent({ tenant, namespace, name }: TopicName): string {
 }
 
 function scalable({ tenant, namespace, name }: TopicName): string {
+  return `scalable/${scalablePath(`${tenant}/${namespace}/${name}`)}`;
+}
+
+function toCreate({ tenant, namespace, name }: TopicName): string {
   return `scalable/${topicPath(`${tenant}/${namespace}/${name}`)}`;
 }

@@ -2,8 +2,8 @@
  * Changes the layout of a topic on a Pulsar cluster. Each operation splits a segment, merges two segments, or changes the
  * number of buckets of a segment. After a failed operation, the caller must read the layout again, because it may have changed.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operation } from '../../../core/layout/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../../ports/index.js';
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import type { PulsarLayouts } from './layouts.js';
@@ -49,7 +49,7 @@ async function layoutAfter(options: PulsarHostOptions, replaced: readonly number
   const { admin, layouts, topic } = options;
   let reason = '';
   for (let i = 0; i < READS; i++) {
-    if (i > 0) await sleep(READ_AGAIN_MS);
+    if (i > 0) await systemClock.sleep(READ_AGAIN_MS, new AbortController().signal);
     const read = await admin.scalableLayout(topic);
     if (read.type !== 'ok') {
       reason = `${read.type}: ${read.reason}`;

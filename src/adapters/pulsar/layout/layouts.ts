@@ -5,6 +5,7 @@
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import {
+  Backoff,
   callHost,
   deferred,
   Notifier,
@@ -32,8 +33,7 @@ export interface PulsarLayoutsOptions {
   readonly clock?: Clock;
 }
 
-const RETRY_INITIAL_MS = 100;
-const RETRY_MAX_MS = 10_000;
+const RETRY = { initialMs: 100, maxMs: 10_000 };
 /** The time that `load` waits for the first layout, in milliseconds. */
 const LOAD_MS = 20_000;
 
@@ -84,11 +84,11 @@ export class PulsarLayouts implements LayoutReader {
 
   async *watch(signal: AbortSignal): AsyncIterable<Layout> {
     this.follow();
-    let told: Layout | undefined;
+    let yielded: Layout | undefined;
     while (!signal.aborted && !this.closing.signal.aborted) {
       const { current } = this;
-      if (current !== undefined && current !== told) {
-        told = current;
+      if (current !== undefined && current !== yielded) {
+        yielded = current;
         yield current;
         continue;
       }
@@ -106,15 +106,15 @@ export class PulsarLayouts implements LayoutReader {
    * timestamps show that it comes from a deleted topic of the same name. The first update of a watch (`isPresent`) may have older
    * timestamps: it always describes the current topic, and a rebuilt cluster's clock may have been set back.
    */
-  private replace(epoch: number, told: readonly Segment[], isPresent: boolean): Layout {
+  private replace(epoch: number, reported: readonly Segment[], isPresent: boolean): Layout {
     const { current, last } = this;
-    const compared = compareTopics(this.createdAtMs, told);
+    const compared = compareTopics(this.createdAtMs, reported);
     const age = isPresent && compared === 'older' ? 'newer' : compared;
     if (current !== undefined && (age === 'older' || (age === 'same' && epoch <= current.epoch))) return current;
-    this.current = layoutOf(epoch, told);
+    this.current = layoutOf(epoch, reported);
     this.last = this.current;
     if (age === 'newer') this.createdAtMs.clear();
-    for (const { segmentId, createdAtMs } of told) this.createdAtMs.set(segmentId, createdAtMs);
+    for (const { segmentId, createdAtMs } of reported) this.createdAtMs.set(segmentId, createdAtMs);
     this.changes.wake();
     if (last !== undefined && age === 'newer') callHost('onRecreated', () => this.options.onRecreated?.(last));
     return this.current;
@@ -134,20 +134,19 @@ export class PulsarLayouts implements LayoutReader {
   }
 
   private async keepSession(signal: AbortSignal): Promise<void> {
-    let retryMs = RETRY_INITIAL_MS;
+    const backoff = new Backoff(this.clock, RETRY);
     while (!signal.aborted) {
       const ended = await this.openSession();
       if (typeof ended === 'string') this.failure = ended;
       else {
-        retryMs = RETRY_INITIAL_MS;
+        backoff.reset();
         // Wait until the layout watch ends or `close` is called. A watch that we close ourselves emits no end event.
         this.failure = reasonOf(await orAborted(ended.closed, signal));
         this.session = undefined;
       }
       this.changes.wake();
       if (signal.aborted) return;
-      await this.clock.sleep(retryMs, signal);
-      retryMs = Math.min(RETRY_MAX_MS, retryMs * 2);
+      await backoff.wait(signal);
     }
   }
 
@@ -155,7 +154,7 @@ export class PulsarLayouts implements LayoutReader {
   private async openSession(): Promise<string | { readonly closed: Promise<Closed> }> {
     const { client, topic } = this.options;
     const { promise: closed, resolve: onClosed } = deferred<Closed>();
-    const result = await client.openLayoutSession(topic, { onUpdate: (update) => this.tell(update), onClosed });
+    const result = await client.openLayoutSession(topic, { onUpdate: (update) => this.receive(update), onClosed });
     if (result.type === 'refused') {
       // The topic was deleted. Forget its layout: a new topic with the same name starts with a lower epoch, and its layouts would
       // be ignored.
@@ -167,11 +166,11 @@ export class PulsarLayouts implements LayoutReader {
       return 'closed';
     }
     this.session = result.session;
-    this.tell(result.first, true);
+    this.receive(result.first, true);
     return { closed };
   }
 
-  private tell({ epoch, segments }: LayoutUpdate, isPresent = false): void {
+  private receive({ epoch, segments }: LayoutUpdate, isPresent = false): void {
     this.fault = undefined;
     try {
       this.replace(epoch, [...segments], isPresent);
@@ -187,10 +186,10 @@ export class PulsarLayouts implements LayoutReader {
  * Tells whether the segments that a broker reports belong to the cached topic, or to an older or newer topic with the same name.
  * Decides by comparing segment creation times.
  */
-function compareTopics(known: ReadonlyMap<number, number>, told: readonly Segment[]): 'older' | 'same' | 'newer' {
+function compareTopics(known: ReadonlyMap<number, number>, reported: readonly Segment[]): 'older' | 'same' | 'newer' {
   const youngest = Math.max(...known.values());
   const highestId = Math.max(...known.keys());
-  for (const segment of told) {
+  for (const segment of reported) {
     const { segmentId, createdAtMs } = segment;
     if (isLegacy(segment) || segmentId > highestId) continue;
     // The topic was recreated if a segment's creation timestamp is later than the cached timestamp for that segment id. An id
@@ -206,8 +205,8 @@ function compareTopics(known: ReadonlyMap<number, number>, told: readonly Segmen
  * Builds a layout from the segments that a broker reports. The next segment id is the highest reported id plus one, which is safe
  * because the newest segment is never pruned.
  */
-function layoutOf(epoch: number, told: Iterable<Segment>): Layout {
-  const segments = new Map(Array.from(told, (segment) => [segment.segmentId, segment]));
+function layoutOf(epoch: number, reported: Iterable<Segment>): Layout {
+  const segments = new Map(Array.from(reported, (segment) => [segment.segmentId, segment]));
   const nextSegmentId = 1 + Math.max(-1, ...segments.keys());
   return parseLayout(formatLayout({ epoch, nextSegmentId, segments, active: [], properties: {}, deleted: false }));
 }

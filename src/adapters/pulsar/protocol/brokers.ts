@@ -1,17 +1,14 @@
-/**
- * Finds the broker that owns a topic. All producers and consumers share two connections per broker. The client connects only to
- * configured URLs and to addresses that a broker has returned.
- */
+/** Finds the broker that owns a topic. The client connects only to configured URLs and to addresses that a broker has returned. */
 import { show } from '../../../core/errors.js';
 import { refused, unreachable } from './commands.js';
 import { Connection } from './connection.js';
-import { openConnection } from './handshake.js';
+import { Pool, type Purpose } from './pool.js';
 import { parseServiceUrl, type ServiceUrl, type Target } from './service-url.js';
 import type { Settings } from './settings.js';
 import { type Refusal, SERVER_ERROR } from './types.js';
 
-/** Entries and control commands use separate connections, because a broker throttles publishing by pausing a connection. */
-export type Purpose = 'sending' | 'control';
+/** Makes a proxy pass the connection on to a broker of its choice. */
+const ANY_BROKER = { proxiedBroker: '' };
 
 /** Values of the field `response` in LOOKUP_RESPONSE. Any other value means that the look-up has failed. */
 const REDIRECT = 0;
@@ -24,13 +21,18 @@ const MAX_REDIRECTS = 10;
 const MAX_LOOKUPS = 5;
 const FIRST_WAIT_MS = 100;
 
+/** The owners of at most this many topics are remembered. */
+const MAX_OWNERS = 50_000;
+
 export class Brokers {
-  /** The connection pool, keyed by purpose (sending or control) and broker address. Dead connections are replaced on next use. */
-  private readonly connections = new Map<string, Promise<Connection | Refusal>>();
+  private readonly pool: Pool;
+  /** The broker that has last granted a request, by topic. This saves the round trip of a look-up. */
+  private readonly owners = new Map<string, Target>();
   /** The service URLs. The one that accepted the last connection comes first. */
   private serviceUrls: readonly ServiceUrl[];
 
   constructor(private readonly settings: Settings) {
+    this.pool = new Pool(settings);
     this.serviceUrls = settings.serviceUrls;
   }
 
@@ -40,73 +42,95 @@ export class Brokers {
     purpose: Purpose,
     act: (connection: Connection) => Promise<Result | Refusal>,
   ): Promise<Result | Refusal> {
+    const tryOn = async (target: Target) => {
+      const result = await this.pool.use(target, purpose, act);
+      if (result.type === 'refused' || result.type === 'unreachable') this.forget(topic);
+      else this.remember(topic, target);
+      return result;
+    };
+    const known = this.owners.get(topic);
+    if (known !== undefined && this.pool.isConnected(known)) {
+      const result = await tryOn(known);
+      if (!isNotServed(result)) return result;
+    }
     for (let waitMs = FIRST_WAIT_MS, lookups = 1; ; waitMs *= 2, lookups++) {
       const target = await this.lookUp(topic);
-      const connection = 'url' in target ? await this.connect(target, purpose) : target;
-      const result = connection instanceof Connection ? await act(connection) : connection;
+      const result = 'url' in target ? await tryOn(target) : target;
       if (!isNotServed(result) || lookups === MAX_LOOKUPS) return result;
       await this.settings.clock.sleep(waitMs, this.settings.closing).catch(() => undefined);
     }
   }
 
-  /** Connects to the first reachable service URL. If none is reachable, falls back to an already open broker connection. */
-  async anyBroker(): Promise<Connection | Refusal> {
+  /** Call this when a topic may have moved to another broker. */
+  forget(topic: string): void {
+    this.owners.delete(topic);
+  }
+
+  private remember(topic: string, owner: Target): void {
+    if (this.owners.size >= MAX_OWNERS) this.owners.clear();
+    this.owners.set(topic, owner);
+  }
+
+  /** Returns a connection that ends at a broker, even through a proxy. Watches and the limit of message sizes need one. */
+  anyBroker(): Promise<Connection | Refusal> {
+    return this.firstReachable(ANY_BROKER);
+  }
+
+  /** Returns a connection to a broker or to a proxy itself. Only a proxy knows that it must name itself in look-ups. */
+  forLookUps(): Promise<Connection | Refusal> {
+    return this.firstReachable({});
+  }
+
+  /** Connects to the first reachable service URL. If none is reachable, falls back to an open direct connection to a broker. */
+  private async firstReachable(onward: Omit<Target, 'url'>): Promise<Connection | Refusal> {
     let refusal = unreachable('no service URL');
     for (const url of this.serviceUrls) {
-      const connection = await this.connect({ url }, 'control');
+      const connection = await this.connect({ url, ...onward });
       if (connection instanceof Connection) {
         this.serviceUrls = [url, ...this.serviceUrls.filter((other) => other !== url)];
         return connection;
       }
       refusal = connection;
     }
-    for (const [key, opening] of this.connections) {
-      const connection = key.startsWith(keyPrefix('control')) ? await opening : undefined;
-      if (connection instanceof Connection && connection.ended === undefined) return connection;
+    for (const connection of this.pool.open('control')) {
+      const { url, proxiedBroker } = connection.target;
+      // A connection to a service URL may end at a proxy, and then serves only the purpose for which it was opened.
+      if (proxiedBroker === undefined && !this.serviceUrls.some(({ text }) => text === url.text)) return connection;
     }
     return refusal;
   }
 
   private async lookUp(topic: string): Promise<Target | Refusal> {
-    let connection = await this.anyBroker();
+    const { isTls, listenerName: advertisedListenerName } = this.settings;
+    let connection = await this.forLookUps();
     let authoritative = false;
     for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
       if (!(connection instanceof Connection)) return connection;
       const result = await connection.request('lookupResponse', (requestId) => ({
-        lookup: { topic, requestId, authoritative },
+        lookup: { topic, requestId, authoritative, advertisedListenerName },
       }));
       if (result.type !== 'answered') return result;
       const { response, error = 0, message, brokerServiceUrl, brokerServiceUrlTls } = result.answer;
       if (response !== CONNECT && response !== REDIRECT) return refused(error, message);
-      const { isTls } = this.settings;
       const named = (isTls ? brokerServiceUrlTls : brokerServiceUrl) ?? '';
       const url = parseServiceUrl(named);
+      // A proxy names the address that it uses itself. Its scheme differs from ours if TLS ends at the proxy, or begins there.
+      if (url !== undefined && response === CONNECT && result.answer.proxyThroughServiceUrl) {
+        return through(connection.target.url, url);
+      }
       if (url?.tls !== isTls)
         return unreachable(`look-up of ${topic}: ${show(named)} is not a URL of the scheme in use`);
-      if (response === CONNECT) {
-        return result.answer.proxyThroughServiceUrl ? through(connection.target.url, url) : { url };
-      }
-      connection = await this.connect({ url }, 'control');
+      if (response === CONNECT) return { url };
+      connection = await this.connect({ url });
       authoritative = result.answer.authoritative ?? false;
     }
     return unreachable(`look-up of ${topic}: more than ${MAX_REDIRECTS} redirects`);
   }
 
-  /** Returns the connection to an address, and opens it if necessary. Concurrent callers get the same one. */
-  private async connect(target: Target, purpose: Purpose): Promise<Connection | Refusal> {
-    if (this.settings.closing.aborted) return unreachable('the client is closed');
-    const key = `${keyPrefix(purpose)}${target.url.text} ${target.proxiedBroker ?? ''}`;
-    const opening = this.connections.get(key) ?? openConnection(target, this.settings);
-    this.connections.set(key, opening);
-    const connection = await opening;
-    const isOpen = connection instanceof Connection && connection.ended === undefined;
-    if (isOpen) return connection;
-    if (this.connections.get(key) === opening) this.connections.delete(key);
-    return connection instanceof Connection ? this.connect(target, purpose) : connection;
+  private connect(target: Target): Promise<Connection | Refusal> {
+    return this.pool.use(target, 'control', (connection) => connection);
   }
 }
-
-const keyPrefix = (purpose: Purpose) => `${purpose} `;
 
 /** Returns the address for reaching a broker: its own URL, or the URL of a proxy plus the broker's host and port. */
 function through(serviceUrl: ServiceUrl, broker: ServiceUrl): Target {

@@ -1,14 +1,15 @@
 import { sharedAbortController } from '../../../platform/index.js';
 import { Brokers } from './brokers.js';
+import { CheckedWatches } from './checked-watches.js';
 import { Connection } from './connection.js';
 import { checkSubscribeOptions, openConsumer } from './consumer.js';
 import { layoutStream } from './layout-stream.js';
 import { checkProducerOptions, openProducer } from './producer.js';
 import { getOrCreateSchema, getSchema } from './schemas.js';
 import { readSettings } from './settings.js';
-import { openStream, type StreamKind } from './stream.js';
+import { openStream } from './stream.js';
 import { topicsStream } from './topics-stream.js';
-import type { PulsarClient, PulsarClientOptions, StreamEvents, StreamResult } from './types.js';
+import { type PulsarClient, type PulsarClientOptions, SERVER_ERROR } from './types.js';
 
 /** Creates a client, which connects when it is first used. Throws `invalidArgument` for invalid options. */
 export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
@@ -16,25 +17,30 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
   const settings = readSettings(options, closing.signal);
   const brokers = new Brokers(settings);
 
-  async function stream<Update>(kind: StreamKind<Update>, events: StreamEvents<Update>): Promise<StreamResult<Update>> {
+  const watches = new CheckedWatches(async (kind, events) => {
     const connection = await brokers.anyBroker();
     return connection instanceof Connection ? openStream(connection, kind, events) : connection;
-  }
+  }, settings.clock);
 
   return {
     async openProducer(producer, events) {
       checkProducerOptions(producer);
-      const purpose = producer.connection ?? 'sending';
-      return brokers.onOwner(producer.topic, purpose, (connection) => openProducer(connection, producer, events));
+      const { topic, connection: purpose = 'sending' } = producer;
+      const onMoved = () => brokers.forget(topic);
+      const result = await brokers.onOwner(topic, purpose, (one) => openProducer(one, producer, events, onMoved));
+      if (result.type === 'refused' && result.code === SERVER_ERROR.topicTerminated) watches.segmentEnded(topic);
+      return result;
     },
     async subscribe(consumer, events) {
       checkSubscribeOptions(consumer);
-      return brokers.onOwner(consumer.topic, 'control', (connection) => openConsumer(connection, consumer, events));
+      const { topic, connection: purpose = 'control' } = consumer;
+      const signs = { onEnd: () => watches.segmentEnded(topic), onMoved: () => brokers.forget(topic) };
+      return brokers.onOwner(topic, purpose, (connection) => openConsumer(connection, consumer, events, signs));
     },
-    openLayoutSession: (topic, events) => stream(layoutStream(topic), events),
-    watchTopics: (namespace, events) => stream(topicsStream(namespace), events),
+    openLayoutSession: (topic, events) => watches.open(layoutStream(topic), events),
+    watchTopics: (namespace, events) => watches.open(topicsStream(namespace), events),
     async getSchema(topic, version) {
-      const connection = await brokers.anyBroker();
+      const connection = await brokers.forLookUps();
       return connection instanceof Connection ? getSchema(connection, topic, version) : connection;
     },
     async getOrCreateSchema(topic, schema) {

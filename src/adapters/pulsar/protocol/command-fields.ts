@@ -45,6 +45,7 @@ const lookup = message({
   topic: required(1, text),
   requestId: required(2, uint64),
   authoritative: optional(3, bool),
+  advertisedListenerName: optional(7, text),
 });
 
 const lookupResponse = message({
@@ -59,6 +60,13 @@ const lookupResponse = message({
   proxyThroughServiceUrl: optional(8, bool),
 });
 
+const schema = message({
+  name: required(1, text),
+  schemaData: required(3, binary),
+  type: required(4, int32),
+  properties: repeated(5, message({ key: required(1, text), value: required(2, text) })),
+});
+
 // ---- producers
 
 const producer = message({
@@ -66,6 +74,8 @@ const producer = message({
   producerId: required(2, uint64),
   requestId: required(3, uint64),
   producerName: optional(4, text),
+  encrypted: optional(5, bool),
+  schema: optional(7, schema),
   userProvidedProducerName: optional(9, bool),
   /** Access mode: 0 = shared, 1 = exclusive, 2 = wait for exclusive access. */
   producerAccessMode: optional(10, int32),
@@ -87,6 +97,7 @@ const send = message({
   producerId: required(1, uint64),
   sequenceId: required(2, uint64),
   numMessages: optional(3, int32),
+  marker: optional(8, bool),
 });
 
 /** Pulsar's type is `uint64`, but the numbers are signed: an entry id of -1 is sent as 2^64-1. */
@@ -124,6 +135,7 @@ const subscribe = message({
   durable: optional(8, bool),
   startMessageId: optional(9, messageId),
   readCompacted: optional(11, bool),
+  schema: optional(12, schema),
   /** Initial position of the subscription: 0 = latest, 1 = earliest. */
   initialPosition: optional(13, int32),
   forceTopicCreation: optional(15, bool),
@@ -167,13 +179,6 @@ const lastMessageId = message({
 const closeConsumer = message({ consumerId: required(1, uint64), requestId: required(2, uint64) });
 
 // ---- schemas
-
-const schema = message({
-  name: required(1, text),
-  schemaData: required(3, binary),
-  type: required(4, int32),
-  properties: repeated(5, message({ key: required(1, text), value: required(2, text) })),
-});
 
 const getSchema = message({
   requestId: required(1, uint64),
@@ -244,6 +249,13 @@ const watchTopicsUpdate = message({
   message: optional(5, text),
 });
 
+/** Asks whether this broker serves a coordinator of transactions. With `scalable`, that changes nothing on the broker. */
+const findCoordinator = message({
+  requestId: required(1, uint64),
+  coordinatorId: required(2, uint64),
+  scalable: optional(3, bool),
+});
+
 /** The envelope of all commands. It has one field per command type, and the field number equals the type number. */
 export const COMMANDS = {
   type: required(1, int32),
@@ -276,6 +288,8 @@ export const COMMANDS = {
   ackResponse: optional(38, ackResponse),
   getOrCreateSchema: optional(39, getOrCreateSchema),
   getOrCreateSchemaResponse: optional(40, getOrCreateSchemaResponse),
+  findCoordinator: optional(62, findCoordinator),
+  findCoordinatorResponse: optional(63, message({ requestId: required(1, uint64) })),
   layoutLookup: optional(70, layoutLookup),
   layoutUpdate: optional(71, layoutUpdate),
   layoutClose: optional(72, message({ sessionId: required(1, uint64) })),

@@ -31,6 +31,7 @@ const ANSWERS = [
   'getSchemaResponse',
   'getOrCreateSchemaResponse',
   'ackResponse',
+  'findCoordinatorResponse',
 ] as const;
 
 export type AnswerName = Exclude<(typeof ANSWERS)[number], 'error'>;

@@ -1,6 +1,7 @@
 /** One connection to a broker. When it ends, its requests, producers and consumers get the reason. It is never reopened. */
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { after } from '../../../platform/index.js';
+import { type BrokerSocket, DEFAULT_MAX_MESSAGE_BYTES } from './broker-socket.js';
 import {
   type AnswerName,
   addressee,
@@ -10,10 +11,9 @@ import {
   refused,
   unreachable,
 } from './commands.js';
-import { DEFAULT_MAX_MESSAGE_BYTES, type Link } from './link.js';
 import type { Target } from './service-url.js';
 import type { Settings } from './settings.js';
-import { answerChallenge } from './token.js';
+import { answerChallenge, endRefused } from './token.js';
 import { type AckPosition, type ConnectionEnd, type EntryPosition, type Refusal, SERVER_ERROR } from './types.js';
 
 /** The broker uses this request id for an error that concerns the whole connection. */
@@ -47,15 +47,15 @@ export class Connection {
   private waitingForRoom: (() => void)[] = [];
 
   constructor(
-    private readonly link: Link,
+    private readonly socket: BrokerSocket,
     readonly target: Target,
     readonly settings: Settings,
     { maxMessageSize = 0, featureFlags }: NonNullable<BaseCommand['connected']>,
   ) {
     this.maxMessageBytes = maxMessageSize > 0 ? maxMessageSize : DEFAULT_MAX_MESSAGE_BYTES;
     this.hasScalableTopics = featureFlags?.supportsScalableTopics ?? false;
-    link.limitFrames(this.maxMessageBytes);
-    link.handler = {
+    socket.limitFrames(this.maxMessageBytes);
+    socket.handler = {
       onUp: () => undefined,
       onCommand: (command) => this.receive(command),
       // Ignore commands for a producer or consumer that is already closed.
@@ -63,11 +63,16 @@ export class Connection {
       onReceipt: (producerId, sequenceId, at) => this.endpoints.get(producerId)?.onReceipt?.(sequenceId, at),
       onEnd: (end) => this.finish(end),
     };
-    link.keepAlive();
+    socket.keepAlive();
   }
 
   get lastHeardMs(): number {
-    return this.link.lastHeardMs;
+    return this.socket.lastHeardMs;
+  }
+
+  /** The number of producers, consumers and watches. */
+  get users(): number {
+    return this.endpoints.size;
   }
 
   get hasRoom(): boolean {
@@ -81,13 +86,13 @@ export class Connection {
   }
 
   send(command: Command): void {
-    this.link.send(command);
+    this.socket.send(command);
   }
 
   /** Sends an entry, and adds its size to the bytes in flight. The caller must subtract the size later with `removeInFlight`. */
-  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers): void {
+  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker: boolean): void {
     this.inFlightBytes += entry.head.length + entry.payload.length;
-    this.link.sendEntry(producerId, sequenceId, messages, entry);
+    this.socket.sendEntry(producerId, sequenceId, messages, entry, isMarker);
   }
 
   /** Subtracts an entry's size from the bytes in flight, once the send is answered or abandoned. */
@@ -144,7 +149,7 @@ export class Connection {
   }
 
   end(cause: ConnectionEnd['cause'], reason: string): void {
-    this.link.end(cause, reason);
+    this.socket.end(cause, reason);
   }
 
   private receive(command: BaseCommand): void {
@@ -152,12 +157,12 @@ export class Connection {
     if (endpointId !== undefined) return this.endpoints.get(endpointId)?.receive(command);
     const { error, authChallenge } = command;
     if (error?.requestId === NO_REQUEST) {
-      const cause = error.error === SERVER_ERROR.authentication ? 'authentication' : 'lost';
-      return this.end(cause, error.message);
+      if (error.error === SERVER_ERROR.authentication) return endRefused(this.socket, this.settings, error.message);
+      return this.end('lost', error.message);
     }
     const requestId = answeredRequest(command);
     if (requestId !== undefined) return this.answer(requestId, command);
-    if (authChallenge !== undefined) void answerChallenge(this.link, this.settings);
+    if (authChallenge !== undefined) void answerChallenge(this.socket, this.settings);
   }
 
   private answer(requestId: bigint, command: BaseCommand): void {

@@ -21,6 +21,8 @@ const EARLIEST = 1;
 const LATEST = 0;
 const ACK_TYPES = { individual: 0, cumulative: 1 } as const;
 const MAX_UINT32 = 2 ** 32 - 1;
+/** A topic takes the schema of its first consumer only if all other consumers have this one, which accepts every schema. */
+const AUTO_CONSUME = { name: 'AutoConsume', schemaData: new Uint8Array(), type: 21 };
 const NOT_OPEN = unreachable('the consumer is closed');
 
 export function checkSubscribeOptions(options: SubscribeOptions): void {
@@ -29,12 +31,21 @@ export function checkSubscribeOptions(options: SubscribeOptions): void {
   if (!options.durable) checkPosition(options.from);
 }
 
+/** The events of a consumer that the client itself needs. */
+export interface TopicSigns {
+  /** The broker has reported the end of the topic. */
+  readonly onEnd: () => void;
+  /** The topic may have another owner now. */
+  readonly onMoved: () => void;
+}
+
 export function openConsumer(
   connection: Connection,
   options: SubscribeOptions,
   events: ConsumerEvents,
+  signs: TopicSigns,
 ): Promise<SubscribeResult> {
-  const consumer = new ConnectedConsumer(connection, events);
+  const consumer = new ConnectedConsumer(connection, events, signs);
   return new Promise((resolve) => {
     const make = (requestId: bigint) => subscribing(options, consumer.id, requestId);
     connection.ask('success', make, (result) => resolve(consumer.answered(result)));
@@ -55,6 +66,7 @@ function subscribing(options: SubscribeOptions, consumerId: bigint, requestId: b
       // So readers pass LATEST, because EARLIEST would replay the whole topic.
       initialPosition: durable && options.startsAtEnd !== true ? EARLIEST : LATEST,
       forceTopicCreation: false,
+      schema: AUTO_CONSUME,
       ...(durable ? {} : { startMessageId: options.from, readCompacted: options.readCompacted ?? false }),
     },
   };
@@ -63,6 +75,14 @@ function subscribing(options: SubscribeOptions, consumerId: bigint, requestId: b
 class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
   private readonly retained = new WeakSet<ArrayBufferLike>();
   private bytesSinceRetained = 0;
+
+  constructor(
+    connection: Connection,
+    events: ConsumerEvents,
+    private readonly signs: TopicSigns,
+  ) {
+    super(connection, events, signs.onMoved);
+  }
 
   flow(permits: number): void {
     checkInteger('permits', permits, 1, MAX_UINT32);
@@ -129,6 +149,7 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
 
   receive({ reachedEndOfTopic, closeConsumer }: BaseCommand): void {
     if (reachedEndOfTopic !== undefined) {
+      this.signs.onEnd();
       this.emit(() => this.events.onEndOfTopic?.());
     } else if (closeConsumer !== undefined && this.state === 'open') {
       this.closed({ type: 'closedByBroker' });

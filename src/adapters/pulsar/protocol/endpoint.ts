@@ -15,6 +15,8 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
   constructor(
     protected readonly connection: Connection,
     protected readonly events: Events,
+    /** Called when the broker or the network ends this endpoint, so that its topic may have another owner now. */
+    private readonly onMoved?: () => void,
   ) {
     this.id = connection.newId();
     connection.attach(this.id, this);
@@ -57,6 +59,7 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
 
   protected closed(closed: Closed): void {
     this.release();
+    this.onMoved?.();
     this.emit(() => this.events.onClosed(closed));
   }
 

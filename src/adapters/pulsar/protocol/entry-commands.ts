@@ -22,6 +22,7 @@ export function writeSend(
   producerId: bigint,
   sequenceId: bigint,
   messages: number,
+  isMarker = false,
 ): number {
   const sizeAt = start + 3;
   target[start] = TYPE_TAG;
@@ -33,6 +34,10 @@ export function writeSend(
   at = writeId(target, at + 1, sequenceId);
   target[at] = 0x18;
   at = writeId(target, at + 1, messages);
+  if (isMarker) {
+    target[at++] = 0x40;
+    target[at++] = 1;
+  }
   target[sizeAt] = at - sizeAt - 1;
   return at;
 }

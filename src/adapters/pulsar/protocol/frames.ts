@@ -36,12 +36,18 @@ export class FrameWriter {
   }
 
   /** Adds a SEND command with its entry. A large payload is not copied. */
-  addSend(producerId: bigint, sequenceId: bigint, messages: number, { head, payload }: EntryBuffers): void {
+  addSend(
+    producerId: bigint,
+    sequenceId: bigint,
+    messages: number,
+    { head, payload }: EntryBuffers,
+    isMarker = false,
+  ): void {
     const isCopied = payload.length <= COPIED_PAYLOAD_BYTES;
     this.reserve(2 * SIZE_BYTES + MAX_SEND_BYTES + head.length + (isCopied ? payload.length : 0));
     const { block, end } = this;
     const commandStart = end + 2 * SIZE_BYTES;
-    const commandEnd = writeSend(block, commandStart, producerId, sequenceId, messages);
+    const commandEnd = writeSend(block, commandStart, producerId, sequenceId, messages, isMarker);
     writeUint32(block, end, commandEnd - end - SIZE_BYTES + head.length + payload.length);
     writeUint32(block, end + SIZE_BYTES, commandEnd - commandStart);
     block.set(head, commandEnd);

@@ -8,7 +8,12 @@ import type { LayoutUpdate } from './types.js';
 const SEALED = 1;
 
 export function layoutStream(topic: string): StreamKind<LayoutUpdate> {
+  const prefix = `segment://${topic.replace(/^\w+:\/\//, '')}/`;
   return {
+    apply: (_, { epoch, segments }) => ({ epoch, segments: [...segments].sort((a, b) => a.segmentId - b.segmentId) }),
+    isActive: ({ segments }, name) =>
+      name.startsWith(prefix) &&
+      segments.some(({ segmentId, state }) => state === 'active' && name.endsWith(`-${segmentId}`)),
     // Do not let the broker create a missing topic, because isthmus decides which segments a new topic gets.
     opening: (sessionId) => ({ layoutLookup: { sessionId, topic, createIfMissing: false } }),
     closing: (sessionId) => ({ layoutClose: { sessionId } }),

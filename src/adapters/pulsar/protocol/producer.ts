@@ -5,11 +5,22 @@ import { checkDataTopic, checkId } from './checks.js';
 import type { BaseCommand, Command } from './commands.js';
 import type { Connection, RequestResult } from './connection.js';
 import { Endpoint } from './endpoint.js';
-import type { EntryPosition, OpenProducerResult, Producer, ProducerEvents, ProducerOptions } from './types.js';
+import { schemaFields } from './schemas.js';
+import {
+  type EntryPosition,
+  type OpenProducerResult,
+  type Producer,
+  type ProducerEvents,
+  type ProducerOptions,
+  SERVER_ERROR,
+} from './types.js';
 
 const ACCESS_MODES = { shared: 0, exclusive: 1, waitForExclusive: 2 } as const;
 
 const MAX_INT32 = 2 ** 31 - 1;
+
+/** Whether the broker of a connection has transactions enabled. That cannot change while the broker runs. */
+const TRANSACTIONS = new WeakMap<Connection, Promise<boolean>>();
 
 export function checkProducerOptions({ topic, access = 'shared', topicEpoch }: ProducerOptions): void {
   checkDataTopic(topic);
@@ -24,9 +35,10 @@ export function openProducer(
   connection: Connection,
   options: ProducerOptions,
   events: ProducerEvents,
+  onMoved: () => void,
 ): Promise<OpenProducerResult> {
-  const { topic, name, access = 'shared', topicEpoch } = options;
-  const producer = new ConnectedProducer(connection, events);
+  const { topic, name, access = 'shared', topicEpoch, encrypted, schema } = options;
+  const producer = new ConnectedProducer(connection, events, onMoved);
   const open = (requestId: bigint): Command => ({
     producer: {
       topic,
@@ -36,11 +48,28 @@ export function openProducer(
       producerAccessMode: ACCESS_MODES[access],
       producerName: name,
       topicEpoch,
+      encrypted,
+      schema: schema && schemaFields(schema),
     },
   });
   return new Promise((resolve) => {
     connection.ask('producerSuccess', open, (result) => producer.answered(result, resolve));
+    if (options.asksForTransactions) void mayHaveTransactions(connection);
   });
+}
+
+function mayHaveTransactions(connection: Connection): Promise<boolean> {
+  const answer = TRANSACTIONS.get(connection) ?? askForTransactions(connection);
+  TRANSACTIONS.set(connection, answer);
+  return answer;
+}
+
+async function askForTransactions(connection: Connection): Promise<boolean> {
+  const result = await connection.request('findCoordinatorResponse', (requestId) => ({
+    findCoordinator: { requestId, coordinatorId: 0n, scalable: true },
+  }));
+  if (result.type === 'unreachable') TRANSACTIONS.delete(connection);
+  return result.type !== 'refused' || result.code !== SERVER_ERROR.notAllowed;
 }
 
 class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
@@ -64,14 +93,18 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
     return this.connection.inFlightBytes;
   }
 
-  send(sequenceId: bigint, messages: number, entry: EntryBuffers): boolean {
+  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker = false): boolean {
     const bytes = entry.head.length + entry.payload.length;
     this.checkSend(sequenceId, messages, bytes);
     if (this.state === 'closed') return true;
     this.lastSent = sequenceId;
     this.inFlight.set(sequenceId, bytes);
-    this.connection.sendEntry(this.id, sequenceId, messages, entry);
+    this.connection.sendEntry(this.id, sequenceId, messages, entry, isMarker);
     return this.connection.hasRoom;
+  }
+
+  mayHaveTransactions(): Promise<boolean> {
+    return mayHaveTransactions(this.connection);
   }
 
   async room(): Promise<void> {

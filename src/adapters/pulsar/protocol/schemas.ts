@@ -23,13 +23,18 @@ export async function getSchema(connection: Connection, topic: string, version?:
 export async function getOrCreateSchema(
   connection: Connection,
   topic: string,
-  { name, type, data, properties }: TopicSchema,
+  schema: TopicSchema,
 ): Promise<RegisterSchemaResult> {
   const result = await connection.request('getOrCreateSchemaResponse', (requestId) => ({
-    getOrCreateSchema: { requestId, topic, schema: { name, type, schemaData: data, properties } },
+    getOrCreateSchema: { requestId, topic, schema: schemaFields(schema) },
   }));
   if (result.type !== 'answered') return result;
   const { errorCode, errorMessage, schemaVersion = new Uint8Array() } = result.answer;
   if (errorCode !== undefined) return refused(errorCode, errorMessage);
   return { type: 'registered', version: schemaVersion.slice() };
+}
+
+/** A schema as it is written in commands. */
+export function schemaFields({ name, type, data, properties }: TopicSchema) {
+  return { name, type, schemaData: data, properties };
 }

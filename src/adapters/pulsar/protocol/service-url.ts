@@ -1,7 +1,7 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
 
 import { IsthmusError, show } from '../../../core/errors.js';
-import { parseUrl } from '../../../platform/index.js';
+import { parseUrl, splitHosts } from '../../../platform/index.js';
 
 export interface ServiceUrl {
   readonly tls: boolean;
@@ -17,7 +17,10 @@ export interface ServiceUrl {
 /** Where to open a connection: to a broker, or to a proxy in front of it. */
 export interface Target {
   readonly url: ServiceUrl;
-  /** Only for a proxy: the `host:port` of the broker to which the proxy must connect. */
+  /**
+   * The `host:port` of the broker to which a proxy must pass the connection, or '' for any broker. Without it, a proxy answers
+   * only look-ups. Brokers ignore it.
+   */
   readonly proxiedBroker?: string;
 }
 
@@ -44,7 +47,7 @@ function isBare({ username, password, pathname, search, hash }: URL): boolean {
 
 /** Parses the configured URLs. Throws `invalidArgument` if there is none, or if their schemes differ. */
 export function checkServiceUrls(texts: readonly string[]): readonly ServiceUrl[] {
-  const urls = texts.map((text) => {
+  const urls = texts.flatMap(splitHosts).map((text) => {
     const url = parseServiceUrl(text);
     if (url !== undefined) return url;
     throw new IsthmusError(

@@ -17,6 +17,10 @@ export interface StreamKind<Update> {
   opening(id: bigint): Command;
   closing(id: bigint): Command;
   read(command: BaseCommand): StreamRead<Update>;
+  /** Returns the whole state after an update, in a form in which equal states are deeply equal. */
+  apply(known: Update, update: Update): Update;
+  /** True if a state contains the segment of this Pulsar topic as an active one. */
+  isActive?(known: Update, segmentTopic: string): boolean;
 }
 
 export function openStream<Update>(

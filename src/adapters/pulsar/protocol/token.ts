@@ -3,7 +3,8 @@
  * each time, and never appears in an error message. Otherwise, the certificate of the TLS connection identifies the client.
  */
 import { messageOf } from '../../../core/errors.js';
-import type { Link } from './link.js';
+import { callHost } from '../../../platform/index.js';
+import type { BrokerSocket } from './broker-socket.js';
 import type { Settings } from './settings.js';
 
 /** The client version sent to brokers. It appears in consumer statistics, where it identifies the consumers of isthmus. */
@@ -16,18 +17,32 @@ export interface Authentication {
 }
 
 /** Answers the command AUTH_CHALLENGE, with which a broker requests the token again. */
-export async function answerChallenge(link: Link, settings: Settings): Promise<void> {
-  const response = await authenticate(link, settings);
-  if (response === undefined) return link.end('authentication', 'the broker requires a token, but none is configured');
-  link.send({ authResponse: { clientVersion: CLIENT_VERSION, protocolVersion: PROTOCOL_VERSION, response } });
+export async function answerChallenge(socket: BrokerSocket, settings: Settings): Promise<void> {
+  const response = await authenticate(socket, settings);
+  if (response === undefined)
+    return socket.end('authentication', 'the broker requires a token, but none is configured');
+  socket.send({ authResponse: { clientVersion: CLIENT_VERSION, protocolVersion: PROTOCOL_VERSION, response } });
+}
+
+/** Ends a connection whose credentials the broker has refused, and reports that to the provider of the token. */
+export function endRefused(socket: BrokerSocket, settings: Settings, reason: string): void {
+  const { token } = socket;
+  if (token !== undefined) callHost('onRefused', () => settings.token?.onRefused?.(token));
+  socket.end('authentication', reason);
 }
 
 /** Returns the credentials for the broker, if there are any. If the token cannot be read, the connection ends. */
-export async function authenticate(link: Link, { token, tls, isTls }: Settings): Promise<Authentication | undefined> {
+export async function authenticate(
+  socket: BrokerSocket,
+  { token, tls, isTls }: Settings,
+): Promise<Authentication | undefined> {
   try {
-    if (token !== undefined) return { authMethodName: 'token', authData: Buffer.from(await token()) };
+    if (token !== undefined) {
+      socket.token = await token();
+      return { authMethodName: 'token', authData: Buffer.from(socket.token) };
+    }
   } catch (error) {
-    link.end('authentication', `the token could not be read: ${messageOf(error)}`);
+    socket.end('authentication', `the token could not be read: ${messageOf(error)}`);
     return undefined;
   }
   // TLS authentication needs no `authData`, because the broker got the client certificate in the TLS handshake.

@@ -5,6 +5,13 @@ import type { TopicsUpdate } from './types.js';
 
 export function topicsStream(namespace: string): StreamKind<TopicsUpdate> {
   return {
+    apply(known, update) {
+      if (update.type === 'snapshot') return { type: 'snapshot', topics: [...update.topics].sort() };
+      const topics = new Set(known.type === 'snapshot' ? known.topics : []);
+      for (const topic of update.removed) topics.delete(topic);
+      for (const topic of update.added) topics.add(topic);
+      return { type: 'snapshot', topics: [...topics].sort() };
+    },
     opening: (watchId) => ({ watchTopics: { watchId, namespace } }),
     closing: (watchId) => ({ watchTopicsClose: { watchId } }),
     read({ watchTopicsUpdate: update }) {

@@ -21,6 +21,8 @@ export const SERVER_ERROR = {
   quotaException: 8,
   checksum: 9,
   topicNotFound: 11,
+  /** The subscription does not exist, and the namespace does not let consumers create one. */
+  subscriptionNotFound: 12,
   tooManyRequests: 14,
   topicTerminated: 15,
   /** The producer name is in use, or the topic's producer limit is reached. Only the error message tells which. */
@@ -37,16 +39,30 @@ export interface ClientCertificate {
   readonly key: string;
 }
 
+/** Returns the current token. */
+export interface TokenProvider {
+  (): string | Promise<string>;
+  /** Called when a cluster does not accept a token as genuine or valid, so that a provider with a cache can replace it. */
+  readonly onRefused?: (token: string) => void;
+}
+
 export interface PulsarClientOptions {
   /**
-   * One or more URLs of brokers, all `pulsar://host[:port]` or all `pulsar+ssl://host[:port]`. The default ports are 6650 and
+   * One or more URLs of brokers, of a load balancer or of a Pulsar proxy, all `pulsar://host[:port]` or all `pulsar+ssl://host[:port]`. The default ports are 6650 and
    * 6651. The client tries them in turn. It also connects to brokers that these brokers name.
    */
   readonly serviceUrls: readonly string[];
+  /** The one of the brokers' `advertisedListeners` whose addresses this client can reach. Default: the brokers choose. */
+  readonly listenerName?: string;
+  /**
+   * A proxy that routes TLS connections by their server name (SNI), as `pulsar+ssl://host[:port]`. All connections go to it, and
+   * only the proxy resolves the host names of `serviceUrls` and of the brokers. Needs `pulsar+ssl://` service URLs.
+   */
+  readonly sniProxyUrl?: string;
   /** The options for TLS, which `pulsar+ssl://` URLs use. The certificate of a broker must contain the host of its URL. */
   readonly tls?: {
     /** Returns the certificates of the trusted authorities, in PEM. Called for each connection. Default: those that Node trusts. */
-    readonly ca?: () => string;
+    readonly ca?: string | (() => string);
     /** The name that the certificate of every broker must contain. Default: the host of its URL. */
     readonly serverName?: string;
     /** Returns the TLS client certificate for each new connection. If no token is set, the certificate is the credential. */
@@ -56,7 +72,7 @@ export interface PulsarClientOptions {
    * Returns the token of this client. Called for each connection, and whenever the broker requests the token again. The role in
    * the token must stay the same. Without a token and a certificate, the client is anonymous.
    */
-  readonly token?: () => string | Promise<string>;
+  readonly token?: TokenProvider;
   /** Time limit until the broker accepts a connection, in milliseconds; default 10,000. */
   readonly connectTimeoutMs?: number;
   /** Time limit of a request with its look-up, in milliseconds; default 30,000. */
@@ -65,6 +81,8 @@ export interface PulsarClientOptions {
   readonly keepAliveMs?: number;
   /** Maximum bytes in flight per connection; default 16 MiB. Above this limit, `send` returns false. */
   readonly maxInFlightBytes?: number;
+  /** The most connections to one broker on which entries are sent, 1..256; default 16. As many again may be used to read. */
+  readonly connectionsPerBroker?: number;
   readonly clock?: Clock;
 }
 
@@ -129,8 +147,20 @@ export interface ProducerOptions {
   readonly access?: 'shared' | 'exclusive' | 'waitForExclusive';
   /** To regain `exclusive` access after a disconnect, pass the `topicEpoch` that the previous producer was granted. */
   readonly topicEpoch?: bigint;
-  /** The connection to use: `sending` (default), which brokers may throttle, or `control`, for locks and other small messages. */
-  readonly connection?: 'sending' | 'control';
+  /** If true, a topic that requires encryption accepts this producer. It still refuses each entry that is not encrypted. */
+  readonly encrypted?: boolean;
+  /** A topic that enforces its schema refuses a producer without one. If the topic lacks this schema, the broker registers it. */
+  readonly schema?: TopicSchema;
+  /** If true, the question of `mayHaveTransactions` is sent together with the request for the producer, which saves a round trip. */
+  readonly asksForTransactions?: boolean;
+  /**
+   * The connection to use:
+   * - `sending`: for entries; this is the default. A broker throttles publishing by pausing the whole connection.
+   * - `control`: for small messages. By default, consumers use it too.
+   * - `lock`: for leader locks. A broker closes a silent connection early if another client wants one of its subscriptions or
+   *   producer names, so a lock must share its connection with neither.
+   */
+  readonly connection?: 'sending' | 'control' | 'lock';
 }
 
 export interface SendReceipt {
@@ -173,9 +203,12 @@ export interface Producer {
   /**
    * Sends one entry without waiting. If it returns false, wait for `room()` before the next call. `sequenceId` is 0..2^63-1 and
    * must ascend; `messages` is the entry's `num_messages_in_batch`, at least 1. The buffers must not change until the answer
-   * arrives. A closed producer sends nothing. Throws `tooLarge` above `maxMessageBytes`.
+   * arrives. A closed producer sends nothing. Throws `tooLarge` above `maxMessageBytes`. Set `isMarker` for an entry that
+   * consumers never get; otherwise readers wait for it while it is the last one.
    */
-  send(sequenceId: bigint, messages: number, entry: EntryBuffers): boolean;
+  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker?: boolean): boolean;
+  /** Resolves to false if the broker says that transactions are not enabled. */
+  mayHaveTransactions?(): Promise<boolean>;
   /** Resolves when `send` may be called again after it has returned false, or when the producer has closed. */
   room(): Promise<void>;
   /**
@@ -193,6 +226,8 @@ export type SubscribeOptions = {
   /** The name of the topic: `segment://...`, or `persistent://...` for an ordinary topic. A missing topic is not created. */
   readonly topic: string;
   readonly subscription: string;
+  /** The connection to use: `reading` for many entries, so that they delay no requests; default `control`. */
+  readonly connection?: 'control' | 'reading';
 } & (
   | {
       /** A durable subscription: the broker persists its position. By default, a new one starts at the first entry. */

@@ -6,6 +6,8 @@ export type OpenFailure = Exclude<OpenResult, { readonly type: 'opened' }>;
 
 /** Brokers use one error code for both "too many clients" and "name in use". Only the error message tells them apart. */
 const IS_LIMIT = /reached max (producers|consumers) limit/i;
+/** This refusal has the error code for failures of the metadata store. */
+const IS_NOT_ENCRYPTED = /must be encrypted/i;
 
 export function openFailure(refusal: Refusal): OpenFailure {
   if (refusal.type === 'unreachable') return { type: 'unavailable', reason: refusal.reason };
@@ -20,9 +22,10 @@ export function isTaken(refusal: Refusal): boolean {
 
 export function sendFailure(error: SendError): SendResult {
   const reason = reasonOf({ type: 'refused', ...error });
+  if (error.code === SERVER_ERROR.metadata && IS_NOT_ENCRYPTED.test(error.message)) return { type: 'rejected', reason };
   switch (error.code) {
     case SERVER_ERROR.checksum:
-    // Not retryable: the broker refuses the entry itself, for example because of its size or its delivery delay.
+    // The broker refuses the entry itself, for example because of its size or its delivery delay.
     case SERVER_ERROR.notAllowed:
       return { type: 'rejected', reason };
     case SERVER_ERROR.serviceNotReady:

@@ -1,16 +1,20 @@
 /**
- * The pin: a subscription that retains entries on the remote until they have been read back (R15, read-back). On each segment, an
+ * The pin: a subscription that retains entries on the remote until they have been read back. On each segment, an
  * exclusive consumer advances the pin. This consumer receives no entries, but stays connected so that the subscription does not
  * expire. The consumer is closed once its segment is sealed and fully acknowledged.
+ *
+ * The pin starts at the end of each segment. At the first entry, all that the topic retains would count against its backlog quota.
  */
+import { randomUUID } from 'node:crypto';
 import { comparePositions } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
+import { orUndefined } from '../../../platform/index.js';
 import type { Clock, RemotePin } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { RequestError, type TopicRequests } from '../requests.js';
 import { lastPositionOf } from '../source/feed.js';
-import { entryAt } from '../source/positions.js';
+import { entryAt, isAfter } from '../source/positions.js';
 import { isTaken, type OpenFailure, openFailure } from './failures.js';
 import type { SegmentTopics } from './segment-topics.js';
 
@@ -29,6 +33,10 @@ export interface PinPlace {
 const CLOSED_RETRY_MS = 1_000;
 const REFUSED_RETRY_MS = 5_000;
 const TAKEN_RETRY_MS = 30_000;
+/** How long another process may keep trying to delete the pin. */
+const RELEASING_MS = 10_000;
+/** A released pin is deleted again after this time, because another process may have created it and then crashed. */
+const RELEASED_MS = 3_600_000;
 
 type Subscribed = { readonly type: 'subscribed'; readonly consumer: Consumer } | Refusal;
 
@@ -41,49 +49,89 @@ export class TopicPin implements RemotePin {
   private readonly seen = new Map<number, SourcePosition>();
   /** The latest requested pin position, by segment id. It is applied when this process connects to the pin again. */
   private readonly wanted = new Map<number, SourcePosition>();
+  /** The sealed segments whose pins have reached the end, or that cannot get one. */
+  private readonly finished = new Set<number>();
   private isClosed = false;
-  private hasReachedSealed = false;
+  /** Another process may have released the pin just as this one began to use it. So a move after this time creates it once more. */
+  private repeatAtMs: number | undefined;
+  /** The number of producers that are open or opening, and the number of all that ever were. */
+  private readonly holders = { now: 0, ever: 0 };
+  private releasing: Promise<unknown> = Promise.resolve();
+  /** When this process deleted the pin; undefined if it has used the pin since. */
+  private releasedAtMs: number | undefined;
 
   constructor(private readonly place: PinPlace) {}
+
+  /** Keeps this process from releasing the pin until the returned function is called. */
+  hold(): () => void {
+    this.holders.now++;
+    this.holders.ever++;
+    return () => void this.holders.now--;
+  }
 
   /** Creates the pin on a segment, if needed, before entries are sent. Returns the failure, or undefined on success. */
   async ensure(segmentId: number, topic: string): Promise<OpenFailure | undefined> {
     const failure = await this.ensureOnTopic();
     if (failure !== undefined) return failure;
-    await this.reachSealed();
-    // A subscription on a scalable topic does not include its legacy segments. So subscribe separately to each legacy segment to
-    // which entries are sent.
+    this.repeatAtMs ??= this.place.clock.now() + RELEASING_MS;
     const opened = await this.open(segmentId, topic);
-    return opened.type === 'subscribed' || isTaken(opened) ? undefined : openFailure(opened);
+    if (opened.type === 'subscribed' || isTaken(opened)) return undefined;
+    // The request to the topic creates what the segment lacks, so the next attempt repeats it.
+    if (isMissing(opened)) this.ensured = undefined;
+    return openFailure(opened);
   }
 
-  /** Adds the pin to segments sealed before the pin was created. Otherwise, the broker would never prune those segments. */
-  private async reachSealed(): Promise<void> {
-    if (this.hasReachedSealed) return;
-    const sealed = await this.place.topics.all('sealed');
-    this.hasReachedSealed = true;
-    void Promise.all(Array.from(sealed, ([segmentId, topic]) => this.open(segmentId, topic))).then(() =>
-      this.release(),
+  async release(isUnused: () => Promise<boolean>): Promise<boolean> {
+    const { clock, requests, subscription } = this.place;
+    if (this.releasedAtMs !== undefined && clock.now() - this.releasedAtMs < RELEASED_MS) return true;
+    const { now, ever } = this.holders;
+    if (now > 0 || !(await isUnused()) || this.holders.ever !== ever) return false;
+    const { ensured } = this;
+    this.ensured = undefined;
+    const deleting = Promise.allSettled([ensured]).then(async () => {
+      await this.disconnect();
+      // Brokers log an error if a subscription that does not exist is deleted.
+      if (await requests.hasSubscription(subscription)) await this.delete();
+      this.releasedAtMs = clock.now();
+    });
+    this.releasing = deleting.catch(() => undefined);
+    await deleting;
+    return true;
+  }
+
+  async retains(segmentId: number, position: SourcePosition): Promise<boolean> {
+    const { client, subscription } = this.place;
+    const topic = await this.topicOf(segmentId);
+    // A reader stands just before its start position, or before the first entry after it that the broker still has.
+    const reader = await client.subscribe(
+      { topic, subscription: `${subscription}.${randomUUID()}`, durable: false, from: position },
+      { onEntry: () => undefined, onClosed: () => undefined },
     );
+    if (reader.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(reader)}`);
+    const answer = await reader.consumer.lastMessageId();
+    await reader.consumer.close();
+    if (answer.type !== 'answered') throw new Error(`reading ${topic}: ${reasonOf(answer)}`);
+    return !isAfter(answer.markDelete, position);
   }
 
   /**
    * Closes the pin's consumers on sealed, fully acknowledged segments. Deleting a topic leaves behind any segment that has a
    * connected consumer. A new topic with the same name would then reuse that sealed segment, and could not write to it.
    */
-  async release(): Promise<void> {
+  async closeSealed(): Promise<void> {
     if (this.consumers.size === 0) return;
     for (const [segmentId] of await this.place.topics.all('sealed').catch(() => [])) {
       const subscribing = this.consumers.get(segmentId);
       const opened = await subscribing;
       if (opened?.type !== 'subscribed') continue;
-      const told = await opened.consumer.lastMessageId();
-      if (told.type !== 'answered') continue;
-      const { last, markDelete } = told;
+      const answer = await opened.consumer.lastMessageId();
+      if (answer.type !== 'answered') continue;
+      const { last, markDelete } = answer;
       const isDone = last === undefined || (markDelete !== undefined && comparePositions(markDelete, last) >= 0);
       // A concurrent call may have closed or replaced this consumer while we waited for the broker.
       if (!isDone || this.consumers.get(segmentId) !== subscribing) continue;
       this.consumers.delete(segmentId);
+      this.finished.add(segmentId);
       await opened.consumer.close();
     }
   }
@@ -118,39 +166,79 @@ export class TopicPin implements RemotePin {
 
   async move(segmentId: number, position: SourcePosition): Promise<void> {
     this.wanted.set(segmentId, position);
+    if (this.repeatAtMs !== undefined && this.repeatAtMs <= this.place.clock.now()) {
+      this.repeatAtMs = undefined;
+      this.ensured = undefined;
+    }
     const consumer = await this.consumerOf(segmentId);
     // We cannot advance this segment's pin while another process is connected to it. The position is remembered, and applied once
     // that process has disconnected.
     if (consumer === undefined) return;
     const from = this.seen.get(segmentId) ?? (await this.position(segmentId));
-    if (from !== undefined && comparePositions(from, position) >= 0) return this.release();
+    if (from !== undefined && comparePositions(from, position) >= 0) return this.closeSealed();
     const { ledgerId, entryId } = position;
     const answer = await consumer.ackAnswered('cumulative', [{ ledgerId, entryId }]);
     if (answer.type !== 'answered') throw new Error(`the pin was not moved: ${reasonOf(answer)}`);
     this.seen.set(segmentId, position);
-    await this.release();
+    await this.closeSealed();
   }
 
   async remove(): Promise<void> {
     await this.close();
-    const { subscription, topics, requests } = this.place;
-    await requests.deleteSubscription(subscription, await topics.legacy());
+    await this.delete();
   }
 
   /** Closes the consumers of this process. The subscription is kept. */
   async close(): Promise<void> {
     this.isClosed = true;
-    for (const retry of this.retries.values()) retry.abort();
-    this.retries.clear();
-    const opened = [...this.consumers.values()];
+    await this.disconnect();
+  }
+
+  private async delete(): Promise<void> {
+    const { subscription, topics, requests } = this.place;
+    await requests.deleteSubscription(subscription, await topics.legacy());
+  }
+
+  private async disconnect(): Promise<void> {
+    const opening = [...this.consumers.values()];
     this.consumers.clear();
-    for (const subscribed of await Promise.all(opened)) {
+    for (const subscribed of await Promise.all(opening)) {
       if (subscribed.type === 'subscribed') await subscribed.consumer.close();
     }
+    for (const retry of this.retries.values()) retry.abort();
+    for (const known of [this.retries, this.wanted, this.seen, this.finished]) known.clear();
+  }
+
+  /**
+   * Subscribes to each segment, and then to the topic, which extends the pin to future segments. The subscription on the topic does
+   * not reach sealed and legacy segments, and would begin at the first entry of the others.
+   */
+  private async create(): Promise<void> {
+    const { requests, subscription, topics } = this.place;
+    await this.releasing;
+    if (this.isClosed) throw new Error('the remote is closed');
+    this.releasedAtMs = undefined;
+    const segments = [...(await topics.all())].filter(([segmentId]) => !this.finished.has(segmentId));
+    const ends = await Promise.all(
+      segments.map(async ([segmentId, topic]) => {
+        const opened = await this.open(segmentId, topic);
+        return opened.type !== 'subscribed' && isMissing(opened) ? orUndefined(() => this.end(segmentId)) : undefined;
+      }),
+    );
+    await requests.ensureSubscription(subscription);
+    // If consumers may not create subscriptions, the request has created the pin at the first entry.
+    for (const [i, [segmentId, topic]] of segments.entries()) {
+      const end = ends[i];
+      if (end === undefined) continue;
+      const opened = await this.open(segmentId, topic);
+      if (opened.type === 'subscribed') await opened.consumer.ackAnswered('cumulative', [end]);
+      else if (isMissing(opened)) this.finished.add(segmentId);
+    }
+    await this.closeSealed();
   }
 
   private async ensureOnTopic(): Promise<OpenFailure | undefined> {
-    this.ensured ??= this.place.requests.ensureSubscription(this.place.subscription);
+    this.ensured ??= this.create();
     const { ensured } = this;
     try {
       await ensured;
@@ -163,16 +251,23 @@ export class TopicPin implements RemotePin {
   }
 
   /**
-   * Returns the exclusive consumer that advances a segment's pin; undefined if another process is connected to the pin. Rejects
-   * if the consumer cannot be opened for any other reason.
+   * Returns the exclusive consumer that advances a segment's pin; undefined if another process is connected to the pin, or if
+   * the segment cannot get the pin. Rejects if the consumer cannot be opened for any other reason.
    */
   private async consumerOf(segmentId: number): Promise<Consumer | undefined> {
-    const topic = await this.place.topics.of(segmentId);
-    if (topic === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
+    const topic = await this.topicOf(segmentId);
+    const failure = await this.ensureOnTopic();
+    if (failure !== undefined) throw new Error(`the pin cannot be created: ${failure.reason}`);
     const opened = await this.open(segmentId, topic);
     if (opened.type === 'subscribed') return opened.consumer;
-    if (isTaken(opened)) return undefined;
+    if (isTaken(opened) || isMissing(opened)) return undefined;
     throw new Error(`the pin of segment ${segmentId} cannot be had: ${reasonOf(opened)}`);
+  }
+
+  private async topicOf(segmentId: number): Promise<string> {
+    const topic = await this.place.topics.of(segmentId);
+    if (topic === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
+    return topic;
   }
 
   private open(segmentId: number, topic: string): Promise<Subscribed> {
@@ -191,7 +286,7 @@ export class TopicPin implements RemotePin {
       this.retryLater(segmentId, topic, retryMs);
     };
     const subscribed = await client.subscribe(
-      { topic, subscription, durable: true },
+      { topic, subscription, durable: true, startsAtEnd: true },
       { onEntry: () => undefined, onClosed: () => lost(CLOSED_RETRY_MS) },
     );
     if (subscribed.type === 'subscribed') {
@@ -202,14 +297,11 @@ export class TopicPin implements RemotePin {
       await consumer.close();
       return { type: 'unreachable', reason };
     }
-    const isGone = subscribed.type === 'refused' && subscribed.code === SERVER_ERROR.topicNotFound;
-    if (!isGone) {
+    if (!isMissing(subscribed)) {
       lost(isTaken(subscribed) ? TAKEN_RETRY_MS : REFUSED_RETRY_MS);
       return subscribed;
     }
     this.consumers.delete(segmentId);
-    // The segment's Pulsar topic was not found. Make the next attempt repeat the topic-level request that creates the pin.
-    this.ensured = undefined;
     return subscribed;
   }
 
@@ -229,8 +321,14 @@ export class TopicPin implements RemotePin {
   private async resume(segmentId: number, topic: string): Promise<void> {
     const { type } = await this.open(segmentId, topic);
     const position = this.wanted.get(segmentId);
-    if (type !== 'subscribed' || position === undefined) return this.release();
+    if (type !== 'subscribed' || position === undefined) return this.closeSealed();
     // Ignore a failure to advance the pin: after a lost connection, the pin's consumer reconnects and retries.
     await this.move(segmentId, position).catch(() => undefined);
   }
+}
+
+/** True if a segment lacks its Pulsar topic, or lacks the pin in a namespace where consumers cannot create subscriptions. */
+function isMissing(refusal: Refusal): boolean {
+  const { topicNotFound, subscriptionNotFound } = SERVER_ERROR;
+  return refusal.type === 'refused' && (refusal.code === topicNotFound || refusal.code === subscriptionNotFound);
 }

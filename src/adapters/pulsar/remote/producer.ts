@@ -3,24 +3,29 @@
  * After a failed send, a broker may still store later ones. So this producer stops at the first failure, and reports all later
  * sends as failed too. The replicator then reads the segment to find out which entries are stored, and opens a new producer.
  */
-import { countMessages, type EntryBuffers, encodeMessage, type SourcePosition } from '../../../core/entry/index.js';
+import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../core/entry/index.js';
 import { Fifo } from '../../../core/replication/index.js';
 import { after } from '../../../platform/index.js';
 import type { Clock, RemoteProducer, Send, SendResult } from '../../../ports/index.js';
 import {
   type Closed,
+  type OpenProducerResult,
   type Producer,
   type ProducerEvents,
+  type ProducerOptions,
   type PulsarClient,
   reasonOf,
   SERVER_ERROR,
   type SendError,
   type SendReceipt,
 } from '../protocol/index.js';
+import { Demands, traitsOf } from './demands.js';
 import { type OpenFailure, openFailure, sendFailure } from './failures.js';
 
 /** The marker type of barriers, which are entries that all consumers skip. Pulsar does not use this number. */
 const BARRIER_MARKER_TYPE = 1000;
+/** A topic that requires encryption refuses entries that name no key. A barrier has no payload, so this key is never used. */
+const BARRIER_KEYS = [{ key: 'none', value: new Uint8Array(0) }];
 
 /** Multiplier for the send timeout while the broker is still answering other producers on the same connection. */
 const PATIENCE = 10;
@@ -36,6 +41,8 @@ export interface ProducerPlace {
   maxEntryBytes(maxMessageBytes: number): number;
   /** Called when the producer starts closing. The promise resolves once the producer name can be reused. */
   onClosing(closed: Promise<void>): void;
+  /** Called once, at `close`, also if the broker has ended the producer before. */
+  onEnd?(): void;
 }
 
 export type OpenedProducer = { readonly type: 'opened'; readonly producer: RemoteProducer } | OpenFailure;
@@ -45,8 +52,9 @@ export async function openProducer(
   onResult: (result: SendResult) => void,
 ): Promise<OpenedProducer> {
   let producer: SegmentProducer | undefined;
-  const opened = await place.client.openProducer(
-    { topic: place.topic, name: place.name },
+  const opened = await openLink(
+    place.client,
+    { topic: place.topic, name: place.name, asksForTransactions: !isClassic(place.topic) },
     {
       onReceipt: (receipt) => producer?.onReceipt(receipt),
       onSendError: (error) => producer?.onSendError(error),
@@ -55,7 +63,24 @@ export async function openProducer(
   );
   if (opened.type !== 'opened') return openFailure(opened);
   producer = new SegmentProducer(place, opened.producer, onResult);
+  producer.takesMarkers = await takesMarkers(place.topic, opened.producer);
   return { type: 'opened', producer };
+}
+
+/**
+ * Opens a producer that the policies of the topic accept. It forwards entries as their producers have encrypted them, and each
+ * entry names its own schema. If the topic enforces a schema, the producer names the latest one that the topic already has.
+ */
+async function openLink(
+  client: PulsarClient,
+  given: ProducerOptions,
+  events: ProducerEvents,
+): Promise<OpenProducerResult> {
+  const options = { ...given, encrypted: true };
+  const opened = await client.openProducer(options, events);
+  if (opened.type !== 'refused' || opened.code !== SERVER_ERROR.incompatibleSchema) return opened;
+  const latest = await client.getSchema(options.topic);
+  return latest.type === 'found' ? client.openProducer({ ...options, schema: latest.schema }, events) : opened;
 }
 
 /** An entry that was sent or waits to be sent, and has no result yet. */
@@ -63,12 +88,13 @@ interface InLine {
   readonly sequenceId: bigint;
   readonly buffers: EntryBuffers;
   readonly report: (result: SendResult) => void;
-  /** Called if the producer is closed before this entry has a result. */
+  /** Only barriers have this. It is called if the producer is closed before the barrier has a result. */
   readonly dropped: (() => void) | undefined;
   failure?: SendResult;
 }
 
 class SegmentProducer implements RemoteProducer, ProducerEvents {
+  takesMarkers = false;
   /** The pending sends, in order: first those in flight, then the queued ones. */
   private readonly line = new Fifo<InLine>();
   private sent = 0;
@@ -76,6 +102,9 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
   private nextSequenceId: bigint;
   private readonly maxEntryBytes: number;
   private isFull = false;
+  private readonly demands = new Demands();
+  /** The send that the broker may refuse. No later one is sent until it is stored. */
+  private onTrial: InLine | undefined;
   /** True once this producer has failed. It then sends no more entries. */
   private isStopped = false;
   private isProbing = false;
@@ -106,6 +135,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       sequenceId: this.nextSequenceId,
       publishTimeMs: clock.now(),
       markerType: BARRIER_MARKER_TYPE,
+      encryptionKeys: BARRIER_KEYS,
     };
     const buffers = encodeMessage(new Uint8Array(0), { outer, stamp: false });
     return new Promise((resolve, reject) => {
@@ -122,6 +152,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.place.onEnd?.();
     this.cancelWatch?.();
     for (const { dropped } of this.line.takeAll()) dropped?.();
     // Do not close a producer that has already ended on the broker: another producer may use its name now.
@@ -147,6 +178,9 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
     this.sent--;
     head.report({ type: 'stored', at });
     this.failHead();
+    if (head !== this.onTrial || this.isClosed) return;
+    this.onTrial = undefined;
+    this.pump();
   }
 
   onSendError(error: SendError): void {
@@ -180,11 +214,12 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
   }
 
   private pump(): void {
-    while (!this.isFull && !this.isStopped) {
+    while (!this.isFull && !this.isStopped && this.onTrial === undefined) {
       const next = this.line.at(this.sent);
       if (next === undefined) return;
-      const { sequenceId, buffers } = next;
-      const bytes = buffers.head.length + buffers.payload.length;
+      const { sequenceId, buffers, dropped } = next;
+      const traits = traitsOf(buffers);
+      const { bytes, messages } = traits;
       if (bytes > this.maxEntryBytes) {
         this.isStopped = true;
         next.failure = { type: 'tooLarge', reason: `an entry of ${bytes} bytes; the limit is ${this.maxEntryBytes}` };
@@ -194,7 +229,9 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
         this.lastAnswerMs = this.place.clock.now();
         this.watchSilence(this.link.inFlightBytes, this.lastAnswerMs);
       }
-      if (!this.link.send(sequenceId, countMessages(buffers.head), buffers)) this.waitForRoom();
+      if (this.demands.raise(traits)) this.onTrial = next;
+      const isMarker = dropped !== undefined && this.takesMarkers;
+      if (!this.link.send(sequenceId, messages, buffers, isMarker)) this.waitForRoom();
     }
   }
 
@@ -222,7 +259,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
     if (this.isProbing) return;
     this.isProbing = true;
     const { client, topic } = this.place;
-    const probe = await client.openProducer({ topic }, NO_EVENTS);
+    const probe = await openLink(client, { topic }, NO_EVENTS);
     if (probe.type === 'opened') void probe.producer.close();
     const isSealed = probe.type === 'refused' && probe.code === SERVER_ERROR.topicTerminated;
     this.fail(isSealed ? { type: 'sealed', reason: reasonOf(probe) } : failure);
@@ -272,6 +309,19 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       else this.fail({ type: 'ambiguous', reason: `no answer for ${silentMs} ms` });
     });
   }
+}
+
+/**
+ * True if barriers are sent with the marker flag. Without it, readers, table views and checkpoint consumers wait for a barrier that
+ * is the last entry. Segments on a broker with transactions are the exception: there, readers do not wait for it, and with the flag no
+ * consumer could pass it until a message follows.
+ */
+async function takesMarkers(topic: string, link: Producer): Promise<boolean> {
+  return isClassic(topic) || (await link.mayHaveTransactions?.()) === false;
+}
+
+function isClassic(topic: string): boolean {
+  return topic.startsWith('persistent://');
 }
 
 const NO_EVENTS: ProducerEvents = {

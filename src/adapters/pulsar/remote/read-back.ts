@@ -1,5 +1,5 @@
 /**
- * Reads the stored entries of a segment, up to a barrier or to the end of a sealed segment (R15, read-back). A barrier is an
+ * Reads the stored entries of a segment, up to a barrier or to the end of a sealed segment. A barrier is an
  * entry that the broker stores but does not deliver. When the broker reports it as acknowledged, all entries before it were read.
  */
 import type { SourcePosition } from '../../../core/entry/index.js';
@@ -45,7 +45,8 @@ export async function* readBack(
   signal.throwIfAborted();
   const isPast = (at: SourcePosition | undefined) => through !== 'end' && !isAfter(through, at);
   if (isPast(after)) return;
-  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES });
+  // The caller asks for the end only of a segment that the layout shows as sealed.
+  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, isSealed: async () => through === 'end' });
   const limits = { maxEntries: READ_ENTRIES, maxBytes: BUFFER_BYTES, signal };
   try {
     for (let at = after, isComplete = false; !isComplete; ) {

@@ -1,7 +1,6 @@
 /**
  * Writes replicated entries of one source cluster to a topic of a Pulsar cluster. The broker's own detection of duplicates is
- * not used, because it does not survive a restart of the broker. Instead, duplicates are found by reading the stored entries
- * (R15, read-back).
+ * not used, because it does not survive a restart of the broker. Instead, duplicates are found by reading the stored entries.
  */
 import type { SegmentIdentity } from '../../../core/dedup/index.js';
 import { checkInteger, IsthmusError, show } from '../../../core/errors.js';
@@ -70,9 +69,15 @@ export interface PulsarRemote extends RemoteTopic {
 }
 
 /** Creates the destination for a replicator. Throws `invalidArgument` for invalid options. */
-export function pulsarRemote(options: PulsarRemoteOptions): PulsarRemote {
-  return new TopicRemote(readOptions(options));
+export function pulsarRemote(options: PulsarRemoteOptions): PulsarRemote;
+/** @deprecated Call the option `ensurePin` `requests`. @hidden */
+export function pulsarRemote(options: FirstOptions): PulsarRemote;
+export function pulsarRemote(options: PulsarRemoteOptions | FirstOptions): PulsarRemote {
+  return new TopicRemote(readOptions('requests' in options ? options : { ...options, requests: options.ensurePin }));
 }
+
+/** The options of the first release. */
+type FirstOptions = Omit<PulsarRemoteOptions, 'requests'> & { readonly ensurePin: TopicRequests };
 
 type Settings = Required<PulsarRemoteOptions>;
 
@@ -132,13 +137,31 @@ class TopicRemote implements PulsarRemote {
   async *layouts(signal: AbortSignal): AsyncGenerator<RemoteTopicLayout, void, undefined> {
     const { cluster } = this;
     for await (const { epoch, active, segments } of this.settings.layouts.watch(signal)) {
-      this.topics.told = { segments };
-      void this.pin.release();
+      this.topics.lastYielded = { segments };
+      void this.pin.closeSealed();
+      // Applications need the segments even if nothing is sent. A failure is repeated when a producer is opened.
+      this.settings.requests.restore?.().catch(() => undefined);
       yield { cluster, epoch, active, segments };
     }
   }
 
   async open(source: SegmentIdentity, segmentId: number, onResult: (result: SendResult) => void): Promise<OpenResult> {
+    const onEnd = this.pin.hold();
+    let result: OpenResult | undefined;
+    try {
+      result = await this.openPinned(source, segmentId, onResult, onEnd);
+      return result;
+    } finally {
+      if (result?.type !== 'opened') onEnd();
+    }
+  }
+
+  private async openPinned(
+    source: SegmentIdentity,
+    segmentId: number,
+    onResult: (result: SendResult) => void,
+    onEnd: () => void,
+  ): Promise<OpenResult> {
     const { client, clock, sendTimeoutMs, sourceCluster } = this.settings;
     const topic = await this.topics.of(segmentId);
     if (topic === undefined) return { type: 'unavailable', reason: `segment ${segmentId} is not in the layout` };
@@ -149,12 +172,12 @@ class TopicRemote implements PulsarRemote {
     const name = `isthmus.${sourceCluster}.${source.segmentId}`;
     const key = `${topic} ${name}`;
     await this.closing.get(key);
-    const maxEntryBytes = (told: number) => {
-      this.maxMessageBytes = told;
+    const maxEntryBytes = (bytes: number) => {
+      this.maxMessageBytes = bytes;
       return this.maxEntryBytes;
     };
     const onClosing = (closed: Promise<void>) => this.noteClosing(key, closed);
-    return openProducer({ client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing }, onResult);
+    return openProducer({ client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd }, onResult);
   }
 
   async watermark(): Promise<WatermarkResult> {

@@ -5,6 +5,7 @@ import type { Segment } from '../../../core/layout/index.js';
 import { deferred, systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
+import { lastPositionOf } from '../source/feed.js';
 import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
 import { segmentTopic } from './segment-topics.js';
@@ -30,23 +31,17 @@ export async function* readSegment(
 ): AsyncGenerator<StoredEntry, void, undefined> {
   const { client, topic, segment, name, onWaiting } = access;
   const place = {
-    ...{ client, onWaiting, segmentId: segment.segmentId, topic: segmentTopic(topic, segment) },
-    ...{ readerName: name, clock: systemClock, waitingAfterMs: WAITING_AFTER_MS },
+    client,
+    onWaiting,
+    segmentId: segment.segmentId,
+    topic: segmentTopic(topic, segment),
+    readerName: name,
+    clock: systemClock,
+    waitingAfterMs: WAITING_AFTER_MS,
   };
-  const range = { after, through: through ?? (await endOf(access)) };
+  const end = through ?? (segment.state === 'sealed' ? 'end' : await lastPositionOf(client, place.topic, name));
+  const range = { after, through: end };
   for await (const entries of readBack(place, range, new AbortController().signal)) yield* entries;
-}
-
-/**
- * Returns where a segment ends now. To find the end of an active one, writes an entry that consumers never see (a barrier),
- * because the last position that a broker reports can be too low if transactions are enabled.
- */
-async function endOf(access: SegmentAccess): Promise<SourcePosition | 'end'> {
-  if (access.segment.state === 'sealed') return 'end';
-  const opened = await open(access, () => undefined);
-  if (opened.type === 'sealed') return 'end';
-  if (opened.type !== 'opened') throw new Error(`segment ${access.segment.segmentId}: ${opened.reason}`);
-  return opened.producer.barrier().finally(() => opened.producer.close());
 }
 
 /** Adds one entry at the end of a segment. */
@@ -60,8 +55,13 @@ export async function addEntry(access: SegmentAccess, send: Send): Promise<SendR
 
 function open({ client, topic, segment, name }: SegmentAccess, onResult: (result: SendResult) => void) {
   const place = {
-    ...{ client, topic: segmentTopic(topic, segment), name: `${name}.${randomUUID()}`, clock: systemClock },
-    ...{ sendTimeoutMs: SEND_TIMEOUT_MS, maxEntryBytes: (bytes: number) => bytes, onClosing: () => undefined },
+    client,
+    topic: segmentTopic(topic, segment),
+    name: `${name}.${randomUUID()}`,
+    clock: systemClock,
+    sendTimeoutMs: SEND_TIMEOUT_MS,
+    maxEntryBytes: (bytes: number) => bytes,
+    onClosing: () => undefined,
   };
   return openProducer(place, onResult);
 }

@@ -13,7 +13,16 @@ export class SegmentTopics {
   /** For each segment id, the name of the Pulsar topic that stores the segment. This name never changes. */
   private readonly known = new Map<number, string>();
   /** The last layout returned to the replicator. Compared with the current layout to detect that the topic was recreated. */
-  told: Pick<Layout, 'segments'> | undefined;
+  lastYielded: Pick<Layout, 'segments'> | undefined;
+
+  /** @deprecated Use `lastYielded`. @hidden */
+  get told(): Pick<Layout, 'segments'> | undefined {
+    return this.lastYielded;
+  }
+
+  set told(layout: Pick<Layout, 'segments'> | undefined) {
+    this.lastYielded = layout;
+  }
 
   /** Throws `invalidArgument` if the name of the topic is incomplete. */
   constructor(
@@ -58,10 +67,10 @@ export class SegmentTopics {
    * a consumer, so that positions of the deleted topic are never acknowledged on the new one.
    */
   async whyReplaced(): Promise<string | undefined> {
-    const { told } = this;
-    if (told === undefined) return undefined;
+    const { lastYielded } = this;
+    if (lastYielded === undefined) return undefined;
     try {
-      return isReplaced(told, await this.load()) ? 'the topic was deleted and created again' : undefined;
+      return isReplaced(lastYielded, await this.load()) ? 'the topic was deleted and created again' : undefined;
     } catch (error) {
       return messageOf(error);
     }

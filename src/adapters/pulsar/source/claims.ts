@@ -3,7 +3,8 @@
  * If it has more segments than its share, it gives back those that it has claimed last.
  */
 
-import { callHost, deferred, Notifier } from '../../../platform/index.js';
+import { backoffMs } from '../../../core/backoff.js';
+import { after, callHost, deferred, Notifier } from '../../../platform/index.js';
 import type { Clock, SegmentClaim } from '../../../ports/index.js';
 import { type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import type { Members } from '../state/index.js';
@@ -31,15 +32,17 @@ interface Claimed {
   readonly lock: SegmentLock;
   /** Callback that asks the replicator to release the segment. Cleared after the first call. */
   ask: (() => void) | undefined;
+  readonly cancelReturn: (() => void) | undefined;
 }
 
-const RETRY_MS = 1_000;
-const MAX_RETRY_MS = 10_000;
+const RETRY = { initialMs: 250, maxMs: 10_000 };
 /**
  * How long a process that already has its fair share of segments waits before it tries to claim another, in milliseconds. This is
  * a fallback in case the other processes cannot take the segment, for example because they cannot reach the source.
  */
 const UNCLAIMED_MS = 60_000;
+/** A process that stands by offers such a segment to the nearer ones again after this time, in milliseconds. */
+const BORROWED_MS = 120_000;
 
 export class Claims {
   private readonly claimed = new Map<number, Claimed>();
@@ -53,27 +56,27 @@ export class Claims {
 
   async claim(segmentId: number, signal: AbortSignal): Promise<SegmentClaim> {
     let refusal: string | undefined;
-    const tell = (reason?: string) => {
+    const report = (reason?: string) => {
       if (reason !== refusal) callHost('onRefused', () => this.options.onRefused(segmentId, reason));
       refusal = reason;
     };
     try {
-      for (let waitMs = RETRY_MS; ; waitMs = Math.min(MAX_RETRY_MS, waitMs * 2)) {
-        if (!this.hasRoom(segmentId)) tell();
+      for (let retries = 0; ; retries++) {
+        if (!this.hasRoom(segmentId)) report();
         const isInShare = await this.waitForRoom(segmentId, signal);
         signal.throwIfAborted();
         const result = await this.options.lockSegment(segmentId);
         const isTaken =
           !(result instanceof SegmentLock) && 'code' in result && result.code === SERVER_ERROR.consumerBusy;
-        tell(result instanceof SegmentLock || isTaken ? undefined : reasonOf(result));
+        report(result instanceof SegmentLock || isTaken ? undefined : reasonOf(result));
         if (result instanceof SegmentLock) {
           if (!signal.aborted && (!isInShare || this.hasRoom(segmentId))) return this.got(segmentId, result);
           await result.close();
         }
-        await this.changed.changedWithin(this.options.clock, waitMs, signal);
+        await this.changed.changedWithin(this.options.clock, backoffMs(RETRY, retries), signal);
       }
     } finally {
-      tell();
+      report();
     }
   }
 
@@ -96,6 +99,7 @@ export class Claims {
   }
 
   async close(): Promise<void> {
+    for (const { cancelReturn } of this.claimed.values()) cancelReturn?.();
     const locks = Array.from(this.claimed.values(), ({ lock }) => lock);
     this.claimed.clear();
     await Promise.all(locks.map((lock) => lock.close()));
@@ -103,8 +107,9 @@ export class Claims {
 
   private got(segmentId: number, lock: SegmentLock): SegmentClaim {
     const { promise: asked, resolve } = deferred<'asked'>();
-    const claimed: Claimed = { lock, ask: () => resolve('asked') };
-    this.claimed.set(segmentId, claimed);
+    const { clock, members } = this.options;
+    const cancelReturn = members?.standsBy ? after(clock, BORROWED_MS, () => this.rebalance()) : undefined;
+    this.claimed.set(segmentId, { lock, ask: () => resolve('asked'), cancelReturn });
     const lost = lock.lost.then(() => {
       this.forget(segmentId, lock);
       // This process has lost the segment. Close the segment's reader too, which may still be running on another connection.
@@ -121,19 +126,22 @@ export class Claims {
   }
 
   private forget(segmentId: number, lock: SegmentLock): void {
-    if (this.claimed.get(segmentId)?.lock !== lock) return;
+    const claimed = this.claimed.get(segmentId);
+    if (claimed?.lock !== lock) return;
+    claimed.cancelReturn?.();
     this.claimed.delete(segmentId);
     this.changed.wake();
   }
 
   /** Waits until this process can claim the segment without exceeding its fair share. Returns false on timeout. */
   private async waitForRoom(segmentId: number, signal: AbortSignal): Promise<boolean> {
-    const { clock, kindOf } = this.options;
+    const { clock, kindOf, members } = this.options;
     const untilMs = clock.now() + UNCLAIMED_MS;
     while (!this.hasRoom(segmentId)) {
       // Do not time out until this process knows its fair share of segments, which depends on the number of live processes.
-      if (clock.now() >= untilMs && this.share(kindOf(segmentId)) > 0) return false;
-      await this.changed.changedWithin(clock, UNCLAIMED_MS, signal);
+      const leftMs = untilMs - clock.now();
+      if (leftMs <= 0 && (members?.standsBy || this.share(kindOf(segmentId)) > 0)) return false;
+      await this.changed.changedWithin(clock, leftMs > 0 ? leftMs : UNCLAIMED_MS, signal);
     }
     return true;
   }

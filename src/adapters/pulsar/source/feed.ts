@@ -3,9 +3,10 @@
  * because the broker signals the end of a sealed segment only once all entries are acknowledged.
  */
 import { randomUUID } from 'node:crypto';
+import { backoffMs } from '../../../core/backoff.js';
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
-import { firstEntries } from '../../../core/replication/index.js';
-import { deferred, Notifier, orAborted, withSignals } from '../../../platform/index.js';
+import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
+import { deferred, Notifier, orAborted, Sequence, withSignals } from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
 import {
   type Closed,
@@ -15,7 +16,10 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { entryAt, isAfter, LATEST, later, readerStart } from './positions.js';
+import { entryAt, isAfter, isNext, readerStart } from './positions.js';
+import { lastPositionOf } from './probes.js';
+
+export { lastPositionOf };
 
 export interface FeedOptions {
   readonly client: PulsarClient;
@@ -25,10 +29,21 @@ export interface FeedOptions {
   readonly readerName: string;
   /** Maximum number of prefetched bytes. */
   readonly bufferBytes: number;
+  /** True if the layout shows the segment as sealed. Only then is its last position final. */
+  isSealed(): Promise<boolean>;
 }
 
-type Read = ReadLimits & {
+/** Finds the entries that a reader misses. A time to live or the deletion of a ledger moves a reader without any message. */
+export interface FeedGuard {
+  /** Returns the range that a new reader has passed. It should resume after `after`, and the broker has put it at `start`. */
+  gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined>;
+  /** True if the broker may have moved the reader past entries after `position`. `wasFull`: it had no flow permits there. */
+  wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean>;
+}
+
+export type Read = ReadLimits & {
   readonly signal: AbortSignal;
+  readonly reportsGaps?: boolean;
   /** An optional end position. The read stops waiting once the broker has delivered all entries up to this position. */
   readonly through?: SourcePosition;
 };
@@ -37,13 +52,13 @@ type Read = ReadLimits & {
 const FIRST_PERMITS = 16;
 /** Brokers count permits in a 32-bit number. This limit stays far below an overflow. */
 const MAX_PERMITS = 1_000_000;
-const LOOK_AGAIN_MS = 500;
+/** The broker gets new flow permits only while at most this share of the buffer is in use. */
+const REFILL_BELOW = 0.75;
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
-const FIRST_POLL_MS = 10;
-const LAST_POLL_MS = 500;
+const POLL = { initialMs: 10, maxMs: 500 };
 /** Timeout (milliseconds) and flow permits of the temporary reader that probes whether a segment has more entries. */
-const LOOK_MS = 10_000;
-const LOOK_MESSAGES = 100;
+const PROBE_MS = 10_000;
+const PROBE_MESSAGES = 100;
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
 
@@ -66,19 +81,48 @@ export class Feed {
   /** The segment's last position. Used to verify the broker's end-of-topic notification, which can arrive too early. */
   private end: EntryPosition | undefined;
   private isAtEnd = false;
+  private endPolls = 0;
+  /** The range after `at` that the next read reports instead of entries. */
+  private gap: SourceGap | undefined;
+  /** True until the reader has returned an entry. The guard has checked its start, so it has missed nothing before that. */
+  private isNew = false;
+  /** True if the reader may have missed entries after `at`, and has to be replaced. */
+  private isMoved = false;
+  /** The entries that used up the flow permits. The reader may have waited long after them. */
+  private readonly fullAt = new WeakSet<SourcePosition>();
   private readonly changed = new Notifier();
-  private turn: Promise<unknown> = Promise.resolve();
-  /** Number of reads that are running or waiting. */
-  private turns = 0;
+  private readonly reads = new Sequence();
   private readonly closing = new AbortController();
 
-  constructor(private readonly options: FeedOptions) {}
+  constructor(
+    private readonly options: FeedOptions,
+    private readonly guard?: FeedGuard,
+  ) {}
+
+  /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
+  get isCaughtUp(): boolean {
+    const isWaiting = this.buffer.length === 0 && !this.wasFull(this.at) && !this.isMoved;
+    return this.reader !== undefined && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
+  }
+
+  /** Lets the next read report that the segment has no entries up to a position. */
+  passEmpty(upTo: SourcePosition): void {
+    if (!this.isCaughtUp || this.isUnread || !isAfter(upTo, this.at)) return;
+    this.gap = { upTo, held: 'nothing' };
+    this.changed.wake();
+  }
+
+  /** Replaces the reader, because the broker may have moved it. */
+  readAgain(): void {
+    this.isMoved ||= !this.isNew;
+    this.changed.wake();
+  }
 
   /** Returns the next entries after a position, see `EntrySource.read`. Concurrent calls run one after the other. */
   read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
     return withSignals([options.signal, this.closing.signal], (signal) =>
       orAborted(
-        this.inTurn(() => this.next(after, { ...options, signal })),
+        this.reads.run(() => this.next(after, { ...options, signal })),
         signal,
       ),
     );
@@ -90,19 +134,19 @@ export class Feed {
    */
   async emptyTo(settled: SourcePosition | undefined): Promise<SourcePosition | undefined> {
     // If a read is in progress, let that read open the segment's reader. Waiting for the read to finish could take long.
-    if (this.isUnread && this.turns === 0 && settled !== undefined && !this.closing.signal.aborted) {
-      await this.inTurn(() => this.open(settled));
+    if (this.isUnread && this.reads.size === 0 && settled !== undefined && !this.closing.signal.aborted) {
+      await this.reads.run(() => this.open(settled));
     }
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
     if (this.isAtEnd) return isAfter(this.end, settled) ? entryAt(this.end) : undefined;
     this.acknowledge();
     const { reader } = this;
-    const told = await reader.lastMessageId();
+    const answer = await reader.lastMessageId();
     // Discard the broker's reply as stale if the segment's reader was replaced while the request was in flight.
     if (reader !== this.reader) return undefined;
     // If the reader's position advanced although no entry arrived, the broker skipped only undeliverable entries (markers).
-    if (told.type !== 'answered' || isAfter(this.newest, settled)) return undefined;
-    return isAfter(told.markDelete, settled) ? entryAt(told.markDelete) : undefined;
+    if (answer.type !== 'answered' || isAfter(this.newest, settled)) return undefined;
+    return isAfter(answer.markDelete, settled) ? entryAt(answer.markDelete) : undefined;
   }
 
   async close(): Promise<void> {
@@ -115,38 +159,77 @@ export class Feed {
     return this.reader === undefined || this.failure !== undefined;
   }
 
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
-    this.turns++;
-    const done = this.turn.then(work).finally(() => this.turns--);
-    this.turn = done.catch(() => undefined);
-    return done;
-  }
-
-  private async next(after: SourcePosition | undefined, { signal, through, ...limits }: Read): Promise<EntryRead> {
+  private async next(
+    after: SourcePosition | undefined,
+    { signal, through, reportsGaps, ...limits }: Read,
+  ): Promise<EntryRead> {
     signal.throwIfAborted();
     await this.standAt(after);
-    for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(LAST_POLL_MS, pollMs * 2)) {
+    for (let polls = 0; ; polls++) {
       signal.throwIfAborted();
-      if (this.buffer.length > 0) return this.take(limits);
+      if (this.isMoved) await this.open(this.at);
+      const { gap } = this;
+      if (gap !== undefined) {
+        this.gap = undefined;
+        this.at = gap.upTo;
+        if (reportsGaps === true) return { entries: [], ended: false, gap };
+      }
+      if (this.buffer.length > 0) {
+        const count = await this.safeCount(firstEntries(this.buffer, limits).length);
+        signal.throwIfAborted();
+        if (count > 0) return this.take(count);
+        this.isMoved = true;
+        continue;
+      }
       if (this.failure !== undefined) throw new Error(this.failure);
+      if (this.at !== undefined && this.wasFull(this.at)) {
+        this.isMoved ||= await this.wasMoved(this.at);
+        this.fullAt.delete(this.at);
+        continue;
+      }
       if (through !== undefined) {
         const hasReached = await this.hasReached(through);
         // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
         if (this.buffer.length > 0) continue;
         if (hasReached) return { entries: [], ended: true };
-        await this.changed.changedWithin(this.options.clock, pollMs, signal);
+        await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
       } else if (!this.mayHaveEnded) {
         await this.changed.changed(signal);
         // Wait one turn of the event loop to return more entries at once, which reduces the overhead per entry.
         await new Promise(setImmediate);
-      } else if (await this.hasEnded()) return { entries: [], ended: true };
+      } else if (await this.hasEnded()) {
+        this.isMoved ||= await this.wasMoved(this.at);
+        if (!this.isMoved && this.buffer.length === 0) return { entries: [], ended: true };
+      }
     }
+  }
+
+  /** Returns how many of the first `count` buffered entries follow `at` without a missed entry between them. */
+  private async safeCount(count: number): Promise<number> {
+    if (this.guard === undefined) return count;
+    for (let i = this.isNew ? 1 : 0; i < count; i++) {
+      const before = i === 0 ? this.at : this.buffer[i - 1]?.position;
+      if (isNext(before, (this.buffer[i] as StoredEntry).position)) continue;
+      // One question is enough: a subscription that has not passed this position has not passed the later ones.
+      return (await this.guard.wasMoved(before, this.wasFull(before))) ? i : count;
+    }
+    return count;
+  }
+
+  /** True if the broker may have moved the reader past entries after a position. */
+  async wasMoved(position: SourcePosition | undefined): Promise<boolean> {
+    return !this.isNew && (await this.guard?.wasMoved(position, this.wasFull(position))) === true;
+  }
+
+  private wasFull(position: SourcePosition | undefined): boolean {
+    return position !== undefined && this.fullAt.has(position);
   }
 
   private async standAt(after: SourcePosition | undefined): Promise<void> {
     if (this.isUnread || isAfter(this.at, after)) return this.open(after);
     if (!isAfter(after, this.at)) return;
     this.at = after;
+    if (!isAfter(this.gap?.upTo, after)) this.gap = undefined;
     const kept = this.buffer.findIndex(({ position }) => isAfter(position, after));
     this.drop(kept < 0 ? this.buffer.length : kept);
   }
@@ -161,10 +244,14 @@ export class Feed {
     this.mayHaveEnded = false;
     this.unacknowledged = undefined;
     this.failure = undefined;
+    this.gap = undefined;
+    this.isNew = true;
+    this.isMoved = false;
     this.at = after;
     this.newest = after;
+    const subscription = `${readerName}.${randomUUID()}`;
     const result = await client.subscribe(
-      { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from: readerStart(after) },
+      { topic, subscription, durable: false, from: readerStart(after), connection: 'reading' },
       {
         onEntry: (entry) => this.receive(entry),
         onEndOfTopic: () => this.endOfTopic(),
@@ -172,9 +259,26 @@ export class Feed {
       },
     );
     if (result.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(result)}`);
-    this.reader = result.consumer;
+    const { consumer } = result;
+    try {
+      if (this.guard !== undefined) this.gap = await this.gapOf(consumer, this.guard, after);
+    } catch (error) {
+      await consumer.close();
+      throw error;
+    }
+    this.reader = consumer;
     if (this.closing.signal.aborted) return this.reader.close();
     this.grant();
+  }
+
+  private async gapOf(
+    reader: Consumer,
+    guard: FeedGuard,
+    after: SourcePosition | undefined,
+  ): Promise<SourceGap | undefined> {
+    const start = await reader.lastMessageId();
+    if (start.type !== 'answered') throw new Error(`reading ${this.options.topic}: ${reasonOf(start)}`);
+    return guard.gapOf(after, start.markDelete);
   }
 
   private receive({ ledgerId, entryId, bytes }: ReceivedEntry): void {
@@ -185,7 +289,11 @@ export class Feed {
     this.messagesPerBuffer = this.messagesPerBuffer * Math.max(0, 1 - bytes.length / bufferBytes) + messages;
     if (isAfter(position, this.at)) this.add({ position, bytes });
     else this.reader?.ack('cumulative', [position]);
-    if (this.bufferedBytes - bytes.length <= 2 * bufferBytes) return this.grant();
+    if (this.bufferedBytes - bytes.length <= 2 * bufferBytes) {
+      this.grant();
+      if (this.permits <= 0 && this.guard !== undefined) this.fullAt.add(position);
+      return;
+    }
     // The prefetch buffer is overfull. Flow permits cannot be revoked, so close the reader; the next read opens a new one.
     this.messagesPerBuffer = 1;
     this.failure = `reading ${this.options.topic}: the buffer is full`;
@@ -212,34 +320,38 @@ export class Feed {
   /** True if the reader has acknowledged all entries up to this position. The broker acknowledges markers automatically. */
   private async hasReached(position: SourcePosition): Promise<boolean> {
     this.acknowledge();
-    const told = await this.reader?.lastMessageId();
-    if (told === undefined || told.type === 'answered') return !isAfter(position, told?.markDelete);
-    throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(told)}`);
+    const answer = await this.reader?.lastMessageId();
+    if (answer === undefined || answer.type === 'answered') return !isAfter(position, answer?.markDelete);
+    throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(answer)}`);
   }
 
   /**
-   * True if all entries of a sealed segment were read. The broker may report the end of a segment too early, and later entries
-   * would then be lost. So this also checks the last position of the segment.
+   * True if all entries of a sealed segment were read. A broker reports the end of a segment as soon as it begins to seal it,
+   * although writes in flight are still stored after that. It publishes the new layout when these writes have ended. So the end
+   * is the last position that the broker reports after the layout has shown the seal.
    */
   private async hasEnded(): Promise<boolean> {
-    const { client, clock, topic, readerName } = this.options;
-    this.end ??= await lastPositionOf(client, topic, readerName);
-    this.acknowledge();
-    const told = await this.reader?.lastMessageId();
-    if (told?.type === 'answered') {
-      // After a broker restart, a segment may end with an empty ledger. In that case, the segment is fully read once the reader
-      // has reached the last entry before that ledger.
-      const isBeforeEmpty = this.end.entryId < 0n && told.markDelete !== undefined;
-      this.isAtEnd = !isAfter(this.end, told.markDelete) || (isBeforeEmpty && (await this.isLast(told.markDelete)));
-      if (this.isAtEnd) return true;
-    }
+    this.isAtEnd = (await this.options.isSealed()) && (await this.isAtLastPosition());
+    if (this.isAtEnd) return true;
     this.mayHaveEnded = false;
     this.end = undefined;
-    void clock.sleep(LOOK_AGAIN_MS, this.closing.signal).then(
+    void this.options.clock.sleep(backoffMs(POLL, this.endPolls++), this.closing.signal).then(
       () => this.endOfTopic(),
       () => undefined,
     );
     return false;
+  }
+
+  private async isAtLastPosition(): Promise<boolean> {
+    const { client, topic, readerName } = this.options;
+    this.end ??= await lastPositionOf(client, topic, readerName);
+    this.acknowledge();
+    const answer = await this.reader?.lastMessageId();
+    if (answer?.type !== 'answered') return false;
+    if (!isAfter(this.end, answer.markDelete)) return true;
+    // After a broker restart, a segment may end with an empty ledger. In that case, the segment is fully read once the reader has
+    // reached the last entry before that ledger.
+    return this.end.entryId < 0n && answer.markDelete !== undefined && this.isLast(answer.markDelete);
   }
 
   /**
@@ -263,9 +375,9 @@ export class Feed {
     );
     if (result.type !== 'subscribed') return false;
     reader = result.consumer;
-    reader.flow(LOOK_MESSAGES);
+    reader.flow(PROBE_MESSAGES);
     const isLast = await withSignals([this.closing.signal], (signal) => {
-      const late = clock.sleep(LOOK_MS, signal).then(
+      const late = clock.sleep(PROBE_MS, signal).then(
         () => false,
         () => false,
       );
@@ -275,8 +387,9 @@ export class Feed {
     return isLast;
   }
 
-  private take(limits: ReadLimits): EntryRead {
-    const entries = this.drop(firstEntries(this.buffer, limits).length);
+  private take(count: number): EntryRead {
+    const entries = this.drop(count);
+    this.isNew = false;
     this.at = entries.at(-1)?.position;
     return { entries, ended: false };
   }
@@ -312,26 +425,9 @@ export class Feed {
     const wanted = Math.max(this.buffer.length === 0 ? 1 : 0, Math.min(MAX_PERMITS, fitting));
     // Grant flow permits only when half of them are used up, to send fewer FLOW commands.
     if (this.reader === undefined || this.permits > wanted / 2 || wanted <= this.permits) return;
+    // A full buffer empties entry by entry. Wait for more space, because the broker reads from its storage once for each FLOW.
+    if (this.bufferedBytes > this.options.bufferBytes * REFILL_BELOW) return;
     this.reader.flow(wanted - this.permits);
     this.permits = wanted;
   }
-}
-
-/**
- * Returns the last position of a topic. With transactions enabled, the broker reports a position that is too low. So this also
- * opens a reader at the end of the topic, and returns the higher of both positions. An entry id of -1 is before the first entry
- * of a ledger.
- */
-export async function lastPositionOf(client: PulsarClient, topic: string, readerName: string): Promise<EntryPosition> {
-  const result = await client.subscribe(
-    { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from: LATEST },
-    { onEntry: () => undefined, onClosed: () => undefined },
-  );
-  if (result.type !== 'subscribed') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(result)}`);
-  const told = await result.consumer.lastMessageId();
-  await result.consumer.close();
-  if (told.type !== 'answered') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(told)}`);
-  const last = later(told.last, told.markDelete);
-  if (last === undefined) throw new Error(`the broker does not report the end of ${topic}`);
-  return last;
 }

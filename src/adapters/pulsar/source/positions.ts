@@ -14,6 +14,18 @@ export function entryAt(position: EntryPosition | undefined): SourcePosition | u
   return { ledgerId: position.ledgerId, entryId: position.entryId };
 }
 
+/** Converts a position before the first entry of a ledger into the highest possible position of the previous ledger. */
+export function boundAt(position: EntryPosition | undefined): SourcePosition | undefined {
+  if (position === undefined || position.entryId >= 0n) return entryAt(position);
+  return position.ledgerId > 0n ? { ledgerId: position.ledgerId - 1n, entryId: LAST_ID } : undefined;
+}
+
+/** True if no entry can be between two positions. */
+export function isNext(before: SourcePosition | undefined, { ledgerId, entryId }: SourcePosition): boolean {
+  if (before?.entryId === LAST_ID) return ledgerId === before.ledgerId + 1n && entryId === 0n;
+  return ledgerId === before?.ledgerId && entryId === before.entryId + 1n;
+}
+
 /** Returns where a reader must start to resume after a position. The start is inclusive, so one entry may be redelivered. */
 export function readerStart(after: SourcePosition | undefined): EntryPosition {
   if (after === undefined) return FIRST;

@@ -1,49 +1,76 @@
 /**
  * Ownership of one source segment. An exclusive consumer locks out other processes and acknowledges entries. The entries
  * themselves are fetched by a separate reader.
+ *
+ * When a ledger ends, the broker moves a subscription that has acknowledged all of it to `next ledger:-1`, and may delete the
+ * ledger. A subscription whose entries have expired ends at the same position. Only a reader that was waiting all the time, or
+ * the entries that are left, can show the difference.
  */
 import type { SourcePosition } from '../../../core/entry/index.js';
+import type { SourceGap } from '../../../core/replication/index.js';
 import { deferred } from '../../../platform/index.js';
+import type { EntryRead } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
-import { Feed, type FeedOptions, lastPositionOf } from './feed.js';
-import { entryAt, isAfter, later } from './positions.js';
+import { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
+import { boundAt, entryAt, isAfter, later } from './positions.js';
+import { lastPositionOf, positionBefore } from './probes.js';
 
 export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;
+  /** If true, a subscription that the segment lacks is created at its end. */
+  readonly startsAtEnd?: boolean;
+  /** When this process last knew that the segment had no unread entries, by `Clock.now`; undefined if it does not know. */
+  readonly caughtUpAtMs: number | undefined;
+  /** Is called when the lock is closed, with the value of `caughtUpAtMs` for the next lock. */
+  readonly onLeft: (caughtUpAtMs: number | undefined) => void;
 }
+
+/**
+ * A ledger that is deleted within this time after the process had read everything counts as empty, in milliseconds. Otherwise each
+ * unload of an idle topic would be reported.
+ */
+const BRIEF_ABSENCE_MS = 120_000;
 
 /** Opens the exclusive consumer on a segment. Refused with `consumerBusy` while another process owns the segment. */
 export async function lockSegment(options: SegmentLockOptions): Promise<SegmentLock | Refusal> {
-  const { client, topic, subscription } = options;
+  const { client, topic, subscription, startsAtEnd = false } = options;
   const { promise: lost, resolve: end } = deferred<string>();
   const result = await client.subscribe(
-    { topic, subscription, durable: true },
+    { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
     { onEntry: () => undefined, onClosed: (closed) => end(reasonOf(closed)) },
   );
   if (result.type !== 'subscribed') return result;
-  return new SegmentLock(result.consumer, lost, options);
+  const { clock, caughtUpAtMs = Number.NEGATIVE_INFINITY } = options;
+  const cursor = clock.now() - caughtUpAtMs < BRIEF_ABSENCE_MS ? await result.consumer.lastMessageId() : undefined;
+  const emptyUpTo = cursor?.type === 'answered' ? boundAt(cursor.markDelete) : undefined;
+  return new SegmentLock(result.consumer, lost, options, emptyUpTo);
 }
 
-export class SegmentLock {
-  readonly feed: Feed;
+export class SegmentLock implements FeedGuard {
+  private readonly feed: Feed;
+  /** The highest entry that the subscription has acknowledged, also if the broker or an operator has moved it there. */
   private acknowledged: SourcePosition | undefined;
-  private read: SourcePosition | undefined;
+  /** The position up to which the replicator needs no entries. */
+  private settled: SourcePosition | undefined;
+  private handedOut: SourcePosition | undefined;
 
   constructor(
     private readonly consumer: Consumer,
     /** Resolves with the reason when this process loses its exclusive consumer on the segment. Not triggered by `close`. */
     readonly lost: Promise<string>,
     private readonly options: SegmentLockOptions,
+    /** The position of the subscription after a brief absence. Deleted ledgers before it count as empty. */
+    private readonly emptyUpTo?: SourcePosition,
   ) {
-    this.feed = new Feed(options);
+    this.feed = new Feed(options, this);
   }
 
   /** Asks the broker up to which position the entries are acknowledged. */
   async markDelete(): Promise<EntryPosition | undefined> {
-    const told = await this.consumer.lastMessageId();
-    if (told.type !== 'answered') throw new Error(`the cursor of ${this.options.topic}: ${reasonOf(told)}`);
-    this.acknowledged = later(entryAt(told.markDelete), this.acknowledged);
-    return told.markDelete;
+    const answer = await this.consumer.lastMessageId();
+    if (answer.type !== 'answered') throw new Error(`the cursor of ${this.options.topic}: ${reasonOf(answer)}`);
+    this.acknowledged = later(entryAt(answer.markDelete), this.acknowledged);
+    return answer.markDelete;
   }
 
   /** Returns the segment's last position: the highest of the last received, last acknowledged and broker-reported positions. */
@@ -53,12 +80,68 @@ export class SegmentLock {
     return later(known, await lastPositionOf(client, topic, readerName));
   }
 
-  handedOut(position: SourcePosition): void {
-    if (isAfter(position, this.read)) this.read = position;
+  async read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
+    if (this.isSettled) this.settled = later(after, this.settled);
+    const result = await this.feed.read(after, options);
+    this.handedOut = later(result.entries.at(-1)?.position, this.handedOut);
+    return result;
+  }
+
+  /** See `EntrySource.hasOnlyMarkers`. */
+  async hasOnlyMarkers(after: SourcePosition | undefined, upTo: SourcePosition, signal: AbortSignal): Promise<boolean> {
+    for (let from = after; ; ) {
+      const { entries, gap } = await this.feed.read(from, {
+        maxEntries: 1,
+        maxBytes: 1,
+        signal,
+        through: upTo,
+        reportsGaps: true,
+      });
+      if (gap === undefined) return entries.every(({ position }) => isAfter(position, upTo));
+      if (gap.held === 'entries' || (gap.held === 'unknown' && after !== undefined)) return false;
+      from = gap.upTo;
+    }
+  }
+
+  /** Returns the entry up to which the subscription is acknowledged. If it has passed a waiting reader, finds out why. */
+  async followSubscription(): Promise<SourcePosition | undefined> {
+    const cursor = await this.markDelete();
+    const upTo = boundAt(cursor);
+    const isAhead = () => this.isCaughtUp && isAfter(upTo, this.settled);
+    if (cursor !== undefined && upTo !== undefined && isAhead()) {
+      const { client, topic, readerName } = this.options;
+      const last = entryAt(cursor) ?? entryAt(await positionBefore(client, topic, readerName, cursor.ledgerId));
+      if (!isAfter(last, this.settled)) this.feed.passEmpty(upTo);
+      else if (isAhead()) {
+        this.feed.readAgain();
+        // The replicator would take the entries up to there for markers. The new reader shows what they are.
+        return undefined;
+      }
+    }
+    return entryAt(cursor);
+  }
+
+  async gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined> {
+    const upTo = boundAt(start);
+    if (upTo === undefined || !isAfter(upTo, after)) return undefined;
+    if (entryAt(start) === undefined && !isAfter(upTo, this.emptyUpTo)) return { upTo, held: 'nothing' };
+    // A loaded topic remembers its last entry, even if the ledger is deleted.
+    const { client, topic, readerName } = this.options;
+    const last = entryAt(start) ?? entryAt(await lastPositionOf(client, topic, readerName));
+    if (last === undefined || isAfter(last, upTo)) return { upTo, held: 'unknown' };
+    return { upTo, held: isAfter(last, after) ? 'entries' : 'nothing' };
+  }
+
+  async wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean> {
+    const cursor = await this.markDelete();
+    if (!isAfter(boundAt(cursor), later(position, this.settled))) return false;
+    const isLedgerChange = entryAt(cursor) === undefined && !isAfter(position, this.settled) && !wasFull;
+    return !isLedgerChange;
   }
 
   async acknowledge(position: SourcePosition): Promise<void> {
     const { ledgerId, entryId } = position;
+    this.settled = later(position, this.settled);
     const result = await this.consumer.ackAnswered('cumulative', [{ ledgerId, entryId }]);
     if (result.type !== 'answered') throw new Error(`acknowledging ${this.options.topic}: ${reasonOf(result)}`);
     this.acknowledged = later(position, this.acknowledged);
@@ -66,15 +149,36 @@ export class SegmentLock {
 
   /**
    * Acknowledges trailing entries that the broker never delivers to the replicator, such as markers. Left unacknowledged, they
-   * would count as backlog and prevent a sealed segment from being pruned.
+   * would count as backlog and prevent a sealed segment from being pruned. With `onMarkers`, leaves that to the caller.
    */
-  async passMarkers(): Promise<void> {
-    if (isAfter(this.read, this.acknowledged)) return;
-    const empty = await this.feed.emptyTo(this.acknowledged);
-    if (empty !== undefined && !isAfter(this.read, this.acknowledged)) this.consumer.ack('cumulative', [empty]);
+  async passMarkers(onMarkers?: (position: SourcePosition) => void): Promise<void> {
+    if (onMarkers !== undefined) return this.reportMarkers(onMarkers);
+    if (isAfter(this.handedOut, this.acknowledged)) return;
+    const empty = await this.feed.emptyTo(later(this.acknowledged, this.settled));
+    if (empty === undefined || isAfter(this.handedOut, this.acknowledged)) return;
+    this.settled = later(empty, this.settled);
+    this.consumer.ack('cumulative', [empty]);
+  }
+
+  private async reportMarkers(onMarkers: (position: SourcePosition) => void): Promise<void> {
+    const empty = this.isCaughtUp ? await this.feed.emptyTo(this.settled) : undefined;
+    // A time to live moves the reader as markers do, but it moves the subscription too.
+    if (empty === undefined || (await this.feed.wasMoved(this.settled))) return;
+    if (this.isCaughtUp) onMarkers(empty);
+  }
+
+  /** True if the replicator needs none of the entries that it has read. */
+  private get isSettled(): boolean {
+    return !isAfter(this.handedOut, this.settled);
+  }
+
+  private get isCaughtUp(): boolean {
+    return this.isSettled && this.feed.isCaughtUp;
   }
 
   async close(): Promise<void> {
+    const { clock, caughtUpAtMs, onLeft } = this.options;
+    onLeft(this.isCaughtUp ? clock.now() : this.handedOut === undefined ? caughtUpAtMs : undefined);
     await Promise.all([this.feed.close(), this.consumer.close()]);
   }
 }

@@ -7,15 +7,19 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
 import type { Layout } from '../../../core/layout/index.js';
+import type { DiscardRule } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim } from '../../../ports/index.js';
 import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { isTaken } from '../remote/failures.js';
 import { SegmentTopics } from '../remote/segment-topics.js';
 import type { TopicRequests } from '../requests.js';
 import type { Members } from '../state/index.js';
 import { Claims, type SegmentKind } from './claims.js';
+import { missingRule } from './discard-rules.js';
 import { entryAt, isAfter, LAST_ID } from './positions.js';
 import { lockSegment, SegmentLock } from './segment-lock.js';
+import { SourceSubscription } from './subscription.js';
 
 export interface PulsarSourceOptions {
   /** A client of the source cluster, with the right to consume. */
@@ -41,8 +45,16 @@ export interface PulsarSourceOptions {
    * that is simply owned by another process is not reported.
    */
   readonly onRefused?: (segmentId: number, reason: string | undefined) => void;
+  /** Returns the policies that can delete unacknowledged entries, see `EntrySource.discardRules`. Default: none. */
+  readonly discardRules?: () => Promise<readonly DiscardRule[]>;
   readonly clock?: Clock;
 }
+
+/** The options of the first release. */
+type FirstOptions = Omit<PulsarSourceOptions, 'requests'> & {
+  readonly subscriptions: TopicRequests;
+  readonly startAt?: 'earliest' | 'latest';
+};
 
 /** A Pulsar topic from which a replicator reads entries. Call `close` after the replicator has stopped. */
 export interface PulsarSource extends EntrySource {
@@ -51,7 +63,11 @@ export interface PulsarSource extends EntrySource {
 }
 
 /** Creates the source for a replicator. Throws `invalidArgument` for invalid options. */
-export function pulsarSource(options: PulsarSourceOptions): PulsarSource {
+export function pulsarSource(options: PulsarSourceOptions): PulsarSource;
+/** @deprecated Call the option `subscriptions` `requests`, and pass `startAt` to `createReplicator`. @hidden */
+export function pulsarSource(options: FirstOptions): PulsarSource;
+export function pulsarSource(given: PulsarSourceOptions | FirstOptions): PulsarSource {
+  const options = 'requests' in given ? given : { ...given, requests: given.subscriptions };
   const { subscription, bufferBytes = 16 * 1024 * 1024 } = options;
   if (subscription === '' || subscription.startsWith('pulsar.repl.')) {
     throw new IsthmusError('invalidArgument', `subscription ${show(subscription)}: not empty, and not pulsar.repl.*`);
@@ -60,7 +76,9 @@ export function pulsarSource(options: PulsarSourceOptions): PulsarSource {
   return new TopicSource({ clock: systemClock, ...options, bufferBytes });
 }
 
-type Resolved = PulsarSourceOptions & Required<Pick<PulsarSourceOptions, 'bufferBytes' | 'clock'>>;
+type Resolved = Pick<FirstOptions, 'startAt'> &
+  PulsarSourceOptions &
+  Required<Pick<PulsarSourceOptions, 'bufferBytes' | 'clock'>>;
 
 class TopicSource implements PulsarSource {
   readonly cluster: string;
@@ -68,9 +86,16 @@ class TopicSource implements PulsarSource {
   private readonly claims: Claims;
   private readonly unlisten: (() => void) | undefined;
   private layout: Layout | undefined;
-  private subscribing: Promise<void> | undefined;
+  private readonly subscription: SourceSubscription;
+  /** When the subscription was last found missing, in milliseconds since the epoch. */
+  private missingAtMs: number | undefined;
+  /** By segment id: when this process last knew that the segment had no unread entries, while it is not reading it. */
+  private readonly caughtUpAtMs = new Map<number, number>();
   /** The exclusive consumers by segment id. Used only when this process replicates the topic alone. */
   private readonly locks = new Map<number, Promise<SegmentLock>>();
+  private readonly markerWatchers = new Map<number, (position: SourcePosition) => void>();
+  /** The segments whose subscription another process had at the last attempt. So the subscription exists. */
+  private readonly takenByOthers = new Set<number>();
   private isSharing = false;
   private isReleased = false;
 
@@ -78,6 +103,13 @@ class TopicSource implements PulsarSource {
     const { cluster, topic, layouts, clock, members, onRefused = () => undefined } = options;
     this.cluster = cluster;
     this.topics = new SegmentTopics(topic, layouts);
+    this.subscription = new SourceSubscription({
+      ...options,
+      topics: this.topics,
+      onMissing: () => {
+        this.missingAtMs = clock.timeOfDay?.() ?? clock.now();
+      },
+    });
     this.claims = new Claims({
       clock,
       members,
@@ -96,11 +128,25 @@ class TopicSource implements PulsarSource {
   async *layouts(signal: AbortSignal): AsyncIterable<Layout> {
     await this.subscribed();
     for await (const layout of this.options.layouts.watch(signal)) {
+      this.changed(this.layout, layout);
       this.layout = layout;
-      this.topics.told = layout;
+      this.topics.lastYielded = layout;
       this.claims.rebalance();
       yield layout;
     }
+  }
+
+  private changed(before: Layout | undefined, { segments }: Layout): void {
+    for (const id of this.caughtUpAtMs.keys()) if (!segments.has(id)) this.caughtUpAtMs.delete(id);
+    const added = before === undefined ? [] : [...segments.keys()].filter((id) => !before.segments.has(id));
+    for (const id of added) this.caughtUpAtMs.set(id, this.options.clock.now());
+    // Segments were sealed. The broker would prune them unread if the subscription had been deleted.
+    if (added.length > 0) this.subscription.renew();
+  }
+
+  async discardRules(): Promise<readonly DiscardRule[]> {
+    const { subscription, discardRules } = this.options;
+    return [...missingRule(subscription, this.missingAtMs), ...((await discardRules?.()) ?? [])];
   }
 
   async claim(segmentId: number, signal: AbortSignal): Promise<SegmentClaim> {
@@ -120,13 +166,31 @@ class TopicSource implements PulsarSource {
   }
 
   async acknowledged(segmentId: number): Promise<SourcePosition | undefined> {
-    return entryAt(await (await this.lock(segmentId)).markDelete());
+    return (await this.lock(segmentId)).followSubscription();
+  }
+
+  async hasOnlyMarkers(
+    segmentId: number,
+    after: SourcePosition | undefined,
+    upTo: SourcePosition,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    return (await this.lock(segmentId)).hasOnlyMarkers(after, upTo, signal);
   }
 
   async backlog(segmentId: number): Promise<number> {
+    this.subscription.retryRenewal();
     const lock = this.claims.lock(segmentId) ?? (await this.locks.get(segmentId));
-    await lock?.passMarkers();
+    await lock?.passMarkers(this.markerWatchers.get(segmentId));
     return this.options.requests.backlog(this.options.subscription, segmentId);
+  }
+
+  watchMarkers(segmentId: number, onMarkers: (position: SourcePosition) => void, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    const { markerWatchers } = this;
+    markerWatchers.set(segmentId, onMarkers);
+    const end = () => markerWatchers.get(segmentId) === onMarkers && markerWatchers.delete(segmentId);
+    signal.addEventListener('abort', end, { once: true });
   }
 
   async whileIdle(signal: AbortSignal): Promise<void> {
@@ -136,11 +200,10 @@ class TopicSource implements PulsarSource {
 
   async read(...[segmentId, after, options]: Parameters<EntrySource['read']>): ReturnType<EntrySource['read']> {
     options.signal.throwIfAborted();
+    const onMarkers = this.markerWatchers.get(segmentId);
     const lock = await this.lock(segmentId);
-    const result = await lock.feed.read(after, options);
-    const last = result.entries.at(-1);
-    if (last !== undefined) lock.handedOut(last.position);
-    if (result.ended) await lock.passMarkers();
+    const result = await lock.read(after, options);
+    if (result.ended) await lock.passMarkers(onMarkers);
     return result;
   }
 
@@ -151,64 +214,24 @@ class TopicSource implements PulsarSource {
   async release(): Promise<void> {
     this.isReleased = true;
     await this.close();
-    const { requests, subscription } = this.options;
-    await requests.deleteSubscription(subscription, await this.topics.legacy());
+    await this.subscription.delete();
   }
 
   async close(): Promise<void> {
     this.unlisten?.();
+    this.subscription.close();
     const locks = await Promise.allSettled(this.locks.values());
     this.locks.clear();
     const open = locks.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     await Promise.all([this.claims.close(), ...open.map((lock) => lock.close())]);
   }
 
-  /** Creates the subscription on the topic once. After a failure, the next call tries again. */
+  startAtEnd(): Promise<void> {
+    return this.subscription.startAtEnd();
+  }
+
   private subscribed(): Promise<void> {
-    this.subscribing ??= this.subscribe().catch((error: unknown) => {
-      this.subscribing = undefined;
-      throw error;
-    });
-    return this.subscribing;
-  }
-
-  private async subscribe(): Promise<void> {
-    const { requests, subscription } = this.options;
-    await requests.ensureSubscription(subscription);
-    // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
-    if (await requests.hasSubscription(this.startMark)) await this.removeStartMark();
-  }
-
-  /**
-   * Creates the replication subscription at the latest position of every segment. A temporary subscription serves as an "in
-   * progress" flag. After a crash, the next call sees this flag and finishes the remaining segments.
-   */
-  async startAtEnd(): Promise<void> {
-    const { requests, subscription } = this.options;
-    const { startMark } = this;
-    if ((await requests.hasSubscription(subscription)) && !(await requests.hasSubscription(startMark))) return;
-    await requests.ensureSubscription(startMark);
-    for (const [segmentId, topic] of await this.topics.all()) await this.subscribeAtEnd(segmentId, topic);
-    await requests.ensureSubscription(subscription);
-    await this.removeStartMark();
-  }
-
-  private get startMark(): string {
-    return `${this.options.subscription}.starting`;
-  }
-
-  private async removeStartMark(): Promise<void> {
-    await this.options.requests.deleteSubscription(this.startMark, await this.topics.legacy());
-  }
-
-  /** Creates the subscription at the end of a segment. If it already exists there, it keeps its position. */
-  private async subscribeAtEnd(segmentId: number, topic: string): Promise<void> {
-    const { client, subscription } = this.options;
-    const events = { onEntry: () => undefined, onClosed: () => undefined };
-    const result = await client.subscribe({ topic, subscription, durable: true, startsAtEnd: true }, events);
-    if (result.type === 'subscribed') return result.consumer.close();
-    const isLocked = result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy;
-    if (!isLocked) throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
+    return this.subscription.created(this.options.startAt);
   }
 
   /**
@@ -245,14 +268,29 @@ class TopicSource implements PulsarSource {
       await this.subscribed();
       const topic = await this.topicOf(segmentId);
       const readerName = `${subscription}.read`;
-      const options = { client, clock, topic, subscription, readerName, bufferBytes };
-      let taken = await lockSegment(options);
+      const isSealed = async () => (await this.topics.load()).segments.get(segmentId)?.state !== 'active';
+      const caughtUpAtMs = this.caughtUpAtMs.get(segmentId);
+      const onLeft = (atMs: number | undefined) => {
+        if (atMs === undefined) this.caughtUpAtMs.delete(segmentId);
+        else this.caughtUpAtMs.set(segmentId, atMs);
+      };
+      const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, caughtUpAtMs, onLeft };
+      const startsAtEnd =
+        !this.takenByOthers.delete(segmentId) &&
+        this.kindOf(segmentId) === 'sealed' &&
+        (await this.options.requests.isSealedEmpty?.(segmentId));
+      let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
       if (isMissing(taken)) {
         await this.options.requests.ensureSubscription(subscription);
         taken = await lockSegment(options);
       }
-      if (!(taken instanceof SegmentLock)) return taken;
+      if (!(taken instanceof SegmentLock)) {
+        if (isTaken(taken)) this.takenByOthers.add(segmentId);
+        return taken;
+      }
       const reason = await this.topics.whyReplaced();
+      // Deleting the subscription can close the consumer, and the next one would subscribe only on the segment.
+      void taken.lost.then(() => this.subscription.renew());
       if (reason === undefined) return taken;
       await taken.close();
       return { type: 'unreachable', reason };

@@ -12,7 +12,7 @@ import { bundleKey, cursorKey, formatBundle } from './records.js';
 
 /** A multi-segment cursor update that is unfinished after this time is presumed abandoned, and another process completes it. */
 const BUNDLE_MS = 30_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 type Changes = ReadonlyMap<number, CursorRecord | undefined>;
 
@@ -94,7 +94,7 @@ export class StateCursors implements CursorStore {
       const [bundle] = this.present.bundles.values();
       if (bundle === undefined) return;
       if (bundle.process === this.process || this.clock.now() - bundle.seenMs > BUNDLE_MS) await this.finish(bundle);
-      else await this.clock.sleep(LOOK_MS, new AbortController().signal);
+      else await this.clock.sleep(POLL_MS, new AbortController().signal);
     }
   }
 

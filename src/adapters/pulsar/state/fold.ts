@@ -1,8 +1,10 @@
 /**
  * Computes the current state from the records of a state topic: how far each segment was replicated, which processes are alive,
  * and what operators have paused. For each segment, the record with the highest session number is valid. So the result does not
- * depend on the order of the records, which compaction changes.
+ * depend on the order of the records, which compaction changes. A record that this process cannot read, for example one of a
+ * later version, affects only the topic and remote in its key.
  */
+import { IsthmusError } from '../../../core/errors.js';
 import { formatCursor, parseCursor } from '../../../core/replication/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { Clock, CursorRecord, CursorWrite } from '../../../ports/index.js';
@@ -11,12 +13,17 @@ import type { LogFollower } from './log.js';
 import {
   type Bundle,
   cursorKey,
+  cursorStoreOf,
   type Heartbeat,
   parseBundle,
   parseCall,
   parseHeartbeat,
   parseKey,
+  parseStoreKey,
   parseSubscription,
+  parseValue,
+  type RecordKey,
+  type StoreName,
   type SubscriptionRecord,
 } from './records.js';
 
@@ -29,25 +36,53 @@ export interface OpenBundle {
   readonly rest: Map<string, object | undefined>;
 }
 
+/** A record of the state topic that this process cannot read. */
+export interface UnreadableRecord {
+  readonly key: string;
+  /** The topic and remote that the record belongs to. Undefined for a heartbeat, and for a key that names none. */
+  readonly name: StoreName | undefined;
+  readonly error: IsthmusError;
+}
+
+const WRITTEN: CursorWrite = { type: 'written' };
+/** The longest interval between heartbeats that a process can have, in milliseconds. */
+const LONGEST_HEARTBEAT_MS = 60_000;
+
 export class StoreFold {
-  private readonly sessions = new Map<number, Map<number, CursorRecord>>();
+  /** The cursors of each segment, by session. An unreadable cursor is an error; its key still has the session that fences. */
+  private readonly sessions = new Map<number, Map<number, CursorRecord | IsthmusError>>();
+  /** Why records cannot be read that may change the cursor of any segment, by key. */
+  readonly blockers = new Map<string, IsthmusError>();
   readonly bundles = new Map<string, OpenBundle>();
   /** The ids of the segments that operators have paused. If they have paused the whole topic, the set contains `undefined`. */
   readonly paused = new Set<number | undefined>();
   /** Each subscription's progress on another cluster. The map is replaced on every deletion, so callers can detect deletions. */
   subscriptions = new Map<string, SubscriptionRecord>();
+  /** The progress of the continuous audit, which the audit itself parses. */
+  audit: unknown;
 
   constructor(private readonly store: string) {}
 
-  get isEmpty(): boolean {
-    return this.sessions.size + this.bundles.size + this.paused.size + this.subscriptions.size === 0;
+  get hasCursors(): boolean {
+    return this.sessions.size > 0;
   }
 
-  /** Returns the current cursor of each segment: of its stored cursors, the one with the highest session number. */
+  get isEmpty(): boolean {
+    return [this.sessions, this.blockers, this.bundles, this.paused, this.subscriptions].every(
+      ({ size }) => size === 0,
+    );
+  }
+
+  /**
+   * Returns the current cursor of each segment: of its stored cursors, the one with the highest session number. Throws if one
+   * cannot be read, because an older cursor would send messages again.
+   */
   records(): Map<number, CursorRecord> {
+    for (const error of this.blockers.values()) throw error;
     const records = new Map<number, CursorRecord>();
     for (const [segmentId, sessions] of this.sessions) {
       const record = sessions.get(Math.max(...sessions.keys()));
+      if (record instanceof IsthmusError) throw record;
       if (record !== undefined) records.set(segmentId, record);
     }
     return records;
@@ -63,8 +98,18 @@ export class StoreFold {
     this.writtenOut(cursorKey(this.store, segmentId, record.session));
     const verdict = this.judge(new Map([[segmentId, record]]));
     // Keep the cursors of superseded sessions too. Otherwise, the in-memory state would depend on the order of deletions.
-    this.set(segmentId, record);
+    this.set(segmentId, record.session, record);
     return verdict;
+  }
+
+  putUnreadable(segmentId: number, session: number, error: IsthmusError): void {
+    this.writtenOut(cursorKey(this.store, segmentId, session));
+    this.set(segmentId, session, error);
+  }
+
+  removeSubscription(subscription: string): void {
+    this.subscriptions = new Map(this.subscriptions);
+    this.subscriptions.delete(subscription);
   }
 
   remove(segmentId: number, session: number): void {
@@ -86,7 +131,7 @@ export class StoreFold {
     }
     for (const [segmentId, record] of puts) {
       rest.set(cursorKey(this.store, segmentId, record.session), formatCursor(record));
-      this.set(segmentId, record);
+      this.set(segmentId, record.session, record);
     }
     return verdict;
   }
@@ -101,10 +146,8 @@ export class StoreFold {
     return latest < 0 ? { type: 'written' } : { type: 'fenced', session: latest };
   }
 
-  private set(segmentId: number, record: CursorRecord): void {
-    const sessions = this.sessions.get(segmentId);
-    if (sessions === undefined) this.sessions.set(segmentId, new Map([[record.session, record]]));
-    else sessions.set(record.session, record);
+  private set(segmentId: number, session: number, record: CursorRecord | IsthmusError): void {
+    getOrCreate(this.sessions, segmentId, () => new Map()).set(session, record);
   }
 
   /** Removes a cursor record from the remaining writes of every unfinished multi-segment update. */
@@ -113,14 +156,21 @@ export class StoreFold {
   }
 }
 
-export interface LiveMember extends Heartbeat {
+export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near'> {
+  readonly groups: ReadonlySet<string>;
+  readonly refused: ReadonlySet<string>;
   /** Time when this process has received the last heartbeat, by its own clock. */
   readonly heardMs: number;
+}
+
+function memberOf({ groups, refused, ...rest }: Heartbeat, heardMs: number): LiveMember {
+  return { ...rest, groups: new Set(groups), refused: new Set(refused), heardMs };
 }
 
 export class StateFold implements LogFollower<CursorWrite> {
   readonly members = new Map<string, LiveMember>();
   private readonly stores = new Map<string, StoreFold>();
+  private readonly refused = new Map<string, UnreadableRecord>();
 
   constructor(
     private readonly clock: Clock,
@@ -138,51 +188,92 @@ export class StateFold implements LogFollower<CursorWrite> {
     return [...this.stores].filter(([, store]) => !store.isEmpty).map(([key]) => key);
   }
 
+  /** The records that this process cannot read, until they are replaced or deleted. */
+  unreadable(): readonly UnreadableRecord[] {
+    return [...this.refused.values()];
+  }
+
   reset(): void {
     this.stores.clear();
     this.members.clear();
+    this.refused.clear();
     this.calls.reset();
   }
 
-  fold(text: string, value: unknown): CursorWrite {
-    const key = parseKey(text);
-    const written: CursorWrite = { type: 'written' };
-    if (key === undefined) return written;
+  fold(text: string, payload: Uint8Array): CursorWrite | IsthmusError {
+    const name = cursorStoreOf(text);
+    const blockers = name === undefined ? undefined : this.store(name).blockers;
+    this.refused.delete(text);
+    blockers?.delete(text);
+    let key: RecordKey | undefined;
+    try {
+      key = parseKey(text);
+      if (key === undefined) return WRITTEN;
+      const verdict = this.apply(text, key, parseValue(payload));
+      // An unreadable bundle may have fenced the writer, so no cursor counts as written while there is one.
+      const [blocker] = payload.length === 0 ? [] : (blockers?.values() ?? []);
+      return blocker ?? verdict;
+    } catch (error) {
+      if (!(error instanceof IsthmusError)) throw error;
+      if (payload.length === 0) return WRITTEN;
+      this.setAside(text, key, error);
+      return error;
+    }
+  }
+
+  private apply(text: string, key: RecordKey, value: unknown): CursorWrite {
     if (key.type === 'member') {
       if (value === undefined) this.members.delete(key.process);
-      else this.members.set(key.process, { ...parseHeartbeat(value), heardMs: this.clock.now() });
+      else this.members.set(key.process, memberOf(parseHeartbeat(value), this.clock.now()));
       this.onChange();
-      return written;
+      return WRITTEN;
     }
     if (key.type === 'call') {
       this.calls.fold(text, value === undefined ? undefined : parseCall(value));
-      return written;
+      return WRITTEN;
     }
     const store = this.store(key.store);
+    if (key.type === 'audit') {
+      store.audit = value;
+      return WRITTEN;
+    }
     if (key.type === 'pause') {
       if (value === undefined) store.paused.delete(key.segmentId);
       else store.paused.add(key.segmentId);
       this.onChange();
-      return written;
+      return WRITTEN;
     }
     if (key.type === 'subscription') {
-      if (value === undefined) {
-        store.subscriptions = new Map(store.subscriptions);
-        store.subscriptions.delete(key.subscription);
-      } else store.subscriptions.set(key.subscription, parseSubscription(value));
-      return written;
+      if (value === undefined) store.removeSubscription(key.subscription);
+      else store.subscriptions.set(key.subscription, parseSubscription(value));
+      return WRITTEN;
     }
     if (key.type === 'cursor') {
       // Take the session number from the record's key, because cursors written by isthmus 0.1 lack it in the value.
       const { segmentId, session } = key;
       if (value !== undefined) return store.put(segmentId, parseCursor({ ...(value as object), session }));
       store.remove(segmentId, session);
-      return written;
+      return WRITTEN;
     }
     if (value !== undefined) {
       return store.putBundle({ key: text, process: key.process, seenMs: this.clock.now() }, parseBundle(value));
     }
     store.bundles.delete(text);
-    return written;
+    return WRITTEN;
+  }
+
+  /** Replaces the earlier value of a key whose record cannot be read, in the way that is safe for its kind. */
+  private setAside(text: string, key: RecordKey | undefined, error: IsthmusError): void {
+    // Another process may answer the request. If it is the answer to our own request, that request fails.
+    if (key?.type === 'call') return this.calls.fold(text, { failure: error.message });
+    const store = key === undefined || key.type === 'member' ? cursorStoreOf(text) : key.store;
+    this.refused.set(text, { key: text, name: store === undefined ? undefined : parseStoreKey(store), error });
+    // The process counts as alive, so that its record is deleted after it has died.
+    if (key?.type === 'member') this.apply(text, key, { groups: [], intervalMs: LONGEST_HEARTBEAT_MS });
+    else if (key?.type === 'pause') this.apply(text, key, {});
+    else if (key?.type === 'audit') this.apply(text, key, undefined);
+    else if (key?.type === 'subscription') this.store(key.store).removeSubscription(key.subscription);
+    else if (key?.type === 'cursor') this.store(key.store).putUnreadable(key.segmentId, key.session, error);
+    else if (store !== undefined) this.store(store).blockers.set(text, error);
   }
 }

@@ -4,7 +4,8 @@
  */
 
 export type { Answerer } from './calls.js';
-export type { Members, PausableMembers } from './members.js';
+export type { UnreadableRecord } from './fold.js';
+export type { Members, PausableMembers, ProcessPlacement } from './members.js';
 export { answerPeers, statePeerChannel } from './peers.js';
 export { type PrepareStateOptions, prepareState, type StateAdmin, type StatePreparation } from './prepare.js';
 export type { StoreName, SubscriptionRecord } from './records.js';

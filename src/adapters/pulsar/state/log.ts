@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { encodeMessage, parseEntry } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
+import { Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -18,13 +19,17 @@ import {
   SERVER_ERROR,
   type SendError,
 } from '../protocol/index.js';
+import { formatValue } from './records.js';
 
-/** Builds in-memory state from the records of a compacted topic. If a method throws, the process disconnects from the topic. */
+/** Builds in-memory state from the records of a compacted topic. */
 export interface LogFollower<Verdict> {
   /** Clears the in-memory state. Called before the compacted topic is replayed from its start. */
   reset(): void;
-  /** Applies a record to the in-memory state; an undefined value deletes the key. A local writer gets the return value. */
-  fold(key: string, value: unknown): Verdict;
+  /**
+   * Applies a record to the in-memory state; an empty payload deletes the key. If this process wrote the record, the write
+   * resolves with the result, or rejects if the result is an error.
+   */
+  fold(key: string, payload: Uint8Array): Verdict | Error;
 }
 
 export interface StateLogOptions {
@@ -51,7 +56,7 @@ export class StateLog<Verdict> {
   private current: LogSession<Verdict> | undefined;
   private opening: Promise<LogSession<Verdict>> | undefined;
   private isClosed = false;
-  private lastSync: Promise<void> = Promise.resolve();
+  private readonly syncs = new Sequence();
   private nextSync: Promise<void> | undefined;
 
   constructor(
@@ -68,11 +73,9 @@ export class StateLog<Verdict> {
   async sync(): Promise<void> {
     // Catch up with the state topic: write a dummy record, and wait until our own reader receives it. Callers that arrive during
     // this round trip are batched into the next one.
-    this.nextSync ??= this.lastSync.then(() => {
+    this.nextSync ??= this.syncs.run(async () => {
       this.nextSync = undefined;
-      const synced = this.append(MARK, undefined).then(() => undefined);
-      this.lastSync = synced.catch(() => undefined);
-      return synced;
+      await this.append(MARK, undefined);
     });
     await this.nextSync;
     // Fail if the connection has just dropped: the in-memory state is incomplete until the state topic has been replayed.
@@ -191,10 +194,9 @@ class LogSession<Verdict> {
     if (producer === undefined || !this.isOpen) return Promise.reject(new Error('the state topic is not open'));
     const { now } = this.options.clock;
     const sequenceId = ++this.sequenceId;
-    const payload = value === undefined ? new Uint8Array(0) : new TextEncoder().encode(JSON.stringify(value));
     const outer = { producerName: this.writer, sequenceId, publishTimeMs: now(), partitionKey: key };
     return new Promise((resolve, reject) => {
-      producer.send(sequenceId, 1, encodeMessage(payload, { outer, stamp: false }));
+      producer.send(sequenceId, 1, encodeMessage(formatValue(value), { outer, stamp: false }));
       this.pending.set(sequenceId, { resolve, reject, atMs: now() });
     });
   }
@@ -206,9 +208,10 @@ class LogSession<Verdict> {
       const { metadata, payload } = parseEntry(bytes);
       const { partitionKey, producerName, sequenceId } = metadata;
       if (partitionKey === undefined) return;
-      const verdict = this.follower.fold(partitionKey, jsonOf(payload));
+      const verdict = this.follower.fold(partitionKey, payload);
       if (producerName !== this.writer) return;
-      this.pending.get(sequenceId)?.resolve(verdict);
+      if (verdict instanceof Error) this.pending.get(sequenceId)?.reject(verdict);
+      else this.pending.get(sequenceId)?.resolve(verdict);
       this.pending.delete(sequenceId);
     } catch (error) {
       void this.end(`the state topic cannot be read: ${messageOf(error)}`);
@@ -238,8 +241,4 @@ class LogSession<Verdict> {
   private async closeBoth(): Promise<void> {
     await Promise.all([this.producer?.close(), this.reader?.close()]);
   }
-}
-
-function jsonOf(payload: Uint8Array): unknown {
-  return payload.length === 0 ? undefined : JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(payload));
 }

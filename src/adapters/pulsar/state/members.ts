@@ -1,7 +1,8 @@
 /**
  * Divides segments among the processes that replicate them. Each process writes heartbeats to the shared state topic, and is
- * considered dead after missing three. Each process computes its share of the segments from the number of live processes.
+ * considered dead after missing three. The live processes that are nearest to the source share the segments evenly.
  */
+import { distanceOf } from '../../../core/routing/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { LiveMember } from './fold.js';
 
@@ -9,9 +10,11 @@ import type { LiveMember } from './fold.js';
 export interface Members {
   /**
    * Returns how many segments one process should own: the segment count divided by the number of live processes, rounded up.
-   * Returns 0 while the number of processes is unknown.
+   * Returns 0 while the number of processes is unknown, and while this one stands by.
    */
   share(segments: number): number;
+  /** True while processes that are nearer to the source should own all segments. */
+  readonly standsBy?: boolean;
   /** Calls the listener when the number of processes or the paused segments change. The returned function removes it. */
   onChange(listener: () => void): () => void;
 }
@@ -22,7 +25,19 @@ export interface PausableMembers extends Members {
   readonly paused: ReadonlySet<number | undefined>;
   /** Tells the other processes that this one no longer replicates the topic, so that they take over its segments. */
   leave(): void;
+  /** Reports to the other processes whether the source refuses this one. If that lasts, they take over its share. */
+  noteRefusal?(isRefused: boolean): void;
 }
+
+/** The clusters of a direction, and the cluster beside this process if that is known. */
+export interface ProcessPlacement {
+  readonly from: string;
+  readonly to: string;
+  readonly nearCluster?: string | undefined;
+}
+
+/** A refusal counts after this time, in milliseconds, so that an unload does not move the work. */
+const REFUSED_MS = 10_000;
 
 /** A process counts as dead after this many intervals without a heartbeat. */
 const SILENT_INTERVALS = 3;
@@ -30,8 +45,10 @@ const SILENT_INTERVALS = 3;
 /** The processes that replicate one topic to one remote, including this one. */
 export class Group implements PausableMembers {
   private readonly listeners = new Set<() => void>();
-  /** The number of live processes. Undefined until the state topic was read to its end. */
+  /** The number of processes that share the segments. Undefined until the state topic was read to its end. */
   private live: number | undefined;
+  standsBy = false;
+  private refusedSinceMs: number | undefined;
   paused: ReadonlySet<number | undefined> = new Set();
 
   constructor(
@@ -39,10 +56,19 @@ export class Group implements PausableMembers {
     private readonly process: string,
     private readonly clock: Clock,
     readonly leave: () => void,
+    private readonly placement?: ProcessPlacement,
   ) {}
 
   share(segments: number): number {
-    return this.live === undefined ? 0 : Math.ceil(segments / this.live);
+    return this.live === undefined || this.standsBy ? 0 : Math.ceil(segments / this.live);
+  }
+
+  noteRefusal(isRefused: boolean): void {
+    this.refusedSinceMs = isRefused ? (this.refusedSinceMs ?? this.clock.now()) : undefined;
+  }
+
+  get isRefused(): boolean {
+    return this.refusedSinceMs !== undefined && this.clock.now() - this.refusedSinceMs >= REFUSED_MS;
   }
 
   onChange(listener: () => void): () => void {
@@ -52,15 +78,30 @@ export class Group implements PausableMembers {
 
   update(members: ReadonlyMap<string, LiveMember>, paused: ReadonlySet<number | undefined>): void {
     const nowMs = this.clock.now();
-    let live = 1;
+    const others: LiveMember[] = [];
     for (const [process, member] of members) {
-      if (process !== this.process && member.groups.includes(this.name) && !isSilent(member, nowMs)) live++;
+      if (process !== this.process && member.groups.has(this.name) && !isSilent(member, nowMs)) others.push(member);
     }
+    const { live, standsBy } = this.divide(others);
     const isSame = paused.size === this.paused.size && [...paused].every((segmentId) => this.paused.has(segmentId));
-    if (live === this.live && isSame) return;
+    if (live === this.live && standsBy === this.standsBy && isSame) return;
     this.live = live;
+    this.standsBy = standsBy;
     this.paused = new Set(paused);
     for (const listener of [...this.listeners]) listener();
+  }
+
+  /** A refused process keeps its own share, because only its attempts show when the refusal has ended. */
+  private divide(others: readonly LiveMember[]): { readonly live: number; readonly standsBy: boolean } {
+    const { placement } = this;
+    // A process of an earlier release takes an even share and no more, so all others have to take theirs.
+    if (placement === undefined || others.some(({ near }) => near === undefined)) {
+      return { live: 1 + others.length, standsBy: false };
+    }
+    const own = distanceOf(placement.nearCluster, placement);
+    const able = others.filter(({ refused }) => !refused.has(this.name));
+    const distances = able.map(({ near }) => distanceOf(near ?? undefined, placement));
+    return { live: 1 + distances.filter((one) => one === own).length, standsBy: distances.some((one) => one < own) };
   }
 }
 

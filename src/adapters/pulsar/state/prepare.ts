@@ -42,7 +42,11 @@ export async function prepareState(admin: StateAdmin, options: PrepareStateOptio
     else if (result.type !== 'conflict') problems.push(`${what}: ${result.type}, ${result.reason}`);
   };
 
-  const threshold = await admin.namespacePolicy(namespace, 'compactionThreshold');
+  const [threshold, ttl, topics] = await Promise.all([
+    admin.namespacePolicy(namespace, 'compactionThreshold'),
+    admin.namespacePolicy(namespace, 'messageTTL'),
+    admin.persistentTopics(namespace),
+  ]);
   const isMissing = threshold.type === 'notFound';
   if (isMissing) await step(`namespace ${namespace}`, () => admin.createNamespace(namespace));
   if (isMissing || (threshold.type === 'ok' && !isPositive(threshold.value))) {
@@ -53,13 +57,13 @@ export async function prepareState(admin: StateAdmin, options: PrepareStateOptio
     problems.push(`compaction threshold of ${namespace}: ${threshold.type}, ${threshold.reason}`);
   }
   if (!isMissing) {
-    const ttl = await admin.namespacePolicy(namespace, 'messageTTL');
-    if (ttl.type !== 'ok') problems.push(`time to live in ${namespace}: ${ttl.type}, ${ttl.reason}`);
-    else if (isPositive(ttl.value)) {
+    // `notFound` means that another process has just created the namespace.
+    if (ttl.type !== 'ok' && ttl.type !== 'notFound') {
+      problems.push(`time to live in ${namespace}: ${ttl.type}, ${ttl.reason}`);
+    } else if (ttl.type === 'ok' && isPositive(ttl.value)) {
       await step(`no time to live in ${namespace}`, () => admin.setNamespacePolicy(namespace, 'messageTTL', 0));
     }
   }
-  const topics = await admin.persistentTopics(namespace);
   if (topics.type === 'ok' ? !topics.value.includes(topic) : topics.type === 'notFound') {
     await step(`topic ${topic}`, () => admin.createPersistent(topic));
   } else if (topics.type !== 'ok') problems.push(`topic ${topic}: ${topics.type}, ${topics.reason}`);

@@ -4,9 +4,12 @@
  * successor.
  */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../core/entry/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../../core/errors.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../../core/errors.js';
 import { formatCursor, parseCursor } from '../../../core/replication/index.js';
 import type { CursorRecord } from '../../../ports/index.js';
+
+/** The format version of all records except cursors, which have their own. Readers ignore members that they do not know. */
+const VERSION = 1;
 
 /** A topic and the remote to which it is replicated. */
 export interface StoreName {
@@ -21,6 +24,8 @@ export type RecordKey =
   /** Records that an operator has paused replication of a segment, or of the whole topic if `segmentId` is undefined. */
   | { readonly type: 'pause'; readonly store: string; readonly segmentId: number | undefined }
   | { readonly type: 'subscription'; readonly store: string; readonly subscription: string }
+  /** The progress of the continuous audit. Earlier releases ignore records of a type that they do not know. */
+  | { readonly type: 'audit'; readonly store: string }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -30,6 +35,8 @@ export interface SubscriptionRecord {
   readonly ends: ReadonlyMap<number, SourcePosition>;
   /** Number of already acknowledged messages that a failover to this cluster would redeliver. Absent if unknown. */
   readonly repeats?: number;
+  /** The evidence that the positions are safe to acknowledge, as plain JSON with its own version. */
+  readonly evidence?: unknown;
 }
 
 /** A request from one process to another, or the reply that overwrites it in the state topic. */
@@ -52,6 +59,10 @@ export interface Heartbeat {
   readonly groups: readonly string[];
   /** Milliseconds between two heartbeats. */
   readonly intervalMs: number;
+  /** The cluster beside the process; null if it is unknown. Absent if the process shares all segments evenly, wherever it runs. */
+  readonly near?: string | null;
+  /** The keys of the groups whose source has refused this process for some time. Absent if there are none. */
+  readonly refused?: readonly string[];
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -83,6 +94,10 @@ export function subscriptionKey(store: string, subscription: string): string {
   return `subscription|${store}|${quote(subscription)}`;
 }
 
+export function auditKey(store: string): string {
+  return `audit|${store}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -92,10 +107,11 @@ export function parseKey(key: string): RecordKey | undefined {
   const parts = key.split('|');
   const [type, first = '', second = '', third = '', fourth = ''] = parts;
   const store = `${first}|${second}`;
-  const count = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, call: 2 }[type ?? ''];
+  const count = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, call: 2 }[type ?? ''];
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call') return { type };
+  if (type === 'audit') return { type, store };
   if (type === 'member') return { type, process: unquote(first) };
   if (type === 'pause') return { type, store, segmentId: third === '' ? undefined : number(third, key) };
   if (type === 'subscription') return { type, store, subscription: unquote(third) };
@@ -103,12 +119,31 @@ export function parseKey(key: string): RecordKey | undefined {
   return { type: 'cursor', store, segmentId: number(third, key), session: number(fourth, key) };
 }
 
+/** The (topic, remote) pair to which a cursor or a bundle belongs, even if the rest of its key is malformed. */
+export function cursorStoreOf(key: string): string | undefined {
+  return /^(?:cursor|bundle)\|([^|]*\|[^|]*)/.exec(key)?.[1];
+}
+
+/** Returns the payload of a record. It is empty for a record that deletes its key. */
+export function formatValue(value: object | undefined): Uint8Array {
+  return new TextEncoder().encode(value === undefined ? '' : JSON.stringify({ version: VERSION, ...value }));
+}
+
+export function parseValue(payload: Uint8Array): unknown {
+  if (payload.length === 0) return undefined;
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(payload));
+  } catch {
+    return refuse(`a value of ${payload.length} bytes`, 'JSON is needed');
+  }
+}
+
 export function formatBundle({ puts, removed }: Bundle): object {
   return { puts: Object.fromEntries(Array.from(puts, ([id, record]) => [id, formatCursor(record)])), removed };
 }
 
 export function parseBundle(value: unknown): Bundle {
-  const { puts, removed } = object(value, 'a bundle');
+  const { puts, removed } = versioned(value, 'a bundle');
   const records = Object.entries(object(puts, 'puts')).map(
     ([id, put]) => [number(id, 'a put'), parseCursor(put)] as const,
   );
@@ -120,7 +155,7 @@ export function formatSubscription({ ends, ...rest }: SubscriptionRecord): objec
 }
 
 export function parseSubscription(value: unknown): SubscriptionRecord {
-  const { atMs, ends, repeats } = object(value, 'a subscription');
+  const { atMs, ends, repeats, evidence } = versioned(value, 'a subscription');
   const positions = Object.entries(object(ends, 'ends')).map(
     ([id, end]) => [number(id, 'ends'), parseSourcePosition(String(end))] as const,
   );
@@ -128,19 +163,23 @@ export function parseSubscription(value: unknown): SubscriptionRecord {
     atMs: integer(atMs, 'atMs'),
     ends: new Map(positions),
     ...(repeats === undefined ? {} : { repeats: integer(repeats, 'repeats') }),
+    ...(evidence === undefined ? {} : { evidence }),
   };
 }
 
 export function parseHeartbeat(value: unknown): Heartbeat {
-  const { groups, intervalMs } = object(value, 'a heartbeat');
-  const names = list(groups, 'groups').map((name) => {
-    return typeof name === 'string' ? name : refuse(`group ${show(name)}`, 'a name is text');
-  });
-  return { groups: names, intervalMs: integer(intervalMs, 'intervalMs') };
+  const { groups, intervalMs, near, refused } = versioned(value, 'a heartbeat');
+  const text = (name: unknown) => (typeof name === 'string' ? name : refuse(`group ${show(name)}`, 'a name is text'));
+  return {
+    groups: list(groups, 'groups').map(text),
+    intervalMs: integer(intervalMs, 'intervalMs'),
+    ...((typeof near === 'string' || near === null) && { near }),
+    ...(refused !== undefined && { refused: list(refused, 'refused').map(text) }),
+  };
 }
 
 export function parseCall(value: unknown): CallRecord {
-  const { question, answer, failure } = object(value, 'a call');
+  const { question, answer, failure } = versioned(value, 'a call');
   return {
     ...(question === undefined ? {} : { question: object(question, 'a question') }),
     ...(answer === undefined ? {} : { answer: object(answer, 'an answer') }),
@@ -173,6 +212,12 @@ function integer(value: unknown, where: string): number {
 function object(value: unknown, where: string): Readonly<Record<string, unknown>> {
   if (isRecord(value)) return value;
   return refuse(`${where} is ${show(value)}`, 'an object is needed');
+}
+
+function versioned(value: unknown, where: string): Readonly<Record<string, unknown>> {
+  const members = object(value, where);
+  checkVersion(`${where} in the state topic`, members.version, VERSION);
+  return members;
 }
 
 function list(value: unknown, where: string): readonly unknown[] {

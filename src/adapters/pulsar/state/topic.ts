@@ -6,17 +6,17 @@
 import { randomUUID } from 'node:crypto';
 import { checkInteger } from '../../../core/errors.js';
 import { getOrCreate, sharedAbortController, withSignals } from '../../../platform/index.js';
-import type { Clock, CursorStore, CursorWrite } from '../../../ports/index.js';
+import type { AuditStore, Clock, CursorStore, CursorWrite } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
 import { StateCursors } from './cursors.js';
-import { StateFold } from './fold.js';
+import { StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
-import { Group, isSilent, type PausableMembers } from './members.js';
+import { isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { Presence } from './presence.js';
 import {
+  auditKey,
   formatSubscription,
-  type Heartbeat,
-  memberKey,
   parseStoreKey,
   pauseKey,
   type StoreName,
@@ -41,28 +41,18 @@ export interface StateTopicOptions {
 
 const DEFAULT_HEARTBEAT_MS = 5_000;
 const DEFAULT_TIMEOUT_MS = 20_000;
-/**
- * The shortest time between two heartbeats when the process starts or stops replicating topics, in milliseconds. Otherwise, a
- * process that starts 1,000 topics would write 1,000 heartbeats.
- */
-const GATHER_MS = 100;
 
 /** A client for the state topic, which stores cursors and heartbeats. It connects on demand; calls reject if that fails. */
 export class StateTopic {
   /** The name of this process. No other process that uses the state topic has the same one. */
   readonly process: string;
   private readonly clock: Clock;
-  private readonly heartbeatMs: number;
   private readonly log: StateLog<CursorWrite>;
   private readonly fold: StateFold;
   private readonly calls: StateCalls;
   private readonly stores = new Map<string, StateCursors>();
-  private readonly groups = new Map<string, Group>();
+  private readonly presence: Presence;
   private readonly closing = sharedAbortController();
-  private beating: Promise<void> | undefined;
-  private willBeat = false;
-  private beatAtMs = Number.NEGATIVE_INFINITY;
-  private isLoaded = false;
 
   /** Throws `invalidArgument` if `heartbeatMs` is out of its range. */
   constructor({ client, topic, clock, ...options }: StateTopicOptions) {
@@ -70,7 +60,6 @@ export class StateTopic {
     checkInteger('heartbeatMs', heartbeatMs, 100, 60_000);
     this.process = process;
     this.clock = clock;
-    this.heartbeatMs = heartbeatMs;
     this.calls = new StateCalls(
       {
         append: (key, value) => this.log.append(key, value),
@@ -78,8 +67,14 @@ export class StateTopic {
       },
       clock,
     );
-    this.fold = new StateFold(clock, () => this.update(), this.calls);
-    this.log = new StateLog({ client, topic, process, clock, timeoutMs }, this.fold);
+    this.fold = new StateFold(clock, () => this.presence.updateGroups(), this.calls);
+    this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
+    const onBeat = () => {
+      this.calls.answerAll();
+      this.calls.sweep();
+    };
+    const { log, fold } = this;
+    this.presence = new Presence({ process, heartbeatMs, clock, log, fold, closing: this.closing.signal, onBeat });
   }
 
   /** True while this process receives the records of the state topic. */
@@ -95,19 +90,18 @@ export class StateTopic {
     });
   }
 
-  /** Tells the other processes that this one replicates a topic to a remote. All of them share the segments. */
-  join(name: StoreName): PausableMembers {
+  /** Returns the store for the progress of the continuous audit of one topic and remote. */
+  audit(name: StoreName): AuditStore {
     const key = storeKey(name);
-    let group = this.groups.get(key);
-    if (group === undefined) {
-      group = new Group(key, this.process, this.clock, () => {
-        // Write a heartbeat that no longer contains this topic, so that the other processes take over its segments soon.
-        if (this.groups.delete(key)) this.beatSoon();
-      });
-      this.groups.set(key, group);
-      this.follow();
-    }
-    return group;
+    return {
+      load: () => this.log.sync().then(() => this.fold.store(key).audit),
+      save: async (progress) => void (await this.log.append(auditKey(key), progress)),
+    };
+  }
+
+  /** Tells the other processes that this one replicates a topic to a remote. The nearest to the source share the segments. */
+  join(name: StoreName, placement?: ProcessPlacement): PausableMembers {
+    return this.presence.join(storeKey(name), placement);
   }
 
   /** Returns the names of the live processes, optionally only those that replicate the given topic to the given remote. */
@@ -116,7 +110,7 @@ export class StateTopic {
     const nowMs = this.clock.now();
     const live = [...this.fold.members].filter(([, member]) => !isSilent(member, nowMs));
     return live
-      .filter(([, { groups }]) => name === undefined || groups.includes(storeKey(name)))
+      .filter(([, { groups }]) => name === undefined || groups.has(storeKey(name)))
       .map(([process]) => process);
   }
 
@@ -124,6 +118,35 @@ export class StateTopic {
   async storeNames(): Promise<readonly StoreName[]> {
     await this.log.sync();
     return this.fold.storeKeys().map(parseStoreKey);
+  }
+
+  /** Returns the (topic, remote) pairs that have records, or that a live process replicates. */
+  async directions(): Promise<readonly StoreName[]> {
+    await this.log.sync();
+    const nowMs = this.clock.now();
+    const joined = [...this.fold.members.values()].flatMap((one) => (isSilent(one, nowMs) ? [] : [...one.groups]));
+    return Array.from(new Set([...this.fold.storeKeys(), ...joined]), parseStoreKey);
+  }
+
+  /** Returns the records that this process cannot read, for example because a later version of isthmus wrote them. */
+  async unreadable(): Promise<readonly UnreadableRecord[]> {
+    await this.log.sync();
+    return this.fold.unreadable();
+  }
+
+  /** @internal Returns, without a request, the unreadable records, and the stores with cursors that no live process uses. */
+  known(): { readonly unreadable: readonly UnreadableRecord[]; readonly unattended: readonly StoreName[] } {
+    const nowMs = this.clock.now();
+    const live = [...this.fold.members.values()].filter((member) => !isSilent(member, nowMs));
+    const isUsed = (key: string) => live.some(({ groups }) => groups.has(key));
+    const keys = this.fold.storeKeys().filter((key) => !isUsed(key) && this.fold.store(key).hasCursors);
+    return { unreadable: this.fold.unreadable(), unattended: keys.map(parseStoreKey) };
+  }
+
+  /** Deletes the records of a topic and remote that this process cannot read. Their progress is lost, so messages may repeat. */
+  async deleteUnreadable(name: StoreName): Promise<void> {
+    const own = (await this.unreadable()).filter((one) => one.name && storeKey(one.name) === storeKey(name));
+    await Promise.all(own.map(({ key }) => this.log.append(key, undefined)));
   }
 
   /** Returns the ids of the paused segments of a topic. If the whole topic is paused, the set contains `undefined`. */
@@ -172,7 +195,7 @@ export class StateTopic {
   /** Answers requests from other processes until the returned function is called. */
   answer(answerer: Answerer): () => void {
     const end = this.calls.answer(answerer);
-    this.follow();
+    this.presence.start();
     return end;
   }
 
@@ -184,69 +207,16 @@ export class StateTopic {
       .map(([process, { heardMs }]) => ({ process, lastSeenMsAgo: nowMs - heardMs }));
   }
 
+  /** @internal Returns, without a request, the clusters beside which live processes say that they run. */
+  nearClusters(): readonly string[] {
+    const nowMs = this.clock.now();
+    return [...this.fold.members.values()].flatMap((member) => (isSilent(member, nowMs) ? [] : (member.near ?? [])));
+  }
+
   /** Disconnects this process. Deletes its heartbeat first, so that the other processes notice its end immediately. */
   async close(): Promise<void> {
     this.closing.abort();
-    await this.beating;
-    if (this.log.isFollowing) {
-      // Wait for any heartbeat in flight before deleting our heartbeat record. Otherwise, it could recreate the record.
-      const synced = this.log.sync();
-      await synced.then(() => this.log.append(memberKey(this.process), undefined)).catch(() => undefined);
-    }
+    await this.presence.end();
     await this.log.close();
-  }
-
-  private follow(): void {
-    this.beatSoon();
-    this.beating ??= this.keepBeating();
-  }
-
-  private beatSoon(): void {
-    if (this.willBeat) return;
-    this.willBeat = true;
-    const waitMs = Math.max(0, this.beatAtMs + GATHER_MS - this.clock.now());
-    const beat = () => {
-      this.willBeat = false;
-      return this.beat();
-    };
-    void this.clock
-      .sleep(waitMs, this.closing.signal)
-      .then(beat)
-      .catch(() => undefined);
-  }
-
-  private async keepBeating(): Promise<void> {
-    const { signal } = this.closing;
-    while (!signal.aborted) {
-      await this.clock.sleep(this.heartbeatMs, signal).catch(() => undefined);
-      // Ignore a failed heartbeat. If the state topic cannot be reached, the next read or write of a cursor reports it.
-      if (!signal.aborted) await this.beat().catch(() => undefined);
-    }
-  }
-
-  private async beat(): Promise<void> {
-    this.beatAtMs = this.clock.now();
-    const heartbeat: Heartbeat = { groups: [...this.groups.keys()], intervalMs: this.heartbeatMs };
-    await this.log.append(memberKey(this.process), heartbeat);
-    this.isLoaded = true;
-    this.update();
-    this.bury();
-    this.calls.answerAll();
-    this.calls.sweep();
-  }
-
-  /** Updates the number of live processes. Does nothing while disconnected, because no heartbeats are received then. */
-  private update(): void {
-    if (!this.isLoaded || !this.log.isFollowing) return;
-    for (const [key, group] of this.groups) group.update(this.fold.members, this.fold.store(key).paused);
-  }
-
-  /** Deletes the heartbeats of dead processes. A process that was only slow writes a new one. */
-  private bury(): void {
-    const nowMs = this.clock.now();
-    for (const [process, member] of this.fold.members) {
-      if (process === this.process || !isSilent(member, nowMs)) continue;
-      void this.log.append(memberKey(process), undefined).catch(() => undefined);
-    }
   }
 }

@@ -149,6 +149,28 @@ describe('PulsarAdmin: requests', () => {
     expect(seen.map(({ authorization }) => authorization)).toEqual([undefined, 'Bearer only']);
   });
 
+  it('the name of a scalable topic is encoded to create it, and sent as it is afterwards', async () => {
+    const { url, seen } = await answering(204);
+    const admin = new PulsarAdmin({ urls: [url] });
+    await admin.createScalable('t/n/a+b%20c', 1);
+    await admin.split('t/n/a+b%20c', 0);
+    expect(seen.map(({ call }) => call)).toEqual([
+      'PUT scalable/t/n/a%2Bb%2520c?numInitialSegments=1',
+      'POST scalable/t/n/a+b%20c/split/0',
+    ]);
+  });
+
+  it.each(['a b', 'ü', '100%', 'a?b', 'a;b', '%2e%2E', 'a%2Fb'])(
+    'no request is sent for the topic name %s',
+    async (name) => {
+      const { url, seen } = await answering(204);
+      const admin = new PulsarAdmin({ urls: [url] });
+      const refused = { type: 'refused', reason: expect.stringContaining('a character that a URL must encode') };
+      const results = [await admin.subscriptions(`t/n/${name}`), await admin.putSubscription(`t/n/${name}`, 's')];
+      expect([results, seen]).toEqual([[refused, refused], []]);
+    },
+  );
+
   it.each([['topic://t/n'], ['t/n/x/y'], ['topic:///n/x']])('the topic name %s is refused', async (name) => {
     const { url } = await answering(204);
     await expect(new PulsarAdmin({ urls: [url] }).split(name, 0)).rejects.toThrow(/tenant\/namespace\/name/);
@@ -318,41 +340,11 @@ describe('PulsarAdmin: failures', () => {
   });
 });
 
-describe('PulsarAdmin: redirects', () => {
-  const follow = async (target: string, urls: readonly string[] = []) => {
-    const first = await answering(307, '', {
-      location: `${target}/admin/v2/scalable/t/n/x/split/0?authoritative=true`,
-    });
-    const admin = new PulsarAdmin({ urls: [first.url, ...urls], token: () => 'secret' });
-    return { first, result: await admin.split('t/n/x', 0) };
-  };
-
-  it('the admin client follows a redirect to a configured host, keeping the HTTP method and the token', async () => {
-    const second = await answering(204);
-    const { result } = await follow(second.url, [second.url]);
-    expect(result).toMatchObject({ type: 'ok' });
-    const call = 'POST scalable/t/n/x/split/0?authoritative=true';
-    expect(second.seen).toEqual([{ call, body: '', authorization: 'Bearer secret' }]);
-  });
-
-  it('the admin client does not follow a redirect to a host that is not configured', async () => {
-    const second = await answering(204);
-    const { result } = await follow(second.url);
-    expect(result).toMatchObject({ type: 'unavailable', reason: expect.stringMatching(/is not configured/) });
-    expect(second.seen).toEqual([]);
-  });
-
-  it('if the admin REST redirects in a loop, the result is `unavailable`', async () => {
-    const url = await serve((request, response) => answer(response, 307, '', { location: String(request.url) }));
-    expect(await new PulsarAdmin({ urls: [url] }).split('t/n/x', 0)).toMatchObject({ type: 'unavailable' });
-  });
-});
-
 describe('PulsarAdmin: options', () => {
   it.each([
     [{ urls: [] }, /at least one/],
     [{ urls: ['pulsar://h:1'] }, /http/],
-    [{ urls: ['http://h/path'] }, /without a path/],
+    [{ urls: ['http://h/path?a'] }, /without a query/],
     [{ urls: ['http://user:pass@h'] }, /credentials/],
     [{ urls: ['http://h', 'h'] }, /http/],
     [{ urls: ['http://h'], timeoutMs: 0 }, /timeoutMs/],

@@ -273,6 +273,7 @@ describe('pulsarTopicAdmin: creating calls', () => {
     expect(await adminOf([url]).create(topic, { type: 'createPlain' }, signal, attributes)).toEqual({
       type: 'incomplete',
       reason: 'subscription jobs: not allowed; retention: not allowed',
+      missing: { properties: {}, policies: { retention: attributes.policies.retention }, subscriptions: { jobs: '' } },
     });
     const earliest = '{"ledgerId":-1,"entryId":-1,"partitionIndex":-1}';
     expect(calls).toEqual([
@@ -284,4 +285,15 @@ describe('pulsarTopicAdmin: creating calls', () => {
       'PUT persistent/t/n/x/properties {"owner":"team"}',
     ]);
   });
+
+  it.each([409, 500])(
+    'a subscription is requested again if status %i says that the controller is moving',
+    async (status) => {
+      const statuses = [status, status];
+      const { url, calls } = await answering(() => statuses.shift() ?? 204, reason('This broker is not the leader'));
+      const attributes = { properties: {}, policies: {}, subscriptions: { app: 'STREAM' } };
+      expect(await adminOf([url]).addAttributes?.(topic, 'scalable', attributes, signal)).toEqual({ type: 'done' });
+      expect(calls).toEqual(Array(3).fill('PUT scalable/t/n/x/subscriptions/app?type=STREAM'));
+    },
+  );
 });

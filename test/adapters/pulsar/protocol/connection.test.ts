@@ -251,6 +251,7 @@ describe('client options', () => {
     [{ serviceUrls: ['pulsar://a', 'pulsar+ssl://a'] }, /all must have the same scheme/],
     [{ serviceUrls: ['http://a:6650'] }, /^service URL "http:\/\/a:6650": expected pulsar:/],
     [{ serviceUrls: ['pulsar://a:6650/x'] }, /without a path/],
+    [{ serviceUrls: ['pulsar://a:6650,b:0/'] }, /^service URL "pulsar:\/\/b:0\/"/],
     [{ serviceUrls: ['pulsar://a:0'] }, /without a path/],
     [{ keepAliveMs: 30_001 }, /^keepAliveMs is 30001: must be an integer of 1\.\.30000$/],
     [{ connectTimeoutMs: 0 }, /^connectTimeoutMs is 0/],

@@ -28,11 +28,18 @@ function read(command: Parameters<typeof encodeCommand>[0]) {
 
 it('the optimised SEND encoder produces the same bytes as the generic protobuf encoder', () => {
   fc.assert(
-    fc.property(id, id, fc.integer({ min: 1, max: 2 ** 31 - 1 }), (producerId, sequenceId, numMessages) => {
-      const target = new Uint8Array(2 + MAX_SEND_BYTES);
-      const end = writeSend(target, 2, producerId, sequenceId, numMessages);
-      expect(target.subarray(2, end)).toEqual(encodeCommand({ send: { producerId, sequenceId, numMessages } }));
-    }),
+    fc.property(
+      id,
+      id,
+      fc.integer({ min: 1, max: 2 ** 31 - 1 }),
+      fc.boolean(),
+      (producerId, sequenceId, numMessages, isMarker) => {
+        const target = new Uint8Array(2 + MAX_SEND_BYTES);
+        const end = writeSend(target, 2, producerId, sequenceId, numMessages, isMarker);
+        const send = { producerId, sequenceId, numMessages, marker: isMarker || undefined };
+        expect(target.subarray(2, end)).toEqual(encodeCommand({ send }));
+      },
+    ),
   );
 });
 

@@ -216,7 +216,7 @@ describe('Producer: sending', () => {
 
   it('`send` returns false while the connection has too many bytes in flight', async () => {
     const broker = await scriptedBroker({ send: nothing });
-    const client = clientOf(broker.url, { maxInFlightBytes: 100 });
+    const client = clientOf(broker.url, { maxInFlightBytes: 100, connectionsPerBroker: 1 });
     const a = await opened(client);
     const b = await opened(client);
     expect(a.producer.send(0n, 1, entry('12345', 55))).toBe(true);

@@ -29,7 +29,7 @@ final class Consumers {
     /** Longer values are shown only as a hash. */
     private static final int SHOWN_BYTES = 256;
 
-    /** The common part of both kinds of consumers. */
+    /** The common part of all kinds of consumers. */
     interface Reader extends AutoCloseable {
         /** Returns null if no message arrives in time. */
         Message<Object> receive(Duration limit) throws Exception;
@@ -53,7 +53,11 @@ final class Consumers {
     void register(Map<String, Main.Command> commands) {
         commands.put("consumer", args -> {
             PulsarClient client = clients.get(args).v5;
-            Reader reader = args.text("kind").equals("stream") ? stream(client, args) : queue(client, args);
+            Reader reader = switch (args.text("kind")) {
+                case "stream" -> stream(client, args);
+                case "checkpoint" -> checkpoint(client, args);
+                default -> queue(client, args);
+            };
             consumers.add(args.text("consumer"), new Open(reader, args.text("client")));
             return null;
         });
@@ -84,6 +88,28 @@ final class Consumers {
             public void acknowledge(MessageId id) {
                 consumer.acknowledgeCumulative(id);
             }
+
+            @Override
+            public void close() throws Exception {
+                consumer.close();
+            }
+        };
+    }
+
+    private static Reader checkpoint(PulsarClient client, Args args) throws Exception {
+        var builder = client.newCheckpointConsumer(Shapes.schema("bytes")).topic(args.text("topic"));
+        if (!args.text("subscription").isEmpty()) {
+            builder.consumerGroup(args.text("subscription"));
+        }
+        var consumer = builder.create();
+        return new Reader() {
+            @Override
+            public Message<Object> receive(Duration limit) throws Exception {
+                return consumer.receive(limit);
+            }
+
+            @Override
+            public void acknowledge(MessageId id) {}
 
             @Override
             public void close() throws Exception {

@@ -44,7 +44,8 @@ final class Generator {
          * that segment connects. The application then has to send the message again.
          */
         boolean isGivenUp() {
-            return error != null && String.valueOf(error).contains("producer has been closed");
+            String text = String.valueOf(error);
+            return text.contains("producer has been closed") || text.contains("Topic was already terminated");
         }
     }
 

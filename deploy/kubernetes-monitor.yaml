@@ -1,0 +1,10 @@
+# Lets the Prometheus Operator scrape the pods of kubernetes.yaml. Apply it only where that operator is installed.
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: { name: isthmus }
+spec:
+  # The value of this label is the name of the job, which the alerts and the dashboard expect.
+  jobLabel: app
+  selector: { matchLabels: { app: isthmus } }
+  # The metrics have the label namespace, that of the topic.
+  podMetricsEndpoints: [{ port: http, honorLabels: true }]

@@ -1,0 +1,32 @@
+/** The storage of one cluster in an SQLite file. It is all that this broker has to write itself. */
+import Database from 'better-sqlite3';
+import type { BrokerStorage, LogEntry } from 'isthmus';
+
+export function sqliteStorage(file: string, db = new Database(file)): BrokerStorage {
+  db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
+    CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, value TEXT);
+    CREATE TABLE IF NOT EXISTS logs (log TEXT, "index" INTEGER, bytes BLOB, PRIMARY KEY (log, "index"))`);
+  const select = db.prepare<[string], string>('SELECT value FROM records WHERE key = ?').pluck();
+  const put = db.prepare('INSERT OR REPLACE INTO records VALUES (?, ?)');
+  const remove = db.prepare('DELETE FROM records WHERE key = ?');
+  const append = db.prepare('INSERT INTO logs VALUES (?, ?, ?)');
+  const trim = db.prepare('DELETE FROM logs WHERE log = ? AND "index" < ?');
+  const read = db.prepare<[string, number, number], LogEntry>(
+    'SELECT "index", bytes FROM logs WHERE log = ? AND "index" >= ? ORDER BY "index" LIMIT ?',
+  );
+  return {
+    get: async (keys) => keys.map((key) => select.get(key)),
+    read: async (log, from, { maxEntries }) => read.all(log, from, maxEntries),
+    update: async (keys, decide) => {
+      const transaction = db.transaction(() => {
+        const { puts, deletes, appends, trims } = decide(keys.map((key) => select.get(key)));
+        for (const { key, value } of puts) put.run(key, value);
+        for (const key of deletes) remove.run(key);
+        for (const { log, index, bytes } of appends) append.run(log, index, bytes);
+        for (const { log, before } of trims) trim.run(log, before);
+      });
+      // An immediate transaction locks the whole file before its first read.
+      transaction.immediate();
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/** An isthmus process beside a cluster. It reaches the other clusters through links, and logs with traces to a file. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../pulsar/ports.js';
+import { configOf, type RunCluster, TOPIC } from './clusters.js';
+import { Link } from './link.js';
+
+const ROUTES = new URL('routes.mjs', import.meta.url).href;
+/** The end of the name of the configuration for the previous release, which refuses the settings that it does not know. */
+const PREVIOUS_CONFIG = '.previous.json';
+const ONE_WAY_MS = 40;
+/** A process gets this long to end after SIGTERM, as under Kubernetes. */
+const STOP_MS = 30_000;
+
+export class IsthmusProcess {
+  /** Describes each end of the process that the run did not cause. */
+  readonly crashes: string[] = [];
+  private child: ChildProcess | undefined;
+  private isClosed = false;
+
+  private constructor(
+    readonly name: string,
+    private readonly folder: string,
+    private readonly port: number,
+    private readonly links: ReadonlyMap<string, Link>,
+    private readonly routes: Readonly<Record<number, number>>,
+  ) {}
+
+  static async prepare(
+    name: string,
+    clusters: readonly RunCluster[],
+    folder: string,
+    near: boolean,
+  ): Promise<IsthmusProcess> {
+    const links = new Map<string, Link>();
+    const routes: Record<number, number> = {};
+    for (const cluster of clusters.filter((one) => one.name !== name)) {
+      const link = new Link(ONE_WAY_MS);
+      links.set(cluster.name, link);
+      for (const port of cluster.ports) routes[port] = await link.relayTo(port);
+    }
+    const { port } = await freePorts('port');
+    const config = { ...configOf(clusters), name: `beside-${name}`, http: { port } };
+    const write = (end: string, settings: object) =>
+      writeFileSync(join(folder, `process-${name}${end}`), JSON.stringify(settings, undefined, 2));
+    write('.json', { ...config, ...(near && { nearCluster: name }) });
+    write(PREVIOUS_CONFIG, config);
+    const prepared = new IsthmusProcess(name, folder, port, links, routes);
+    process.setMaxListeners(0).once('exit', () => prepared.child?.kill('SIGKILL'));
+    return prepared;
+  }
+
+  linkTo(cluster: string): Link {
+    const link = this.links.get(cluster);
+    if (link === undefined) throw new Error(`the process beside ${this.name} has no link to ${cluster}`);
+    return link;
+  }
+
+  /** Starts `program`, and starts it again if it ends by itself, as a service manager would. */
+  start(program: string, isPrevious = false): void {
+    if (this.isClosed) return;
+    const file = join(this.folder, `process-${this.name}`);
+    const log = openSync(`${file}.log`, 'a');
+    const args = [
+      '--trace-warnings',
+      '--import',
+      ROUTES,
+      program,
+      'run',
+      '--config',
+      `${file}${isPrevious ? PREVIOUS_CONFIG : '.json'}`,
+      '--log',
+      'json',
+      '--trace',
+      TOPIC,
+    ];
+    const env = { ...process.env, CHAOS_ROUTES: JSON.stringify(this.routes) };
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', log, log] });
+    closeSync(log);
+    this.child = child;
+    child.once('exit', async (code, signal) => {
+      if (this.child !== child) return;
+      this.crashes.push(`the process beside ${this.name} ended with ${code ?? signal} at ${new Date().toISOString()}`);
+      await sleep(1_000);
+      if (this.child === child) this.start(program, isPrevious);
+    });
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.child?.kill(signal);
+  }
+
+  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    const { child } = this;
+    this.child = undefined;
+    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
+    const limit = setTimeout(() => child.kill('SIGKILL'), STOP_MS);
+    child.kill(signal);
+    await once(child, 'exit');
+    clearTimeout(limit);
+  }
+
+  /** Returns a page of the process, such as `status.json`, or undefined if the process does not answer. */
+  async get(path: string): Promise<string | undefined> {
+    try {
+      const response = await fetch(`http://127.0.0.1:${this.port}/${path}`, { signal: AbortSignal.timeout(20_000) });
+      const text = await response.text();
+      return response.ok ? text : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.end('SIGKILL');
+    for (const link of this.links.values()) link.close();
+  }
+}

@@ -1,0 +1,42 @@
+/** `npm run chaos`: random faults on three real Pulsar clusters, judged by Pulsar's own clients. See docs/fault-runs.md. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { javaTools } from '../pulsar/java.js';
+import { programOf } from '../releases.js';
+import { HELP, type Options, parseOptions } from './options.js';
+import { buildProgram } from './program.js';
+import { runFaults } from './run.js';
+
+const PREVIOUS_RELEASE = 'a25858d3';
+
+async function main(args: readonly string[]): Promise<number> {
+  if (args.includes('--help')) {
+    console.log(HELP);
+    return 0;
+  }
+  let options: Options;
+  try {
+    options = parseOptions(args);
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${HELP}`);
+    return 2;
+  }
+  const programFolder = mkdtempSync(join(tmpdir(), 'isthmus-chaos-'));
+  process.once('exit', () => rmSync(programFolder, { recursive: true, force: true }));
+  const [tools, current, previous] = await Promise.all([
+    javaTools(),
+    buildProgram(programFolder, options.defects),
+    options.kinds.includes('previousRelease') ? programOf(PREVIOUS_RELEASE) : undefined,
+  ]);
+  mkdirSync(options.out, { recursive: true });
+  const runs = options.seeds.map((seed) => {
+    const folder = mkdtempSync(resolve(options.out, `seed-${seed}-`));
+    return runFaults({ ...options, seed, folder }, tools, { current, previous });
+  });
+  return (await Promise.all(runs)).every((hasPassed) => hasPassed) ? 0 : 1;
+}
+
+// Exit handlers end the child processes, and they do not run if a signal ends this process.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+process.exit(await main(process.argv.slice(2)));

@@ -1,0 +1,41 @@
+/** Puts the examples of a release into a project in which today's package is installed. */
+import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { checkOut, type Release } from '../releases.js';
+
+const MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
+
+/** The packages that the examples use beside isthmus. */
+const PACKAGES = [
+  '@types/node',
+  '@types/better-sqlite3',
+  '@opentelemetry/api',
+  'fast-check',
+  'lmdb',
+  'tsx',
+  'hyparquet',
+  'hyparquet-compressors',
+  'vega-datasets',
+];
+
+/** Examples that are not programs of a user: they import scripts, tests or build tools of the repository. */
+const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
+  '7aaa885': ['pulsar-replicator/demo.ts'],
+  a25858d3: ['pulsar-demo', 'playground'],
+};
+
+/** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */
+export async function addExamples(release: Release, project: string): Promise<string> {
+  for (const name of PACKAGES) {
+    const link = join(project, 'node_modules', name);
+    mkdirSync(dirname(link), { recursive: true });
+    if (!existsSync(link)) symlinkSync(join(MODULES, name), link, 'junction');
+  }
+  const folder = join(project, release);
+  await checkOut(release, folder, 'examples', 'README.md');
+  for (const path of LEFT_OUT[release]) rmSync(join(folder, 'examples', path), { recursive: true });
+  // The examples read their data from `../../node_modules`.
+  symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  return folder;
+}

@@ -1,0 +1,101 @@
+/** One HTTP request to one host of the admin REST, with the credentials of its call. */
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { messageOf } from '../../../core/errors.js';
+import { callHost } from '../../../platform/index.js';
+import type { AdminCall, AdminOptions } from './types.js';
+
+export interface Answer {
+  readonly status: number;
+  readonly location: string | undefined;
+  readonly text: string;
+}
+
+export interface Attempt {
+  /** Aborts when the time limit of the call has passed. */
+  readonly limit: AbortSignal;
+  /** If true, the request gets a new connection, which a load balancer may pass to another broker. */
+  readonly isFresh?: boolean;
+  /** The time limit for connecting, in milliseconds. Default: only `limit` applies. */
+  readonly connectMs?: number;
+}
+
+/** No connection was established, so the request has had no effect. */
+export class NotConnected extends Error {}
+
+const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+
+export async function exchange(options: AdminOptions, url: URL, call: AdminCall, attempt: Attempt): Promise<Answer> {
+  const { token, layoutToken = token, certificate } = options;
+  const provider = call.as === 'layout' ? layoutToken : token;
+  const bearer = await provider?.();
+  const headers: Record<string, string> = { accept: 'application/json' };
+  if (bearer !== undefined) headers.authorization = `Bearer ${bearer.trim()}`;
+  // Tell the broker to take the role of this client from the token. Otherwise, it may take the role from the certificate.
+  if (bearer !== undefined && certificate !== undefined) headers['x-pulsar-auth-method-name'] = 'token';
+  if (call.body !== undefined) headers['content-type'] = 'application/json';
+  const answer = await send(options, url, call, attempt, headers);
+  // Brokers also answer 401 if a valid token lacks a permission. Only that answer has the field `reason`.
+  if (bearer !== undefined && answer.status === 401 && !answer.text.includes('"reason"')) {
+    callHost('onRefused', () => provider?.onRefused?.(bearer));
+  }
+  return answer;
+}
+
+function send(
+  options: AdminOptions,
+  url: URL,
+  call: AdminCall,
+  attempt: Attempt,
+  headers: Readonly<Record<string, string>>,
+): Promise<Answer> {
+  const { method, body, signal, isOnce } = call;
+  const { limit, isFresh = isOnce, connectMs } = attempt;
+  const { ca, certificate } = options;
+  const isTls = url.protocol === 'https:';
+  return new Promise((resolve, reject) => {
+    const own = isFresh ? { agent: false } : {};
+    const tls = { ...(ca === undefined ? {} : { ca: typeof ca === 'string' ? ca : ca() }), ...certificate?.() };
+    const request = (isTls ? httpsRequest : httpRequest)(url, { method, headers, ...own, ...tls }, (response) => {
+      readAnswer(response).then(resolve, reject);
+    });
+    let isConnected = false;
+    const onSlow = () => isConnected || request.destroy(new Error(`no connection within ${connectMs} ms`));
+    const connectTimer = connectMs === undefined ? undefined : setTimeout(onSlow, connectMs);
+    request.once('socket', (socket) => {
+      isConnected = request.reusedSocket || !socket.connecting;
+      if (isConnected) return;
+      socket.once(isTls ? 'secureConnect' : 'connect', () => {
+        isConnected = true;
+      });
+    });
+    const abort = () => request.destroy(new Error(signal?.aborted ? 'aborted' : 'no answer in time'));
+    for (const one of [limit, signal]) {
+      if (one?.aborted) abort();
+      else one?.addEventListener('abort', abort, { once: true });
+    }
+    request.on('close', () => {
+      clearTimeout(connectTimer);
+      for (const one of [limit, signal]) one?.removeEventListener('abort', abort);
+    });
+    request.on('error', (error: NodeJS.ErrnoException) => {
+      if (limit.aborted || signal?.aborted) reject(error);
+      // Retry if the server had already closed this keep-alive connection: the request never reached the server.
+      else if (request.reusedSocket && error.code === 'ECONNRESET') resolve(send(options, url, call, attempt, headers));
+      else reject(isConnected ? error : new NotConnected(messageOf(error)));
+    });
+    request.end(body === undefined ? undefined : JSON.stringify(body));
+  });
+}
+
+async function readAnswer(response: IncomingMessage): Promise<Answer> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of response as AsyncIterable<Buffer>) {
+    bytes += piece.length;
+    if (bytes > MAX_ANSWER_BYTES) throw new Error(`an answer of more than ${MAX_ANSWER_BYTES} bytes`);
+    pieces.push(piece);
+  }
+  const { statusCode: status = 0, headers } = response;
+  return { status, location: headers.location, text: Buffer.concat(pieces).toString('utf8') };
+}

@@ -1,0 +1,56 @@
+/** The options, calls and results of the client for the admin REST. */
+import type { TokenProvider } from '../protocol/index.js';
+
+export interface AdminOptions {
+  /**
+   * The URLs of the admin REST, which are tried in turn: `http://host[:port]` or `https://host[:port]`. A path is the prefix
+   * under which an ingress offers the API. One URL can name several hosts: `http://a:8080,b:8080`. Each is a
+   * broker, a load balancer or a proxy. Redirects are followed to the brokers of the same cluster, and never from TLS to plain HTTP.
+   */
+  readonly urls: readonly string[];
+  /** Returns the trusted CA certificates in PEM, which replace Node's defaults. Called for each request. */
+  readonly ca?: string | (() => string);
+  /** Returns the certificate of this client and its private key, in PEM. Called for each request. */
+  readonly certificate?: () => { readonly cert: string; readonly key: string };
+  /** Returns a token of a role that may produce and consume. Called for each request. */
+  readonly token?: TokenProvider;
+  /** Returns a tenant admin's token, used for layout changes and policies. If omitted, the option `token` is used instead. */
+  readonly layoutToken?: TokenProvider;
+  /** Time limit of one request with its redirects, in milliseconds; default 20,000. */
+  readonly timeoutMs?: number;
+}
+
+export interface AdminFailure {
+  /**
+   * Why the call has failed:
+   * - `notFound`: the topic, segment or subscription does not exist.
+   * - `conflict`: it exists already, or something else has its name.
+   * - `refused`: the broker refuses the call for another reason.
+   * - `unauthorized`: the credentials do not allow the call.
+   * - `unavailable`: no final answer arrived, or the broker is unavailable; the call may have taken effect.
+   */
+  readonly type: 'notFound' | 'conflict' | 'refused' | 'unauthorized' | 'unavailable';
+  readonly reason: string;
+}
+
+export type AdminResult<T> = { readonly type: 'ok'; readonly value: T } | AdminFailure;
+
+export interface AdminCall {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  /** The path after `/admin/v2/`, with its query. */
+  readonly path: string;
+  /** The body of the request, which is sent as JSON. */
+  readonly body?: unknown;
+  readonly as?: 'data' | 'layout';
+  /**
+   * True for a request that is not idempotent: it is sent once, over a new connection. Other requests are retried after a stale
+   * keep-alive connection, and fail over to the next URL if no response arrives.
+   */
+  readonly isOnce?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+export type AdminAnswer =
+  | { readonly type: 'answered'; readonly status: number; readonly text: string }
+  /** The request got no final response, so it may or may not have taken effect. `isLate` is true if it timed out. */
+  | { readonly type: 'unanswered'; readonly reason: string; readonly isLate: boolean };

@@ -1,0 +1,107 @@
+/** Reads and appends to the segments of a topic, for a comparison with another cluster. */
+import { randomUUID } from 'node:crypto';
+import type { SourcePosition } from '../../../core/entry/index.js';
+import { isRecord } from '../../../core/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
+import { systemClock } from '../../../platform/index.js';
+import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
+import { storeOf } from '../direction-names.js';
+import { reasonOf } from '../protocol/index.js';
+import { addEntry } from '../remote/index.js';
+import { readBack } from '../remote/read-back.js';
+import { segmentTopic } from '../remote/segment-topics.js';
+import { schemaTranslator } from '../schema.js';
+import { lastPositionOf } from '../source/feed.js';
+import { boundAt, FIRST } from '../source/positions.js';
+import type { PulsarConnection } from './connection.js';
+import { namesOf } from './names.js';
+
+/** Safety margin below the broker's maximum message size. Brokers may never store an entry that is just below the maximum. */
+const RESERVE_BYTES = 1_024;
+/** The comparison reports a stalled read itself. */
+const NO_REPORTS = { onWaiting: () => undefined, waitingAfterMs: 60_000 };
+
+export interface AuditOptions {
+  /** The name of the topic, `tenant/namespace/name`. */
+  readonly topic: string;
+  /** Name prefix of the readers and producers. */
+  readonly name: string;
+}
+
+type End = Pick<PulsarConnection, 'name' | 'client' | 'admin' | 'state' | 'brokerName'>;
+
+/** Returns the ports for one comparison of a direction. */
+export async function auditPorts(from: End, to: End, options: AuditOptions): Promise<AuditPorts> {
+  const store = storeOf(options.topic, from.name, to.name);
+  return {
+    source: auditedTopic(from, options),
+    destination: auditedTopic(to, options),
+    cursors: to.state.cursors(store),
+    store: to.state.audit(store),
+    toNames: await namesOf(to, from),
+  };
+}
+
+export function repairPorts(from: End, to: End, { topic, name }: AuditOptions): RepairPorts {
+  const { client } = to;
+  const anySegment = async () => segmentTopic(topic, (await layoutOf(to, topic)).active[0] as Segment);
+  return {
+    schemas: schemaTranslator({ client: from.client, topic: `topic://${topic}` }, { client, topic: anySegment }),
+    append: (segment, send) => addEntry({ client, topic, segment, name, ...NO_REPORTS }, send),
+    async maxEntryBytes() {
+      const limit = await client.maxMessageBytes();
+      if (limit.type !== 'answered') throw new Error(`${to.name} does not answer`);
+      return limit.bytes - RESERVE_BYTES;
+    },
+  };
+}
+
+async function layoutOf({ admin }: End, topic: string): Promise<Layout> {
+  const layout = await admin.scalableLayout(topic);
+  if (layout.type !== 'ok') throw new Error(layout.reason);
+  return layout.value;
+}
+
+function auditedTopic(cluster: End, { topic, name }: AuditOptions): AuditedTopic {
+  const { client } = cluster;
+  let retentionMs: Promise<number> | undefined;
+  return {
+    cluster: cluster.name,
+    layout: () => layoutOf(cluster, topic),
+    end: async (segment) => boundAt(await lastPositionOf(client, segmentTopic(topic, segment), name)),
+    async deletedUpTo(segment) {
+      // A broker does not report whether a segment had earlier ledgers than its oldest one. Only the retention policy rules that out.
+      retentionMs ??= retentionOf(cluster, topic);
+      const isKept = !isLegacy(segment) && Math.max(0, Date.now() - segment.createdAtMs) < (await retentionMs);
+      return isKept ? undefined : beforeOldest(cluster, segmentTopic(topic, segment), name);
+    },
+    read(segment, range, signal) {
+      const place = { client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name };
+      return readBack({ ...place, clock: systemClock, ...NO_REPORTS }, range, signal);
+    },
+  };
+}
+
+/** How long the namespace keeps every entry, in milliseconds. 0 if it limits their size, or if its policy cannot be read. */
+async function retentionOf({ admin }: End, topic: string): Promise<number> {
+  const policy = await admin.namespacePolicy(namespaceOf(topic), 'retention');
+  if (policy.type !== 'ok' || !isRecord(policy.value)) return 0;
+  const { retentionSizeInMB: megabytes, retentionTimeInMinutes: minutes } = policy.value;
+  if (megabytes !== -1 || typeof minutes !== 'number') return 0;
+  return minutes < 0 ? Number.POSITIVE_INFINITY : minutes * 60_000;
+}
+
+/** Returns the position before the oldest entry that a Pulsar topic keeps. A new reader at its beginning stands there. */
+async function beforeOldest({ client }: End, topic: string, name: string): Promise<SourcePosition | undefined> {
+  const result = await client.subscribe(
+    { topic, subscription: `${name}.${randomUUID()}`, durable: false, from: FIRST },
+    { onEntry: () => undefined, onClosed: () => undefined },
+  );
+  if (result.type !== 'subscribed') throw new Error(reasonOf(result));
+  const answer = await result.consumer.lastMessageId();
+  await result.consumer.close();
+  if (answer.type !== 'answered') throw new Error(reasonOf(answer));
+  if (answer.markDelete === undefined) throw new Error('the broker does not report its oldest position');
+  return boundAt(answer.markDelete);
+}

@@ -1,0 +1,174 @@
+/** Checks whether a cluster, a namespace or a topic can be replicated, without changing anything. */
+import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
+import type { Finding } from '../../../ports/index.js';
+import { type AdminResult, nameObstacle } from '../admin/index.js';
+import { SERVER_ERROR } from '../protocol/index.js';
+import { prepareState } from '../state/index.js';
+import type { PulsarConnection } from './connection.js';
+import { checkReach } from './reach.js';
+
+/** Checks whether the brokers and the admin REST API answer. A cluster with a fault cannot be used. */
+export async function checkCluster(cluster: PulsarConnection): Promise<readonly Finding[]> {
+  const faults = await checkAnswers(cluster);
+  return faults.length > 0 ? faults : checkState(cluster);
+}
+
+/** Returns only the faults of `checkCluster`. */
+export async function checkAnswers(cluster: PulsarConnection): Promise<readonly Finding[]> {
+  const { name, client, admin, stateNamespace, serviceUrls, adminUrls } = cluster;
+  const fault = (what: string, remedy: string): readonly Finding[] => [
+    { severity: 'fault', where: `cluster ${name}`, what, remedy },
+  ];
+  // Send all requests at once, because the cluster may be far away.
+  const listing = admin.persistentTopics(stateNamespace);
+  const lookingUp = client.getSchema(`persistent://${stateNamespace}/isthmus-check`);
+  // Looks up a topic that does not exist. The answer shows whether a broker is reachable and accepts our role.
+  const session = await client.openLayoutSession(`topic://${stateNamespace}/isthmus-check`, {
+    onUpdate: () => undefined,
+    onClosed: () => undefined,
+  });
+  if (session.type === 'opened') session.session.close();
+  if (session.type === 'unreachable') {
+    const { reason } = session;
+    return fault(reason.startsWith('pulsar') ? reason : `${serviceUrls.join(', ')}: ${reason}`, remedyOf(reason));
+  }
+  if (session.type === 'unsupported') return fault(session.reason, NEWER);
+  const expected: readonly number[] = [SERVER_ERROR.topicNotFound, SERVER_ERROR.metadata, SERVER_ERROR.authorization];
+  if (session.type === 'refused' && !expected.includes(session.code)) {
+    // A proxy older than version 5 refuses a connection to any broker, and blames the credentials. It accepts them for look-ups.
+    const lookUp = await lookingUp;
+    if (lookUp.type === 'refused' && expected.includes(lookUp.code) && session.code === SERVER_ERROR.authentication) {
+      return fault('the proxy accepts look-ups, but refuses the connections that scalable topics need', NEWER);
+    }
+    return fault(
+      session.message,
+      session.code === SERVER_ERROR.authentication ? VALID_TOKEN : 'look into the logs of the brokers',
+    );
+  }
+  const listed = await listing;
+  if (listed.type === 'unavailable') {
+    const what = `${adminUrls.join(', ')}: ${listed.reason}`;
+    return fault(what, 'set adminUrls to the web service URL of the cluster');
+  }
+  if (isOfOtherCluster(listed)) {
+    const what = `the state namespace ${stateNamespace} belongs to another cluster with the same configuration store`;
+    return fault(what, `set stateNamespace of this cluster to one of its own, such as ${stateNamespace}-${name}`);
+  }
+  return [];
+}
+
+/** Checks whether the topics of a namespace can be found on a cluster. */
+export async function checkAccess(namespace: string, { name, admin }: PulsarConnection): Promise<readonly Finding[]> {
+  const listed = await admin.persistentTopics(namespace);
+  if (listed.type === 'notFound') return [missingNamespace(namespace, name)];
+  if (listed.type !== 'unauthorized') return [];
+  const what = `the admin REST refuses this role: ${listed.reason}`;
+  return [{ severity: 'fault', where: `cluster ${name}`, what, remedy: RIGHTS }];
+}
+
+function missingNamespace(namespace: string, cluster: string): Finding {
+  const what = `namespace ${namespace} does not exist`;
+  return { severity: 'fault', where: `cluster ${cluster}`, what, remedy: 'create it, or correct its name' };
+}
+
+/** True if a broker refuses a request because its namespace does not allow this cluster. */
+function isOfOtherCluster(result: AdminResult<unknown>): boolean {
+  return result.type === 'refused' && result.reason.includes('missing local cluster name');
+}
+
+/** Checks whether a namespace may be used on a cluster, and whether the brokers that serve it can be reached. */
+export async function checkBrokersOf(namespace: string, cluster: PulsarConnection): Promise<readonly Finding[]> {
+  const listed = await cluster.admin.persistentTopics(namespace);
+  if (!isOfOtherCluster(listed)) return listed.type === 'ok' ? checkReach(namespace, cluster) : [];
+  const what = `namespace ${namespace} belongs only to other clusters with the same configuration store`;
+  return [{ severity: 'fault', where: `cluster ${cluster.name}`, what, remedy: 'add this cluster to its clusters' }];
+}
+
+const NEWER = 'scalable topics need Pulsar 5.0.1 or newer, on the brokers and on a proxy';
+const VALID_TOKEN = 'name a valid token in the configuration';
+const RIGHTS = 'configure a token of a role that has the rights produce and consume on the namespace';
+
+function remedyOf(reason: string): string {
+  if (/(ENOENT|EACCES): /.test(reason)) return 'correct the name of this file in the configuration, or its permissions';
+  if (/authenticat|token/i.test(reason)) return VALID_TOKEN;
+  if (/certificate|self.signed|altname|issuer/i.test(reason))
+    return 'set caFile to the certificate of the authority that signed the broker’s certificate';
+  return 'set serviceUrls to the address of a running broker';
+}
+
+async function checkState({ name, admin, stateNamespace, stateTopic }: PulsarConnection): Promise<readonly Finding[]> {
+  const { steps, problems } = await prepareState(admin, { topic: stateTopic, checkOnly: true });
+  const base = { severity: 'advice', code: 'stateNotPrepared', where: `cluster ${name}` } as const;
+  const findings = problems.map((what) => {
+    return { ...base, what, remedy: 'give the state namespace a compaction threshold, no time to live and no quota' };
+  });
+  const clusters = await admin.namespacePolicy(stateNamespace, 'replication');
+  if (clusters.type === 'ok' && Array.isArray(clusters.value) && clusters.value.length > 1) {
+    const what = `Pulsar replicates the state namespace ${stateNamespace} between ${clusters.value.join(', ')}`;
+    findings.push({ ...base, what, remedy: 'give each cluster a stateNamespace that belongs to it alone' });
+  }
+  if (steps.length === 0) return findings;
+  const what = `the state namespace still needs: ${steps.join('; ')}`;
+  const remedy = 'the program creates it at its first start';
+  return [{ ...base, what, remedy }, ...findings];
+}
+
+/** Checks whether a topic can be replicated from and to a cluster. */
+export async function checkTopicOn(
+  topic: string,
+  cluster: PulsarConnection,
+  settings: TopicSettings,
+): Promise<readonly Finding[]> {
+  const where = `topic ${topic} on cluster ${cluster.name}`;
+  const { createTopics, convergeLayouts, directions } = settings;
+  if (!directions.flat().includes(cluster.name)) return [];
+  const obstacle = nameObstacle(topic);
+  if (obstacle !== undefined) {
+    const remedy = 'move its applications to a topic whose name has only ASCII letters, digits and - _ . : = +';
+    return [{ severity: 'fault', code: 'topicUnusable', where, what: obstacle, remedy }];
+  }
+  const [found, rights] = await Promise.all([
+    cluster.admin.scalableLayout(topic),
+    convergeLayouts ? checkLayoutRights(cluster, topic, where) : [],
+  ]);
+  if (found.type === 'notFound') return createTopics ? [] : [await explainMissing(cluster, topic, where)];
+  if (found.type !== 'ok') {
+    const remedy = found.type === 'unauthorized' ? RIGHTS : 'look into the logs of the brokers';
+    return [{ severity: 'fault', where, what: found.reason, remedy }];
+  }
+  return rights;
+}
+
+async function explainMissing(
+  { name: cluster, admin }: PulsarConnection,
+  topic: string,
+  where: string,
+): Promise<Finding> {
+  const name = `persistent://${topic}`;
+  const classic = await admin.persistentTopics(namespaceOf(topic));
+  if (classic.type === 'notFound') return missingNamespace(namespaceOf(topic), cluster);
+  const isClassic =
+    classic.type === 'ok' && classic.value.some((one) => one === name || one.startsWith(`${name}-partition-`));
+  if (!isClassic) return missingTopic(where);
+  const remedy = 'migrate it to a scalable topic, or replicate it with the cluster’s own replication';
+  return { severity: 'fault', where, what: 'it is a classic topic, not a scalable one', remedy };
+}
+
+function missingTopic(where: string): Finding {
+  const remedy = 'create it, or set createTopics to true';
+  return { severity: 'fault', code: 'topicMissing', where, what: 'it does not exist', remedy };
+}
+
+async function checkLayoutRights(
+  { admin }: PulsarConnection,
+  topic: string,
+  where: string,
+): Promise<readonly Finding[]> {
+  // Probe the permission to change layouts by reading the auto-scale policy, which requires the same permission.
+  const policy = await admin.autoScalePolicy(topic);
+  if (policy.type !== 'unauthorized') return [];
+  const what = `layout changes are not allowed: ${policy.reason}`;
+  const remedy =
+    'name a layoutToken of a tenant admin, or set convergeLayouts to false, so that entries that do not fit are re-batched';
+  return [{ severity: 'fault', code: 'layoutRefused', where, what, remedy }];
+}

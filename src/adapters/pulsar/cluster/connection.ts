@@ -1,0 +1,88 @@
+/** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
+import { systemClock } from '../../../platform/index.js';
+import type { TopicAdmin } from '../../../ports/index.js';
+import { PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import {
+  createPulsarClient,
+  type PulsarClient,
+  type PulsarClientOptions,
+  type TokenProvider,
+} from '../protocol/index.js';
+import { StateTopic } from '../state/index.js';
+import { askBrokerName } from './names.js';
+
+export interface PulsarConnectionOptions extends PulsarClientOptions {
+  /** The name of the cluster. It is written into every copied entry, so it must never change. */
+  readonly name: string;
+  /** The URLs of the admin REST API, one or more: `http://host:port` or `https://host:port`. */
+  readonly adminUrls: readonly string[];
+  /** Returns a tenant admin's token, for layout changes and for creating topics. Default: the option `token`. */
+  readonly layoutToken?: TokenProvider;
+  /** The name of this process, unique among all running ones. Default: a random one. */
+  readonly process?: string;
+  /** The namespace for cursors and locks, which must belong to this cluster alone; default `public/isthmus`. */
+  readonly stateNamespace?: string;
+  /** The start of the names of all subscriptions that replication creates; default `isthmus`. */
+  readonly subscriptionPrefix?: string;
+}
+
+/** Connects on first use. */
+export class PulsarConnection {
+  readonly name: string;
+  readonly serviceUrls: readonly string[];
+  readonly adminUrls: readonly string[];
+  readonly stateNamespace: string;
+  readonly subscriptionPrefix: string;
+  readonly client: PulsarClient;
+  readonly admin: PulsarAdmin;
+  /** Looks up and creates topics. Creation authenticates with the `layoutToken` setting. */
+  readonly topicAdmin: TopicAdmin;
+  /** Stores the cursors of the topics that are replicated to this cluster, and lists the running processes. */
+  readonly state: StateTopic;
+  readonly stateTopic: string;
+  readonly lockTopic: string;
+  /** @internal When this process last found a source subscription missing, by `topic subscription`; in Unix milliseconds. */
+  readonly missingAtMs = new Map<string, number>();
+  private knownBrokerName: Promise<string> | undefined;
+
+  constructor(options: PulsarConnectionOptions) {
+    const { token, layoutToken, tls, process, clock = systemClock } = options;
+    const { stateNamespace = 'public/isthmus', subscriptionPrefix = 'isthmus' } = options;
+    this.name = options.name;
+    this.serviceUrls = options.serviceUrls;
+    this.adminUrls = options.adminUrls;
+    this.stateNamespace = stateNamespace;
+    this.subscriptionPrefix = subscriptionPrefix;
+    this.client = createPulsarClient(options);
+    const adminOptions = {
+      urls: options.adminUrls,
+      ...(token && { token }),
+      ...(layoutToken && { layoutToken }),
+      ...tls,
+    };
+    this.admin = new PulsarAdmin(adminOptions);
+    this.topicAdmin = pulsarTopicAdmin({ ...adminOptions, subscriptionPrefix });
+    this.stateTopic = `persistent://${stateNamespace}/state`;
+    this.lockTopic = `persistent://${stateNamespace}/lock`;
+    this.state = new StateTopic({
+      client: this.client,
+      topic: this.stateTopic,
+      clock,
+      ...(process === undefined ? {} : { process }),
+    });
+  }
+
+  /** Returns the name that the brokers have for their cluster. Rejects if they do not answer, or if the state topic is missing. */
+  brokerName(): Promise<string> {
+    this.knownBrokerName ??= askBrokerName(this.client, this.stateTopic).catch((error: unknown) => {
+      this.knownBrokerName = undefined;
+      throw error;
+    });
+    return this.knownBrokerName;
+  }
+
+  async close(): Promise<void> {
+    await this.state.close();
+    await this.client.close();
+  }
+}

@@ -1,0 +1,67 @@
+/** Finds configurations whose URLs lead to other clusters than they name. */
+import { randomUUID } from 'node:crypto';
+import type { Segment } from '../../../core/layout/index.js';
+import type { Finding } from '../../../ports/index.js';
+import { objectOf } from '../admin/index.js';
+import { SERVER_ERROR } from '../protocol/index.js';
+import type { PulsarConnection } from './connection.js';
+
+/** An unload or a topic that is created again can make one comparison fail. */
+const TRIES = 3;
+
+/** Compares when a topic was created according to the brokers and according to the admin REST API. Changes nothing. */
+export function checkUrlsByTopic(topic: string, cluster: PulsarConnection): Promise<readonly Finding[]> {
+  const birth = (segments: Iterable<Segment>) => Math.min(...Array.from(segments, (one) => one.createdAtMs));
+  return unlessSame(cluster, async () => {
+    const events = { onUpdate: () => undefined, onClosed: () => undefined };
+    const [session, layout] = await Promise.all([
+      cluster.client.openLayoutSession(`topic://${topic}`, events),
+      cluster.admin.scalableLayout(topic),
+    ]);
+    if (session.type !== 'opened') return layout.type === 'ok' && isNotFound(session);
+    session.session.close();
+    if (layout.type !== 'ok') return false;
+    return birth(session.first.segments) !== birth(layout.value.segments.values());
+  });
+}
+
+/** Opens a reader on the state topic, and looks for it through the admin REST API. The admin REST API must have that topic. */
+export function checkUrlsByState(cluster: PulsarConnection): Promise<readonly Finding[]> {
+  const { client, admin, stateTopic: topic, subscriptionPrefix } = cluster;
+  return unlessSame(cluster, async () => {
+    const subscription = `${subscriptionPrefix}.check.${randomUUID()}`;
+    const reader = await client.subscribe(
+      { topic, subscription, durable: false, from: { ledgerId: 0n, entryId: 0n } },
+      { onEntry: () => undefined, onClosed: () => undefined },
+    );
+    const stats = await admin.persistentStats(topic);
+    if (reader.type !== 'subscribed') return stats.type === 'ok' && isNotFound(reader);
+    void reader.consumer.close();
+    return stats.type === 'ok' && !(subscription in objectOf(objectOf(stats.value).subscriptions ?? {}));
+  });
+}
+
+async function unlessSame(cluster: PulsarConnection, differs: () => Promise<boolean>): Promise<readonly Finding[]> {
+  for (let tries = 0; tries < TRIES; tries++) if (!(await differs())) return [];
+  const { name, serviceUrls, adminUrls } = cluster;
+  const what = `${serviceUrls.join(', ')} and ${adminUrls.join(', ')} belong to different clusters`;
+  const remedy = 'correct serviceUrls or adminUrls; those of two clusters may be exchanged';
+  return [{ severity: 'fault', code: 'clustersConfused', where: `cluster ${name}`, what, remedy }];
+}
+
+function isNotFound(result: { readonly type: string; readonly code?: number }): boolean {
+  return result.type === 'refused' && result.code === SERVER_ERROR.topicNotFound;
+}
+
+/** Checks by a topic that both have whether two configured clusters are the same one. */
+export async function checkDistinct(
+  topic: string,
+  one: PulsarConnection,
+  other: PulsarConnection,
+): Promise<readonly Finding[]> {
+  const [left, right] = await Promise.all([one.admin.identity(topic), other.admin.identity(topic)]);
+  if (left.type !== 'ok' || right.type !== 'ok' || left.value !== right.value) return [];
+  const what = `it is the same cluster as ${other.name}`;
+  const remedy = 'correct the URLs of one of them, or remove one';
+  return [{ severity: 'fault', code: 'clustersConfused', where: `cluster ${one.name}`, what, remedy }];
+}

@@ -1,0 +1,15 @@
+/** A whole Pulsar cluster: its connections, its checks, its namespace policies, and its ports for the supervisor. */
+
+export type { PoliciesRead } from '../../../ports/index.js';
+export { storeOf, subscriptionsOf } from '../direction-names.js';
+export { auditPorts, repairPorts } from './audited.js';
+export { checkAccess, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
+export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
+export { checkDistinct, checkUrlsByTopic } from './identity.js';
+export { directionsTo, type InventoryCluster, topicsOn } from './inventory.js';
+export { namesOf } from './names.js';
+export { readPolicies, unknownName } from './policies.js';
+export { policyFindings, statePolicyFindings } from './policy-findings.js';
+export { checkRights } from './rights.js';
+export { StoredDirection } from './stored-direction.js';
+export { type PulsarClusterOptions, pulsarCluster, supervisedCluster } from './supervised.js';

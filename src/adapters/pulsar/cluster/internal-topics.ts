@@ -1,0 +1,55 @@
+/** Creates a cluster's internal topics: the state topic for cursors, and the lock topic for leader election. */
+import { sleepOrAbort, systemClock } from '../../../platform/index.js';
+import type { Finding, Notify } from '../../../ports/index.js';
+import type { AdminFailure } from '../admin/index.js';
+import { prepareState } from '../state/index.js';
+import type { PulsarConnection } from './connection.js';
+import { checkUrlsByState } from './identity.js';
+
+const LOCK_TRIES = 5;
+const LOCK_RETRY_MS = 1_000;
+
+export async function createInternalTopics(
+  connection: PulsarConnection,
+  signal: AbortSignal,
+  notify: Notify,
+): Promise<readonly Finding[]> {
+  const { admin, stateTopic } = connection;
+  const { steps, problems } = await prepareState(admin, { topic: stateTopic });
+  for (const step of steps) notify(`prepared the state namespace: ${step}`);
+  for (const problem of problems) notify(problem);
+  const [lock, urls] = await Promise.all([createLock(connection, signal), checkUrlsByState(connection)]);
+  return lock.length > 0 ? lock : urls;
+}
+
+async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {
+  const { name, admin, lockTopic } = connection;
+  const lock = await admin.createPersistent(lockTopic);
+  const isThere = lock.type === 'ok' || lock.type === 'conflict' || lock.type === 'unauthorized';
+  const failure = isThere ? await keepLock(connection, signal) : lock;
+  if (failure === undefined) return [];
+  const { type, reason } = failure;
+  const remedy =
+    type === 'unavailable'
+      ? 'check that the brokers run, and that isthmus check can reach all of them'
+      : 'name a layoutToken that may create it, or create it yourself';
+  return [{ severity: 'fault', where: `cluster ${name}`, what: `${lockTopic}: ${reason}`, remedy }];
+}
+
+/**
+ * Creates a subscription on the lock topic, or returns why that is not possible. Without a subscription, the broker deletes the
+ * topic when it is idle. The leader election terms would then start at 0 again.
+ */
+async function keepLock(
+  { admin, lockTopic }: PulsarConnection,
+  signal: AbortSignal,
+): Promise<AdminFailure | undefined> {
+  for (let tries = 1; ; tries++) {
+    const kept = await admin.putPersistentSubscription(lockTopic, 'keep');
+    if (kept.type === 'ok' || kept.type === 'conflict') return undefined;
+    // Try again, because the broker refuses the request for a moment while another process creates the same subscription.
+    const mayPass = kept.type === 'refused' || kept.type === 'unavailable';
+    if (!mayPass || tries === LOCK_TRIES || signal.aborted) return kept;
+    await sleepOrAbort(systemClock, LOCK_RETRY_MS, signal);
+  }
+}

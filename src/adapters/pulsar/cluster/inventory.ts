@@ -1,0 +1,44 @@
+/** Finds out what a cluster has, for the commands of operators. */
+import { type Selection, settingsFor, type TopicSettings } from '../../../core/selection/index.js';
+import type { PulsarConnection } from './connection.js';
+import { readPolicies } from './policies.js';
+
+export type InventoryCluster = Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateNamespace' | 'stateTopic'>;
+
+export interface KnownDirection {
+  /** The name of the topic, `tenant/namespace/name`. */
+  readonly topic: string;
+  readonly from: string;
+}
+
+/** The directions to a cluster that have records or processes. A cluster that no process has used yet has none. */
+export async function directionsTo(cluster: InventoryCluster): Promise<readonly KnownDirection[]> {
+  // Both requests run at once, so that a silent cluster costs one timeout.
+  const listing = cluster.admin.persistentTopics(cluster.stateNamespace);
+  try {
+    const stores = await cluster.state.directions();
+    return stores.map(({ topic, remote }) => ({ topic, from: remote.split('>')[0] ?? '' }));
+  } catch (error) {
+    const topics = await listing;
+    if (topics.type === 'notFound' || (topics.type === 'ok' && !topics.value.includes(cluster.stateTopic))) return [];
+    throw error;
+  }
+}
+
+/** The scalable topics of a cluster in the namespaces of a selection, with their settings. Rejects if some cannot be listed. */
+export async function topicsOn(
+  cluster: InventoryCluster,
+  given: Selection,
+): Promise<ReadonlyMap<string, TopicSettings>> {
+  const { policies, findings } = await readPolicies(given, cluster);
+  for (const { what, remedy } of findings) throw new Error(`${what}: ${remedy}`);
+  const selection = { ...given, policies: new Map([[cluster.name, policies]]) };
+  const topics = new Map<string, TopicSettings>();
+  for (const namespace of policies.keys()) {
+    const listed = await cluster.admin.scalableTopics(namespace);
+    if (listed.type !== 'ok') throw new Error(`the topics of ${namespace} cannot be listed: ${listed.reason}`);
+    for (const name of listed.value.map((full) => full.replace(/^topic:\/\//, '')))
+      topics.set(name, settingsFor(selection, name));
+  }
+  return topics;
+}

@@ -1,0 +1,44 @@
+/** Subscribes on a source topic before its replication starts, and explains what may have deleted entries there. */
+import type { DiscardRule } from '../../../core/replication/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
+import { subscriptionsOf } from '../direction-names.js';
+import { PulsarLayouts } from '../layout/index.js';
+import { SegmentTopics } from '../remote/segment-topics.js';
+import { topicRequests } from '../requests.js';
+import { discardRulesOf, missingRule } from '../source/discard-rules.js';
+import { SourceSubscription } from '../source/subscription.js';
+import type { PulsarConnection } from './connection.js';
+
+/** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */
+export async function retain(
+  cluster: PulsarConnection,
+  name: string,
+  to: string,
+  startAt: 'earliest' | 'latest',
+): Promise<boolean> {
+  const { client, admin } = cluster;
+  const topic = `topic://${name}`;
+  const { subscription } = subscriptionsOf(cluster.subscriptionPrefix, cluster.name, to);
+  const requests = topicRequests(admin, topic);
+  const layout = await admin.scalableLayout(topic);
+  if (layout.type === 'notFound') return false;
+  const layouts = new PulsarLayouts({ client, topic });
+  const topics = new SegmentTopics(topic, layouts);
+  const onMissing = () => cluster.missingAtMs.set(`${name} ${subscription}`, Date.now());
+  try {
+    await new SourceSubscription({ client, requests, topics, subscription, onMissing }).created(startAt);
+    return true;
+  } finally {
+    await layouts.close();
+  }
+}
+
+/** Returns the rules of the topic's namespace, and one more if `retain` had to create the subscription. */
+export async function discardRules(
+  cluster: PulsarConnection,
+  name: string,
+  subscription: string,
+): Promise<readonly DiscardRule[]> {
+  const rules = await discardRulesOf(cluster.admin, namespaceOf(name), Date.now());
+  return [...missingRule(subscription, cluster.missingAtMs.get(`${name} ${subscription}`)), ...rules];
+}

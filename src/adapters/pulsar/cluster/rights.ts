@@ -1,0 +1,43 @@
+/**
+ * Tries the rights that replication needs on a topic. The requests name a segment that does not exist: a broker checks the
+ * permissions of its topic first, and then changes nothing.
+ */
+import type { Direction } from '../../../core/selection/index.js';
+import type { Finding } from '../../../ports/index.js';
+import { subscriptionsOf } from '../direction-names.js';
+import { SERVER_ERROR } from '../protocol/index.js';
+import type { PulsarConnection } from './connection.js';
+
+const NO_SEGMENT = `0000-0000-${Number.MAX_SAFE_INTEGER}`;
+const STRING_SCHEMA = { name: '', type: 1, data: new Uint8Array(), properties: [] };
+
+export async function checkRights(
+  topic: string,
+  { name, client, subscriptionPrefix }: PulsarConnection,
+  directions: readonly Direction[],
+): Promise<readonly Finding[]> {
+  const segment = `segment://${topic}/${NO_SEGMENT}`;
+  const fault = (what: string, remedy: string): readonly Finding[] => [
+    { severity: 'fault', code: 'policyBlocks', where: `topic ${topic} on cluster ${name}`, what, remedy },
+  ];
+  for (const [from, to] of directions) {
+    if (from !== name && to !== name) continue;
+    const names = subscriptionsOf(subscriptionPrefix, from, to);
+    const subscription = from === name ? names.subscription : names.pinSubscription;
+    const reader = await client.subscribe(
+      { topic: segment, subscription, durable: false, from: { ledgerId: 0n, entryId: 0n } },
+      { onEntry: () => undefined, onClosed: () => undefined },
+    );
+    if (reader.type === 'subscribed') await reader.consumer.close();
+    if (reader.type !== 'refused' || reader.code !== SERVER_ERROR.authorization) continue;
+    const remedy = /prefixed/.test(reader.message)
+      ? 'set subscriptionPrefix to the name of the role, as subscriptionAuthMode demands'
+      : 'grant the role consume on the namespace, and on this subscription if it has permissions of its own';
+    return fault(`the role may not consume with the subscription ${subscription}`, remedy);
+  }
+  if (!directions.some(([, to]) => to === name)) return [];
+  // Registering a schema needs the same right as producing. Unlike a producer, it never creates a topic.
+  const schema = await client.getOrCreateSchema(segment, STRING_SCHEMA);
+  if (schema.type !== 'refused' || schema.code !== SERVER_ERROR.authorization) return [];
+  return fault('the role may not produce', 'grant the role produce on the namespace');
+}

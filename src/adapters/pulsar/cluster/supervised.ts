@@ -1,0 +1,123 @@
+/** A Pulsar cluster as the supervisor uses it. */
+import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
+import { deferred, orAborted } from '../../../platform/index.js';
+import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
+import { twinFilter } from '../admin/index.js';
+import { TerminatedWatch } from '../admin/terminated-watch.js';
+import { leaderships } from '../leader.js';
+import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
+import { answerPeers, statePeerChannel } from '../state/index.js';
+import { pulsarSubscriptions } from '../subscriptions/cluster.js';
+import { checkAccess, checkAnswers, checkTopicOn } from './checks.js';
+import { stateConditions } from './conditions.js';
+import { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
+import { createInternalTopics } from './internal-topics.js';
+import { readPolicies } from './policies.js';
+import { retain } from './retain.js';
+import { PulsarTopic } from './topic.js';
+
+export interface PulsarClusterOptions extends PulsarConnectionOptions {
+  /** The limits that the brokers have for the layout of a topic; default 64 segments of 1,024 buckets. */
+  readonly caps?: Caps;
+}
+
+/**
+ * Returns a cluster for `createSupervisor`, which closes it when it stops. Does not connect yet. Throws `invalidArgument` for
+ * invalid options.
+ */
+export function pulsarCluster(options: PulsarClusterOptions): SupervisedCluster {
+  return supervisedCluster(new PulsarConnection(options), options.caps);
+}
+
+/** A deleted topic stays open for this time, so that its leftover segments are removed if it is created again. */
+const KEEP_DELETED_MS = 10 * 60_000;
+
+export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
+  const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
+  const terminated = new TerminatedWatch(admin);
+  return {
+    name,
+    caps,
+    topicAdmin,
+    stateNamespace,
+    sharesSegments: true,
+    keepDeletedMs: KEEP_DELETED_MS,
+    async prepare(signal, notify) {
+      const findings = await checkAnswers(connection);
+      if (signal.aborted || findings.length > 0) return findings;
+      const faults = await createInternalTopics(connection, signal, notify);
+      // Ask for the name now, so that directions can start later while this cluster is down.
+      if (faults.length === 0) await connection.brokerName();
+      return faults;
+    },
+    readPolicies: (selection) => readPolicies(selection, connection),
+    conditions: (selection) => stateConditions(name, state, selection),
+    checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
+    watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
+    openTopic: (topic, { onRecreated }) => new PulsarTopic(connection, topic, caps, onRecreated, terminated),
+    retain: (topic, to, startAt) => retain(connection, topic, to, startAt),
+    closeTopic: (topic) => (topic instanceof PulsarTopic ? topic.close() : undefined),
+    subscriptions: (topic) => pulsarSubscriptions({ cluster: name, client, admin, state, topic, subscriptionPrefix }),
+    channel: (from) => statePeerChannel(from, new Map([[name, state]])),
+    lead: (signal, onFailure) => lead(connection, signal, onFailure),
+    abandonIfUnreachable() {
+      if (!state.isConnected) void client.close();
+    },
+    close: () => connection.close(),
+  };
+}
+
+async function lead(
+  { client, lockTopic, state }: PulsarConnection,
+  signal: AbortSignal,
+  onFailure: (reason: string) => void,
+): Promise<ClusterLease> {
+  const terms = leaderships({ client, topic: lockTopic, name: state.process, onFailure }, signal)[
+    Symbol.asyncIterator
+  ]();
+  const next = await terms.next();
+  if (next.done) throw signal.reason;
+  const { term, ended, holds } = next.value;
+  return {
+    // Add 1, because the broker numbers the terms of a lock from 0.
+    term: term + 1,
+    ended,
+    holds,
+    answerPeers: (handler) => answerPeers(state, handler),
+    release: async () => void (await terms.return?.()),
+  };
+}
+
+async function watchTopics(
+  connection: PulsarConnection,
+  namespace: string,
+  onUpdate: (update: TopicListUpdate) => void,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const faults = await checkAccess(namespace, connection);
+  if (faults.length > 0 || signal.aborted) return faults;
+  const { promise: ended, resolve: end } = deferred<void>();
+  const withoutTwins = twinFilter();
+  const watch = await connection.client.watchTopics(namespace, {
+    onUpdate: (update) => onUpdate(withPlainNames(update, withoutTwins)),
+    onClosed: () => end(),
+  });
+  if (watch.type !== 'opened') {
+    const where = `namespace ${namespace} on cluster ${connection.name}`;
+    const what = `the brokers do not list its topics: ${watch.type === 'unsupported' ? watch.reason : reasonOf(watch)}`;
+    return [{ severity: 'fault', where, what, remedy: 'look into the logs of the brokers' }];
+  }
+  onUpdate(withPlainNames(watch.first, withoutTwins));
+  await orAborted(ended, signal).catch(() => undefined);
+  watch.session.close();
+  return [];
+}
+
+function withPlainNames(
+  update: TopicsUpdate,
+  filter: (topics: readonly string[]) => readonly string[],
+): TopicListUpdate {
+  const plain = (topics: readonly string[]) => filter(topics).map((topic) => topic.replace(/^topic:\/\//, ''));
+  if (update.type === 'snapshot') return { type: 'snapshot', topics: plain(update.topics) };
+  return { type: 'diff', added: plain(update.added), removed: plain(update.removed) };
+}

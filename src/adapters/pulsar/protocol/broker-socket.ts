@@ -1,0 +1,174 @@
+/** A socket to a broker. It sends pings, and writes all commands of one turn of the event loop together. */
+import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
+import type { EntryBuffers } from '../../../core/entry/index.js';
+import { messageOf } from '../../../core/errors.js';
+import { after } from '../../../platform/index.js';
+import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
+import { EntryCommandReader } from './entry-commands.js';
+import { FrameDecoder, FrameWriter } from './frames.js';
+import type { ServiceUrl } from './service-url.js';
+import type { Settings } from './settings.js';
+import type { AckPosition, ConnectionEnd, EntryPosition } from './types.js';
+
+/** The largest allowed message, in bytes, until the broker reports its own limit. */
+export const DEFAULT_MAX_MESSAGE_BYTES = 5 * 1024 * 1024;
+
+/** A frame may be larger than the largest message by this number of bytes, which leaves room for the command. */
+const FRAME_MARGIN_BYTES = 64 * 1024;
+
+export interface LinkHandler {
+  /** Called when the socket is connected. With TLS, the handshake is complete by then. */
+  onUp(): void;
+  /** Called for each command from the broker, except MESSAGE and SEND_RECEIPT, which have their own callbacks. */
+  onCommand(command: BaseCommand): void;
+  onMessage?(consumerId: bigint, at: AckPosition | undefined, entry: Uint8Array): void;
+  onReceipt?(producerId: bigint, sequenceId: bigint, at: EntryPosition | undefined): void;
+  /** Called once when the connection has ended. No other callback is called afterwards. */
+  onEnd(end: ConnectionEnd): void;
+}
+
+export class BrokerSocket {
+  lastHeardMs: number;
+  /** The token that was last sent on this socket. */
+  token: string | undefined;
+  private readonly socket: Socket;
+  private readonly decoder: FrameDecoder;
+  private readonly entryCommand = new EntryCommandReader();
+  private readonly frames = new FrameWriter();
+  private willWrite = false;
+  private hasEnded = false;
+  private cancelTick = () => {};
+  private readonly onClosing = () => this.end('closedHere', 'the client was closed');
+
+  constructor(
+    url: ServiceUrl,
+    private readonly settings: Settings,
+    public handler: LinkHandler,
+  ) {
+    this.lastHeardMs = settings.clock.now();
+    this.decoder = new FrameDecoder(DEFAULT_MAX_MESSAGE_BYTES + FRAME_MARGIN_BYTES, this.take.bind(this));
+    const onread: OnReadOpts = {
+      buffer: () => this.decoder.space,
+      callback: (count, buffer) => {
+        this.receive(buffer.subarray(0, count));
+        return true;
+      },
+    };
+    this.socket = url.tls ? dialTls(url, settings, onread) : connectTcp({ host: url.host, port: url.port, onread });
+    this.socket.setNoDelay(true);
+    settings.closing.addEventListener('abort', this.onClosing);
+    this.socket.once(url.tls ? 'secureConnect' : 'connect', () => this.handler.onUp());
+    this.socket.on('error', (error) => this.end('lost', messageOf(error)));
+    this.socket.on('close', () => this.end('lost', this.decoder.end() ?? 'closed by the other side'));
+  }
+
+  /**
+   * Sets the size limit for messages received from the broker, in bytes. The limit never drops below the default, because the
+   * broker may still deliver large entries that were stored before its own limit was lowered.
+   */
+  limitFrames(maxMessageBytes: number): void {
+    this.decoder.maxFrameBytes = Math.max(maxMessageBytes, DEFAULT_MAX_MESSAGE_BYTES) + FRAME_MARGIN_BYTES;
+  }
+
+  send(command: Command): void {
+    this.frames.add(encodeCommand(command));
+    this.writeSoon();
+  }
+
+  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker: boolean): void {
+    this.frames.addSend(producerId, sequenceId, messages, entry, isMarker);
+    this.writeSoon();
+  }
+
+  /** Writes all frames of one turn of the event loop together. */
+  private writeSoon(): void {
+    if (this.willWrite) return;
+    this.willWrite = true;
+    setImmediate(() => {
+      this.willWrite = false;
+      const pieces = this.frames.take();
+      if (this.hasEnded) return;
+      this.socket.cork();
+      for (const piece of pieces) this.socket.write(piece);
+      this.socket.uncork();
+    });
+  }
+
+  /** Starts to send pings. The connection ends if the broker sends nothing for two intervals. */
+  keepAlive(): void {
+    const { clock, keepAliveMs } = this.settings;
+    const silentMs = clock.now() - this.lastHeardMs;
+    if (silentMs >= 2 * keepAliveMs) {
+      // Process received bytes before checking the keep-alive timeout. Otherwise, a process that was suspended would close a
+      // healthy connection when it resumes.
+      setImmediate(() => this.endIfSilent());
+      return;
+    }
+    this.send({ ping: {} });
+    this.cancelTick = after(clock, Math.min(keepAliveMs, 2 * keepAliveMs - silentMs), () => this.keepAlive());
+  }
+
+  /** Ends the connection immediately. Unwritten bytes are lost. */
+  end(cause: ConnectionEnd['cause'], reason: string): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    this.cancelTick();
+    this.settings.closing.removeEventListener('abort', this.onClosing);
+    this.socket.destroy();
+    this.handler.onEnd({ cause, reason });
+  }
+
+  private endIfSilent(): void {
+    if (this.hasEnded) return;
+    const { clock, keepAliveMs } = this.settings;
+    if (clock.now() - this.lastHeardMs < 2 * keepAliveMs) this.keepAlive();
+    else this.end('silent', `no byte was received for ${2 * keepAliveMs} ms`);
+  }
+
+  private receive(chunk: Uint8Array): void {
+    this.lastHeardMs = this.settings.clock.now();
+    const fault = this.decoder.push(chunk);
+    if (fault !== undefined) this.end('protocol', fault);
+  }
+
+  private take(bytes: Uint8Array, start: number, commandEnd: number, end: number): void {
+    if (this.hasEnded) return;
+    const { entryCommand, handler } = this;
+    let type: ReturnType<EntryCommandReader['read']>;
+    let command: BaseCommand | undefined;
+    try {
+      type = entryCommand.read(bytes, start, commandEnd);
+      if (type === undefined) command = decodeCommand(bytes.subarray(start, commandEnd));
+    } catch (error) {
+      return this.end('protocol', `a command that cannot be read: ${messageOf(error)}`);
+    }
+    const { endpointId, sequenceId, position } = entryCommand;
+    if (type === 'message') handler.onMessage?.(endpointId, position, bytes.subarray(commandEnd, end));
+    else if (type === 'sendReceipt') handler.onReceipt?.(endpointId, sequenceId, position);
+    else if (command?.ping !== undefined) this.send({ pong: {} });
+    else if (command !== undefined) handler.onCommand(command);
+  }
+}
+
+function dialTls(url: ServiceUrl, { tls, sniProxy }: Settings, onread: OnReadOpts): Socket {
+  const { ca, certificate, serverName = url.host } = tls;
+  const { host, port } = sniProxy ?? url;
+  // An SNI proxy needs the broker's own name, even if all brokers have a certificate with another one.
+  const servername = sniProxy === undefined ? serverName : url.host;
+  if (sniProxy !== undefined && isIP(servername) !== 0) {
+    throw new Error('an SNI proxy routes by host names, and this is an IP address');
+  }
+  // Node's typings for TLS connections lack the option `onread`.
+  const options: ConnectionOptions & { onread: OnReadOpts } = {
+    host,
+    port,
+    onread,
+    // Do not send an IP address as server name, which TLS does not allow. The certificate must still contain the address.
+    ...(isIP(servername) === 0 ? { servername } : {}),
+    ...(ca === undefined ? {} : { ca: typeof ca === 'string' ? ca : ca() }),
+    ...certificate?.(),
+    checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate),
+  };
+  return connectTls(options);
+}

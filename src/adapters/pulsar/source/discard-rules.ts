@@ -1,0 +1,24 @@
+/** Finds the policies with which brokers acknowledge entries that the replicator has not read. */
+import type { DiscardRule } from '../../../core/replication/index.js';
+import { namespaceLimits, type PulsarAdmin } from '../admin/index.js';
+
+/** Returns the rules of a namespace, without those that the credentials cannot read. Rejects if the brokers do not answer. */
+export async function discardRulesOf(admin: PulsarAdmin, namespace: string, nowMs: number): Promise<DiscardRule[]> {
+  const limits = await namespaceLimits(admin, namespace);
+  if (limits.type !== 'ok') throw new Error(`the limits of ${namespace}: ${limits.reason}`);
+  const { messageTtlSeconds: ttl, backlogQuota: quota, subscriptionExpirationMinutes: expiry } = limits.value;
+  const rules: DiscardRule[] = [];
+  const add = (policy: string, seconds: number) =>
+    rules.push({ cause: `the namespace ${policy}`, beforeMs: nowMs - seconds * 1_000 });
+  if (ttl !== 'unknown' && ttl > 0) add(`has a time to live of ${ttl} s`, ttl);
+  if (quota !== 'unknown' && quota?.policy === 'consumer_backlog_eviction' && quota.bytes + quota.seconds > 0) {
+    add('has a backlog quota that evicts entries', quota.bytes > 0 ? 0 : quota.seconds);
+  }
+  if (expiry !== 'unknown' && expiry > 0) add(`deletes subscriptions after ${expiry} idle minutes`, expiry * 60);
+  return rules;
+}
+
+/** The rule for a subscription that was found missing at a time. Without it, the broker kept no entries for the replicator. */
+export function missingRule(subscription: string, beforeMs: number | undefined): DiscardRule[] {
+  return beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} was deleted`, beforeMs }];
+}

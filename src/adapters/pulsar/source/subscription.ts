@@ -1,0 +1,119 @@
+/**
+ * The replicator's subscription on a source topic. Brokers prune a sealed segment regardless of its consumers, unless the
+ * subscription is registered on the topic.
+ */
+import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import type { SegmentTopics } from '../remote/segment-topics.js';
+import type { TopicRequests } from '../requests.js';
+
+export interface SourceSubscriptionOptions {
+  readonly client: PulsarClient;
+  readonly requests: TopicRequests;
+  readonly topics: SegmentTopics;
+  readonly subscription: string;
+  /** Called before the subscription is created, if the topic does not have it. */
+  readonly onMissing: () => void;
+}
+
+export class SourceSubscription {
+  private creating: Promise<void> | undefined;
+  private renewing: Promise<void> | undefined;
+  private isInDoubt = false;
+  private isClosed = false;
+
+  constructor(private readonly options: SourceSubscriptionOptions) {}
+
+  /** Creates the subscription on the topic once. After a failure, the next call tries again. */
+  created(startAt: 'earliest' | 'latest' = 'earliest'): Promise<void> {
+    this.creating ??= this.create(startAt).catch((error: unknown) => {
+      this.creating = undefined;
+      throw error;
+    });
+    return this.creating;
+  }
+
+  private async create(startAt: 'earliest' | 'latest'): Promise<void> {
+    const { requests, subscription } = this.options;
+    const [exists, isStarting] = await this.lookUp();
+    if (!exists) this.options.onMissing();
+    if (startAt === 'latest') await this.startAtEnd();
+    await requests.ensureSubscription(subscription);
+    // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
+    if (isStarting) await this.removeStartMark();
+  }
+
+  /**
+   * Registers the subscription again in the background, in case it was deleted. That cannot be asked: while a consumer is
+   * connected, the broker deletes only the registration, and the statistics stay the same.
+   */
+  renew(): void {
+    this.isInDoubt = true;
+    this.retryRenewal();
+  }
+
+  /** Repeats a renewal that has failed. */
+  retryRenewal(): void {
+    if (!this.isInDoubt || this.isClosed || this.renewing !== undefined) return;
+    const { requests, subscription } = this.options;
+    this.isInDoubt = false;
+    this.renewing = requests.ensureSubscription(subscription).then(
+      () => {
+        this.renewing = undefined;
+        this.retryRenewal();
+      },
+      () => {
+        this.renewing = undefined;
+        this.isInDoubt = true;
+      },
+    );
+  }
+
+  /** Starts no more renewals. */
+  close(): void {
+    this.isClosed = true;
+  }
+
+  async delete(): Promise<void> {
+    const { requests, subscription, topics } = this.options;
+    this.close();
+    await this.renewing;
+    await requests.deleteSubscription(subscription, await topics.legacy());
+  }
+
+  /**
+   * Creates the subscription at the latest position of every segment. A temporary subscription serves as an "in progress" flag.
+   * After a crash, the next call sees this flag and finishes the remaining segments.
+   */
+  async startAtEnd(): Promise<void> {
+    const { requests, subscription, topics } = this.options;
+    const [exists, isStarting] = await this.lookUp();
+    if (exists && !isStarting) return;
+    await requests.ensureSubscription(this.startMark);
+    for (const [segmentId, topic] of await topics.all()) await this.subscribeAtEnd(segmentId, topic);
+    await requests.ensureSubscription(subscription);
+    await this.removeStartMark();
+  }
+
+  private lookUp(): Promise<[exists: boolean, isStarting: boolean]> {
+    const { requests, subscription } = this.options;
+    return Promise.all([requests.hasSubscription(subscription), requests.hasSubscription(this.startMark)]);
+  }
+
+  private get startMark(): string {
+    return `${this.options.subscription}.starting`;
+  }
+
+  private async removeStartMark(): Promise<void> {
+    await this.options.requests.deleteSubscription(this.startMark, await this.options.topics.legacy());
+  }
+
+  /** Creates the subscription at the end of a segment. If it already exists there, it keeps its position. */
+  private async subscribeAtEnd(segmentId: number, topic: string): Promise<void> {
+    const { client, subscription } = this.options;
+    const events = { onEntry: () => undefined, onClosed: () => undefined };
+    const result = await client.subscribe({ topic, subscription, durable: true, startsAtEnd: true }, events);
+    if (result.type === 'subscribed') return result.consumer.close();
+    const isLocked = result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy;
+    if (!isLocked) throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
+  }
+}

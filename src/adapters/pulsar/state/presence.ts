@@ -1,0 +1,131 @@
+/** Tells the other processes, by heartbeats in the state topic, that this one is alive and which topics it replicates. */
+import { getOrCreate, sleepOrAbort } from '../../../platform/index.js';
+import type { Clock, CursorWrite } from '../../../ports/index.js';
+import type { StateFold } from './fold.js';
+import type { StateLog } from './log.js';
+import { Group, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { type Heartbeat, memberKey } from './records.js';
+
+export interface PresenceOptions {
+  readonly process: string;
+  readonly heartbeatMs: number;
+  readonly clock: Clock;
+  readonly log: StateLog<CursorWrite>;
+  readonly fold: StateFold;
+  /** Ends the heartbeats. */
+  readonly closing: AbortSignal;
+  /** Called after each heartbeat that was stored. */
+  readonly onBeat: () => void;
+}
+
+/**
+ * The shortest time between two heartbeats when the process starts or stops replicating topics, in milliseconds. Otherwise, a
+ * process that starts 1,000 topics would write 1,000 heartbeats.
+ */
+const GATHER_MS = 100;
+/** Each heartbeat lists all groups, so with thousands of them that time grows by this much for each. */
+const GATHER_MS_PER_GROUP = 0.5;
+
+export class Presence {
+  /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
+  private readonly groups = new Map<string, Group>();
+  private beating: Promise<void> | undefined;
+  private willBeat = false;
+  private beatAtMs = Number.NEGATIVE_INFINITY;
+  /** True once a heartbeat was stored. The fold then has all earlier records, so it knows all live processes. */
+  private isLoaded = false;
+  private near: Heartbeat['near'];
+
+  constructor(private readonly options: PresenceOptions) {}
+
+  join(key: string, placement?: ProcessPlacement): PausableMembers {
+    const { process, clock, log, fold } = this.options;
+    if (placement !== undefined) this.near = placement.nearCluster ?? null;
+    return getOrCreate(this.groups, key, () => {
+      this.start();
+      const leave = () => {
+        // Write a heartbeat that no longer contains this topic, so that the other processes take over its segments soon.
+        if (this.groups.delete(key)) this.beatSoon();
+      };
+      const group = new Group(key, process, clock, leave, placement);
+      if (this.isLoaded && log.isFollowing) group.update(fold.members, fold.store(key).paused);
+      return group;
+    });
+  }
+
+  /** Writes a heartbeat soon, and then regularly. */
+  start(): void {
+    this.beatSoon();
+    this.beating ??= this.keepBeating();
+  }
+
+  /** Call this after `closing` has aborted. Deletes the heartbeat, so that the other processes notice the end immediately. */
+  async end(): Promise<void> {
+    const { log, process } = this.options;
+    await this.beating;
+    if (!log.isFollowing) return;
+    // Wait for any heartbeat in flight before deleting our heartbeat record. Otherwise, it could recreate the record.
+    const synced = log.sync();
+    await synced.then(() => log.append(memberKey(process), undefined)).catch(() => undefined);
+  }
+
+  /** Updates the live processes and pauses of each group. Does nothing while disconnected, because no records arrive then. */
+  updateGroups(): void {
+    const { log, fold } = this.options;
+    if (!this.isLoaded || !log.isFollowing) return;
+    for (const [key, group] of this.groups) group.update(fold.members, fold.store(key).paused);
+  }
+
+  private beatSoon(): void {
+    if (this.willBeat) return;
+    this.willBeat = true;
+    const { clock, closing } = this.options;
+    const beat = () => {
+      this.willBeat = false;
+      return this.beat();
+    };
+    const gatherMs = Math.max(GATHER_MS, this.groups.size * GATHER_MS_PER_GROUP);
+    void clock
+      .sleep(Math.max(0, this.beatAtMs + gatherMs - clock.now()), closing)
+      .then(beat)
+      .catch(() => undefined);
+  }
+
+  private async keepBeating(): Promise<void> {
+    const { clock, heartbeatMs, closing } = this.options;
+    while (!closing.aborted) {
+      await sleepOrAbort(clock, heartbeatMs, closing);
+      // Ignore a failed heartbeat. If the state topic cannot be reached, the next read or write of a cursor reports it.
+      if (!closing.aborted) await this.beat().catch(() => undefined);
+    }
+  }
+
+  private async beat(): Promise<void> {
+    const { clock, log, process, heartbeatMs, onBeat } = this.options;
+    this.beatAtMs = clock.now();
+    const { near } = this;
+    const groups = [...this.groups.keys()];
+    const refused = groups.filter((key) => this.groups.get(key)?.isRefused);
+    const heartbeat: Heartbeat = {
+      groups,
+      intervalMs: heartbeatMs,
+      ...(near !== undefined && { near }),
+      ...(refused.length > 0 && { refused }),
+    };
+    await log.append(memberKey(process), heartbeat);
+    this.isLoaded = true;
+    this.updateGroups();
+    this.deleteDeadMembers();
+    onBeat();
+  }
+
+  /** Deletes the heartbeats of dead processes. A process that was only slow writes a new one. */
+  private deleteDeadMembers(): void {
+    const { clock, log, fold } = this.options;
+    const nowMs = clock.now();
+    for (const [process, member] of fold.members) {
+      if (process === this.options.process || !isSilent(member, nowMs)) continue;
+      void log.append(memberKey(process), undefined).catch(() => undefined);
+    }
+  }
+}

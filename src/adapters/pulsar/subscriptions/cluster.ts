@@ -1,0 +1,59 @@
+/** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
+import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
+import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
+import { storeOf } from '../direction-names.js';
+import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
+import { lockSubscription } from './locked.js';
+import { observeSubscription, statisticsOf } from './observe.js';
+import { openReader } from './reader.js';
+import { boundsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
+
+export interface PulsarSubscriptionsOptions extends PulsarTopicOptions {
+  readonly cluster: string;
+  /** The state topic of this cluster. It has the cursors of the replication to this cluster, and the failover records. */
+  readonly state: StateTopic;
+  /** The name prefix of temporary readers; default `isthmus`. */
+  readonly subscriptionPrefix?: string;
+}
+
+/** Makes no request, and has nothing to close. */
+export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): SubscriptionCluster {
+  const { cluster, client, admin, state, topic, subscriptionPrefix = 'isthmus' } = options;
+  const name = `${subscriptionPrefix}.switch`;
+  return {
+    cluster,
+    async layout() {
+      const layout = await admin.scalableLayout(topic);
+      if (layout.type === 'notFound') return undefined;
+      if (layout.type !== 'ok') throw new Error(`${cluster}: ${layout.reason}`);
+      return layout.value;
+    },
+    ends: () => boundsOf(options, name),
+    async read(segmentId, after, visit) {
+      const segmentTopic = (await segmentTopicsOf(options)).get(segmentId);
+      if (segmentTopic === undefined) throw new Error(`${cluster} has no segment ${segmentId}`);
+      return openReader(client, { topic: segmentTopic, name, after }, visit);
+    },
+    consumers: async (subscription) => (await statisticsOf({ ...options, subscription })).consumers,
+    observe: (subscription) => observeSubscription({ ...options, subscription }),
+    lock: (subscription) => lockSubscription({ ...options, subscription }),
+    cursorsFrom: (source) => state.cursors(storeOf(topic, source, cluster)).load(),
+    pausedFrom: (source) => state.paused(storeOf(topic, source, cluster)),
+    failoversFrom: (source) => failoverStore(state, storeOf(topic, source, cluster)),
+  };
+}
+
+function failoverStore(state: StateTopic, store: StoreName): FailoverStore {
+  return {
+    load: async () => new Map(await state.loadSubscriptions(store)),
+    peek: (subscription) => state.subscriptions(store).get(subscription),
+    write: (subscription, record) => state.writeSubscription(store, subscription, record && withEnds(record)),
+    // Of the live processes that replicate this direction, the one with the lowest name writes.
+    isWriter: async () => (await state.membersOf(store)).toSorted()[0] === state.process,
+  };
+}
+
+/** Earlier releases read only `ends`. This release writes them for a rollback, and reads only `evidence`. */
+function withEnds(record: FailoverRecord): SubscriptionRecord {
+  return { ...record, ends: parseStandbyPosition(record.evidence)?.ends ?? new Map() };
+}

@@ -1,0 +1,5 @@
+/** The subscriptions of applications on a scalable topic, for moving their consumers to another cluster. */
+export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.js';
+export { lockSubscription } from './locked.js';
+export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
+export { endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';

@@ -1,0 +1,113 @@
+/** Finds out how far a subscription is acknowledged, without disturbing its consumers. */
+import { checkInteger, IsthmusError, isRecord } from '../../../core/errors.js';
+import type {
+  ObservedSegment,
+  ObservedSegments,
+  SegmentBacklog,
+  SegmentBacklogs,
+} from '../../../core/subscriptions/index.js';
+import type { TopicSubscription } from '../admin/index.js';
+import { topicPath } from '../admin/paths.js';
+import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
+import { boundAt } from '../source/positions.js';
+import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
+
+export interface PulsarSubscriptionOptions extends PulsarTopicOptions {
+  readonly cluster: string;
+  readonly subscription: string;
+}
+
+/** The names of temporary readers end with a UUID. */
+const READER_NAME = /\.[0-9a-f]{8}-[0-9a-f-]{27}$/;
+
+/** Returns the statistics of a subscription. Throws `invalidOperation` if the topic has none that can be moved. */
+export async function statisticsOf(options: PulsarSubscriptionOptions): Promise<TopicSubscription> {
+  const { admin, topic, subscription, cluster } = options;
+  const subscriptions = await admin.subscriptions(topic);
+  if (subscriptions.type === 'notFound')
+    throw new IsthmusError('invalidOperation', `${cluster}: ${subscriptions.reason}`);
+  if (subscriptions.type !== 'ok') throw new Error(`${cluster}: ${subscriptions.reason}`);
+  const found = subscriptions.value.get(subscription);
+  if (found?.type === 'CHECKPOINT') {
+    const reason = 'is a group of checkpoint consumers. They keep their own positions, so they cannot be moved';
+    throw new IsthmusError('invalidOperation', `${subscription} on ${cluster} ${reason}`);
+  }
+  if (found !== undefined) return found;
+  const lasting = [...subscriptions.value.keys()].filter((name) => !READER_NAME.test(name));
+  const names = lasting.sort().join(', ') || 'none';
+  throw new IsthmusError('invalidOperation', `${cluster} has no subscription ${subscription}. It has ${names}`);
+}
+
+export async function observeSubscription(options: PulsarSubscriptionOptions): Promise<ObservedSegments> {
+  const topics = await segmentTopicsOf(options);
+  const { backlogs } = await statisticsOf(options);
+  const observations = Array.from(topics, async ([segmentId, topic]) => {
+    const observed = backlogs.get(segmentId) === 0 ? { backlog: 0 } : await observeSegment(options, segmentId, topic);
+    return observed === undefined ? [] : [[segmentId, observed] as const];
+  });
+  return new Map((await Promise.all(observations)).flat());
+}
+
+/**
+ * The type of a scalable topic's subscription is only a label. The type on the segment says how its consumers acknowledge:
+ * `Exclusive` is one stream consumer, `Key_Shared` several stream consumers, and `Shared` queue consumers.
+ */
+async function observeSegment(
+  { admin, client, cluster, topic, subscription }: PulsarSubscriptionOptions,
+  segmentId: number,
+  segmentTopic: string,
+): Promise<ObservedSegment | undefined> {
+  const path = `scalable/${topicPath(topic.replace(/^topic:\/\//, ''))}/segments/${segmentId}/stats`;
+  const statistics = await admin.read(path, (value) => parseSegment(value, subscription));
+  if (statistics.type !== 'ok') throw new Error(`${cluster}, segment ${segmentId}: ${statistics.reason}`);
+  if (statistics.value === undefined) return undefined;
+  const { type, backlog, connection } = statistics.value;
+  if (type === 'Exclusive') return { backlog, cumulativeConsumer: connection };
+  // Another consumer would take buckets away from stream consumers. So for them, only an empty backlog is evidence.
+  if (type !== 'Shared') return { backlog };
+  return { backlog, acknowledgedUpTo: await acknowledgedUpTo(client, segmentTopic, subscription) };
+}
+
+/** Reads a subscription from the statistics of a segment. `connection` identifies its only consumer, unless that is isthmus. */
+function parseSegment(value: unknown, subscription: string) {
+  if (!isRecord(value) || !isRecord(value.subscriptions)) throw new Error('it has no subscriptions');
+  const found = Object.hasOwn(value.subscriptions, subscription) ? value.subscriptions[subscription] : undefined;
+  if (!isRecord(found)) return undefined;
+  const [consumer, ...others] = Array.isArray(found.consumers) ? found.consumers.filter(isRecord) : [];
+  const isAlone =
+    others.length === 0 && typeof consumer?.connectedSince === 'string' && consumer.clientVersion !== CLIENT_VERSION;
+  return {
+    type: found.type,
+    backlog: checkInteger('msgBacklog', found.msgBacklog),
+    connection: isAlone ? `${consumer.consumerName} ${consumer.address} ${consumer.connectedSince}` : undefined,
+  };
+}
+
+/** Asks for the mark-delete position through a shared consumer without permits. Undefined if the broker refuses that consumer. */
+async function acknowledgedUpTo(client: PulsarClient, topic: string, subscription: string) {
+  const events = { onEntry: () => undefined, onClosed: () => undefined };
+  const result = await client.subscribe({ topic, subscription, durable: true, isShared: true }, events);
+  if (result.type !== 'subscribed') return undefined;
+  const answer = await result.consumer.lastMessageId();
+  await result.consumer.close();
+  return answer.type === 'answered' ? boundAt(answer.markDelete) : undefined;
+}
+
+/**
+ * Returns a subscription's backlog per segment. It has a position only where the broker reports one, which is not the case while
+ * stream consumers are connected.
+ * @deprecated Use `observe` of `pulsarSubscriptions`.
+ */
+export async function backlogsOf(
+  options: PulsarTopicOptions,
+  subscription: string,
+  subscriptions: ReadonlyMap<string, TopicSubscription>,
+): Promise<SegmentBacklogs> {
+  const found = new Map<number, SegmentBacklog>();
+  for (const [segmentId, topic] of await segmentTopicsOf(options)) {
+    const entries = subscriptions.get(subscription)?.backlogs.get(segmentId);
+    const upTo = entries ? await acknowledgedUpTo(options.client, topic, subscription) : undefined;
+    found.set(segmentId, { entries: entries ?? Number.POSITIVE_INFINITY, ...(upTo === undefined ? {} : { upTo }) });
+  }
+  return found;
+}

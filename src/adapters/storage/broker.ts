@@ -1,0 +1,136 @@
+/** Opens a storage as the broker of one cluster, and creates and deletes its topics. */
+import type { Codecs } from '../../core/entry/index.js';
+import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/errors.js';
+import { type CreateLayoutOptions, createLayout } from '../../core/layout/index.js';
+import type { SegmentHash } from '../../core/ring/index.js';
+import { defaultCodecs, systemClock } from '../../platform/index.js';
+import type { BrokerStorage, Clock, TopicListUpdate } from '../../ports/index.js';
+import { BROKER, type BrokerRecord, checkName, FORMAT, type TopicRecord } from './format.js';
+import { deleteSegment, putLayout } from './layouts.js';
+import { acquireLease, type Lease } from './lease.js';
+import { STAMP_BYTES } from './producer.js';
+import { subscriptionKeys } from './prune.js';
+import { Records, type Values } from './records.js';
+import { type BrokerTopic, brokerTopic } from './topic.js';
+import { TopicStore } from './topic-store.js';
+
+export interface BrokerOptions {
+  /** The name of this cluster. A storage keeps the name with which it was first opened. */
+  readonly cluster: string;
+  /** The other clusters. `prune` keeps entries for them, also before their replicators have started. */
+  readonly remotes: readonly string[];
+  /** The largest entry, in bytes; default 5 MiB. Producers stay 512 bytes below it. */
+  readonly maxEntryBytes?: number;
+  /** How often to look for writes of other processes, in milliseconds; default 100, or 1,000 if the storage has `watch`. */
+  readonly pollMs?: number;
+  /** How long the other processes wait for a leader that has stopped answering, in milliseconds; default 10,000. */
+  readonly leaseMs?: number;
+  /** Chooses the segment of a key; default: the high half of `hashKey`. It must never change, and be the same everywhere. */
+  readonly segmentHash?: SegmentHash;
+  /** Default: `defaultCodecs()`. */
+  readonly codecs?: Codecs;
+  readonly clock?: Clock;
+}
+
+/** The topics of one cluster. All state is in the storage, so any number of processes can open the same one. */
+export interface Broker {
+  /** The name of the cluster. */
+  readonly name: string;
+  /** The names of all topics. */
+  topics(): Promise<readonly string[]>;
+  /** Returns a topic without looking whether it exists. Throws `invalidArgument` unless the name has 1..200 bytes. */
+  openTopic(name: string): BrokerTopic;
+  /** Creates a topic, by default with one segment. A topic that exists is returned unchanged. */
+  createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs'>): Promise<BrokerTopic>;
+  /** Deletes a topic with its entries, subscriptions and cursors. Rejects with `invalidOperation` if it does not exist. */
+  deleteTopic(name: string): Promise<void>;
+  /** Resolves when this process is the only one that holds the lease of this name. Rejects when the signal aborts. */
+  lease(name: string, signal: AbortSignal): Promise<Lease>;
+  /** The lease `leader`. A supervisor replicates the topics of this cluster only while it holds it. */
+  lead(signal: AbortSignal): Promise<Lease>;
+  /** For a supervisor: reports all topics now and after each change, whatever the namespace. Rejects when the signal aborts. */
+  watchTopics(namespace: string, onUpdate: (update: TopicListUpdate) => void, signal: AbortSignal): Promise<never>;
+}
+
+/** Rejects with `invalidState` if the storage belongs to another cluster, or was written by a newer isthmus. */
+export async function openBroker(storage: BrokerStorage, options: BrokerOptions): Promise<Broker> {
+  const { clock = systemClock, segmentHash } = options;
+  const cluster = checkName('cluster', options.cluster);
+  if (!Array.isArray(options.remotes)) {
+    throw new IsthmusError('invalidArgument', `remotes is ${show(options.remotes)}: must list the other clusters`);
+  }
+  const remotes = options.remotes.map((remote) => checkName('cluster', remote));
+  const maxEntryBytes = checkInteger('maxEntryBytes', options.maxEntryBytes ?? 5 * 1024 * 1024, 2 * STAMP_BYTES);
+  const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
+  const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
+  const codecs = options.codecs ?? (await defaultCodecs());
+  const records = new Records(storage, clock, pollMs);
+
+  const brokerIn = (values: Values): BrokerRecord => {
+    const record = values.get(BROKER) ?? { format: FORMAT, cluster, topics: [], generation: 0 };
+    if (record.format > FORMAT)
+      throw new NewerVersionError(`the storage has format ${record.format}: this isthmus reads ${FORMAT}`);
+    if (record.format !== FORMAT) {
+      throw new IsthmusError(
+        'invalidState',
+        `the storage has format ${show(record.format)}: this isthmus reads ${FORMAT}`,
+      );
+    }
+    if (record.cluster === cluster) return record;
+    throw new IsthmusError(
+      'invalidState',
+      `cluster is ${show(cluster)}: the storage belongs to ${show(record.cluster)}`,
+    );
+  };
+  await records.update([BROKER], (transaction) => transaction.put(BROKER, brokerIn(transaction)));
+
+  const storeOf = (name: string) => new TopicStore(name, records, { cluster, maxEntryBytes, segmentHash });
+  const openTopic = (name: string) => brokerTopic(storeOf(name), codecs, remotes);
+
+  return {
+    name: cluster,
+    topics: async () => brokerIn(await records.read([BROKER])).topics,
+    openTopic,
+    createTopic: async (name, layoutOptions = {}) => {
+      const store = storeOf(name);
+      const segmentKeys = store.segmentKeys(createLayout({ ...layoutOptions, nowMs: 0 }));
+      await records.update([BROKER, store.keys.topic, ...segmentKeys], (transaction) => {
+        if (transaction.text(store.keys.topic) !== undefined) return;
+        const broker = brokerIn(transaction);
+        // Other clusters distinguish a topic from a deleted one of the same name by its creation time, so that time never repeats.
+        const generation = Math.max(clock.timeOfDay?.() ?? clock.now(), broker.generation + 1);
+        const layout = createLayout({ ...layoutOptions, nowMs: generation });
+        putLayout(store, transaction, { generation, consumers: [], remotes: [] }, layout);
+        transaction.put(BROKER, { ...broker, topics: [...broker.topics, name], generation });
+      });
+      return openTopic(name);
+    },
+    deleteTopic: async (name) => {
+      const store = storeOf(name);
+      const { keys } = store;
+      const othersOf = (state: TopicRecord) => [
+        keys.sequences,
+        ...subscriptionKeys(store, state),
+        ...state.remotes.map((remote) => keys.cursors(remote)),
+      ];
+      await store.change(
+        (state) => [BROKER, ...store.segmentKeys(state.layout), ...othersOf(state)],
+        (transaction, state) => {
+          for (const segmentId of state.layout.segments.keys()) deleteSegment(store, transaction, segmentId);
+          for (const key of [keys.topic, ...othersOf(state)]) transaction.put<unknown>(key, undefined);
+          const broker = brokerIn(transaction);
+          transaction.put(BROKER, { ...broker, topics: broker.topics.filter((other) => other !== name) });
+        },
+      );
+    },
+    watchTopics: async (_, onUpdate, signal) => {
+      for (let known: string | undefined; ; ) {
+        const values = await records.until([BROKER], (now) => (now.text(BROKER) === known ? undefined : now), signal);
+        known = values.text(BROKER);
+        onUpdate({ type: 'snapshot', topics: brokerIn(values).topics });
+      }
+    },
+    lease: (name, signal) => acquireLease(records, name, leaseMs, signal),
+    lead: (signal) => acquireLease(records, 'leader', leaseMs, signal),
+  };
+}

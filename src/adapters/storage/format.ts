@@ -1,0 +1,89 @@
+/** The records that a broker keeps in its storage, and their keys. Each value is JSON. */
+import type { DedupSnapshot } from '../../core/dedup/index.js';
+import { IsthmusError, show } from '../../core/errors.js';
+
+/** The version of the records in this file. */
+export const FORMAT = 1;
+export const MAX_NAME_BYTES = 200;
+
+/** The key of a record, with the type of its value. */
+export type Key<Value> = string & { readonly value?: Value };
+
+export interface BrokerRecord {
+  readonly format: number;
+  readonly cluster: string;
+  readonly topics: readonly string[];
+  /** The generation of the newest topic. */
+  readonly generation: number;
+}
+
+/** A record of one topic. Its generation is the creation time of the topic, so a topic that is created again has another one. */
+interface OfTopic {
+  readonly generation: number;
+}
+
+/** Consumers and replicators have separate names. The name of a replicator's subscription is that of the remote cluster. */
+export type SubscriptionKind = 'consumers' | 'remotes';
+
+export interface TopicRecord extends OfTopic, Readonly<Record<SubscriptionKind, readonly string[]>> {
+  readonly layout: unknown;
+}
+
+/** The log of a segment has the key of this record as its name, and is written only while the record is locked. */
+export interface SegmentRecord extends OfTopic {
+  /** The index of the first entry that is not deleted. */
+  readonly start: number;
+  /** The index of the next entry. */
+  readonly end: number;
+  readonly sealed: boolean;
+  readonly window: DedupSnapshot;
+}
+
+export interface SubscriptionRecord extends OfTopic {
+  /** By segment id: the index of the first entry that is not acknowledged. */
+  readonly next: Readonly<Record<number, number>>;
+}
+
+export interface LeaseRecord {
+  readonly term: number;
+  /** Counts the renewals, so that other processes see that the holder is alive. */
+  readonly renewals: number;
+  /** How long a renewal is valid, in milliseconds; 0 after a release. */
+  readonly validMs: number;
+}
+
+export const BROKER: Key<BrokerRecord> = 'broker';
+
+export const leaseKey = (name: string): Key<LeaseRecord> => `lease/${encodeName('lease', name)}`;
+
+export class TopicKeys {
+  readonly topic: Key<TopicRecord>;
+  /** The last sequence number of each producer that numbers its sends. */
+  readonly sequences: Key<readonly (readonly [producer: string, sequence: number])[]>;
+
+  constructor(name: string) {
+    this.topic = `topic/${encodeName('topic', name)}`;
+    this.sequences = `${this.topic}/sequences`;
+  }
+
+  segment(segmentId: number): Key<SegmentRecord> {
+    return `${this.topic}/segments/${segmentId}`;
+  }
+
+  subscription(kind: SubscriptionKind, name: string): Key<SubscriptionRecord> {
+    return `${this.topic}/${kind}/${encodeName(kind === 'remotes' ? 'cluster' : 'subscription', name)}`;
+  }
+
+  /** The cursor records of a replicator, by segment id. */
+  cursors(remote: string): Key<Readonly<Record<number, unknown>>> {
+    return `${this.topic}/cursors/${encodeName('cluster', remote)}`;
+  }
+}
+
+export function checkName(what: string, name: string): string {
+  const isText = typeof name === 'string' && name !== '' && !/\p{Surrogate}/u.test(name);
+  if (isText && Buffer.byteLength(name) <= MAX_NAME_BYTES) return name;
+  throw new IsthmusError('invalidArgument', `${what} is ${show(name)}: must be a text of 1..${MAX_NAME_BYTES} bytes`);
+}
+
+const encodeName = (what: string, name: string): string => encodeURIComponent(checkName(what, name));

@@ -1,0 +1,133 @@
+/** Typed reads, transactions and waits on a storage. */
+import { IsthmusError, show } from '../../core/errors.js';
+import type { BrokerStorage, Clock, StorageChange } from '../../ports/index.js';
+import type { Key } from './format.js';
+import { Wakeups } from './wakeups.js';
+
+const NO_CHANGE: StorageChange = { puts: [], deletes: [], appends: [], trims: [] };
+
+/** The values of some records. */
+export class Values {
+  protected readonly texts: Map<string, string | undefined>;
+
+  constructor(keys: readonly string[], values: readonly (string | undefined)[]) {
+    if (values.length !== keys.length) {
+      throw new IsthmusError('invalidState', `the storage returned ${values.length} values for ${keys.length} keys`);
+    }
+    this.texts = new Map(keys.map((key, i) => [key, values[i] ?? undefined]));
+  }
+
+  text(key: string): string | undefined {
+    if (!this.texts.has(key)) throw new Error(`the record ${show(key)} was not requested`);
+    return this.texts.get(key);
+  }
+
+  get<Value>(key: Key<Value>): Value | undefined {
+    const text = this.text(key);
+    try {
+      return text === undefined ? undefined : (JSON.parse(text) as Value);
+    } catch (cause) {
+      throw new IsthmusError('invalidState', `the record ${show(key)} is ${show(text)}: expected JSON`, { cause });
+    }
+  }
+}
+
+/** The locked records of a transaction. It collects writes, and reads see them. */
+export class Transaction extends Values {
+  private readonly changed = new Set<string>();
+  private readonly appends: StorageChange['appends'][number][] = [];
+  private readonly trims: StorageChange['trims'][number][] = [];
+
+  /** Replaces a record. Undefined deletes it. */
+  put<Value>(key: Key<Value>, value: NoInfer<Value> | undefined): void {
+    const text = value === undefined ? undefined : JSON.stringify(value);
+    if (text === this.text(key)) return;
+    this.texts.set(key, text);
+    this.changed.add(key);
+  }
+
+  append(log: string, index: number, bytes: Uint8Array): void {
+    this.appends.push({ log, index, bytes });
+  }
+
+  trim(log: string, before: number): void {
+    this.trims.push({ log, before });
+  }
+
+  change(): StorageChange {
+    const records = Array.from(this.changed, (key) => ({ key, value: this.texts.get(key) }));
+    return {
+      puts: records.flatMap(({ key, value }) => (value === undefined ? [] : [{ key, value }])),
+      deletes: records.flatMap(({ key, value }) => (value === undefined ? [key] : [])),
+      appends: this.appends,
+      trims: this.trims,
+    };
+  }
+}
+
+export class Records {
+  private readonly wakeups: Wakeups;
+
+  constructor(
+    readonly storage: BrokerStorage,
+    readonly clock: Clock,
+    pollMs: number,
+  ) {
+    this.wakeups = new Wakeups(storage, clock, pollMs);
+  }
+
+  /** Reads records without locks. Two of them may be from different moments. */
+  async read(keys: readonly string[]): Promise<Values> {
+    return new Values(keys, await this.storage.get(keys));
+  }
+
+  async get<Value>(key: Key<Value>): Promise<Value | undefined> {
+    return (await this.read([key])).get(key);
+  }
+
+  /** Runs `work` while the keys are locked, and stores its writes. If `work` throws, nothing is stored. It may run again. */
+  async update<Result>(keys: readonly string[], work: (transaction: Transaction) => Result): Promise<Result> {
+    const distinct = [...new Set(keys)];
+    let change = NO_CHANGE;
+    let outcome = (): Result => {
+      throw new IsthmusError('invalidState', 'the storage has finished an update without calling `decide`');
+    };
+    await this.storage.update(distinct, (values) => {
+      try {
+        const transaction = new Transaction(distinct, values);
+        const result = work(transaction);
+        outcome = () => result;
+        change = transaction.change();
+      } catch (error) {
+        outcome = () => {
+          throw error;
+        };
+        change = NO_CHANGE;
+      }
+      return change;
+    });
+    for (const key of [...change.puts.map((put) => put.key), ...change.deletes]) this.wakeups.wake(key);
+    return outcome();
+  }
+
+  /** Reads the records again after each change, until `pick` returns a result. Rejects when the signal aborts. */
+  async until<Result>(
+    keys: readonly string[],
+    pick: (values: Values) => Result | undefined,
+    signal: AbortSignal,
+  ): Promise<Result> {
+    for (;;) {
+      signal.throwIfAborted();
+      // Register before the read, so that a change during the read is noticed.
+      const waiter = this.wakeups.register(keys);
+      try {
+        const texts = await this.storage.get(keys);
+        const result = pick(new Values(keys, texts));
+        if (result !== undefined) return result;
+        await waiter.changed(texts, signal);
+      } finally {
+        waiter.cancel();
+      }
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/** A topic as the source of replication to one remote cluster. */
+import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
+import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
+import type { Values } from './records.js';
+import { Subscription } from './subscription.js';
+import { indexAfter, positionOf, type TopicState, type TopicStore } from './topic-store.js';
+
+export function entrySource(topic: TopicStore, remote: string): EntrySource {
+  const { keys, records } = topic;
+  const subscription = new Subscription(topic, 'remotes', remote);
+  /** The generation whose layout the replicator knows. Positions of other generations mean other entries. */
+  let known: number | undefined;
+  const generation = async () => {
+    known ??= (await subscription.open()).generation;
+    return known;
+  };
+  const progress = async (segmentId: number) => {
+    const expected = await generation();
+    const values = await records.read([keys.segment(segmentId), subscription.key]);
+    const next = values.get(subscription.key)?.next[segmentId] ?? 0;
+    return { ...topic.segmentIn(values, segmentId, expected), next };
+  };
+  const before = (segmentId: number, index: number) => (index === 0 ? undefined : positionOf(segmentId, index - 1));
+  return {
+    cluster: topic.settings.cluster,
+    segmentHash: topic.settings.segmentHash,
+    async *layouts(signal) {
+      for (let state: TopicState | undefined; !signal.aborted; yield state.layout) {
+        const previous = state?.generation;
+        state = await topic.nextState(state, signal);
+        if (state.generation !== previous) await subscription.open();
+        known = state.generation;
+      }
+    },
+    lastPosition: async (segmentId) => before(segmentId, (await progress(segmentId)).end),
+    acknowledged: async (segmentId) => before(segmentId, (await progress(segmentId)).next),
+    backlog: async (segmentId) => {
+      const { start, end, next } = await progress(segmentId);
+      return Math.max(0, end - Math.max(start, next));
+    },
+    read: async (segmentId, after, { signal, ...limits }) => {
+      const [expected, next] = [await generation(), indexAfter(after)];
+      const ready = (values: Values) => {
+        const segment = topic.segmentIn(values, segmentId, expected);
+        return segment.sealed || Math.max(next, segment.start) < segment.end ? segment : undefined;
+      };
+      for (;;) {
+        // `sealed` and `end` are in one record, so a sealed segment has no entry after this `end`.
+        const segment = await records.until([keys.segment(segmentId)], ready, signal);
+        const entries = await topic.entries(segmentId, segment, next, limits);
+        const isAtEnd = entries.length === 0 || indexAfter(entries.at(-1)?.position) === segment.end;
+        if (entries.length > 0 || segment.sealed) return { entries, ended: segment.sealed && isAtEnd };
+      }
+    },
+    acknowledge: async (segmentId, position) => {
+      await subscription.acknowledge(await generation(), { [segmentId]: indexAfter(position) });
+    },
+    release: () => subscription.remove(),
+  };
+}
+
+export function cursorStore({ keys, records }: TopicStore, remote: string): CursorStore {
+  const key = keys.cursors(remote);
+  return {
+    load: async () => cursorsOf(await records.get(key)),
+    write: (changes) =>
+      records.update([key], (transaction) => {
+        const cursors = cursorsOf(transaction.get(key));
+        const session = laterSession(cursors, changes);
+        if (session !== undefined) return { type: 'fenced', session };
+        for (const [segmentId, record] of changes) {
+          if (record === undefined) cursors.delete(segmentId);
+          else cursors.set(segmentId, record);
+        }
+        const formatted = Array.from(cursors, ([segmentId, record]) => [segmentId, formatCursor(record)] as const);
+        transaction.put(key, cursors.size === 0 ? undefined : Object.fromEntries(formatted));
+        return { type: 'written' };
+      }),
+  };
+}
+
+export function cursorsOf(stored: Readonly<Record<number, unknown>> = {}): Map<number, CursorRecord> {
+  return new Map(Object.entries(stored).map(([segmentId, record]) => [Number(segmentId), parseCursor(record)]));
+}

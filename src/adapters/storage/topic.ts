@@ -1,0 +1,63 @@
+/** One topic of a broker: what applications call, and the ports for replication. */
+import type { Codecs } from '../../core/entry/index.js';
+import { type Layout, splitSegment } from '../../core/layout/index.js';
+import type { AtomicSegmentHost, CopyStore, CursorStore, EntrySource, LayoutStore } from '../../ports/index.js';
+import { type Consumer, type ConsumerOptions, subscribe } from './consumer.js';
+import { copyStore } from './copies.js';
+import { commit, layoutHost } from './layouts.js';
+import { type Producer, type ProducerOptions, TopicProducer } from './producer.js';
+import { prune } from './prune.js';
+import { cursorStore, entrySource } from './source.js';
+import { Subscription } from './subscription.js';
+import type { TopicStore } from './topic-store.js';
+
+/** A topic on one cluster. While it does not exist, calls reject with `invalidOperation`. */
+export interface BrokerTopic {
+  readonly name: string;
+  loadLayout(): Promise<Layout>;
+  producer(name: string, options?: ProducerOptions): Producer;
+  /**
+   * Opens a consumer after the last acknowledged delivery of a subscription. A new subscription starts at the oldest entries. Two
+   * consumers of one subscription both get all messages; use `Broker.lease` to run only one of them.
+   */
+  subscribe(name: string, options?: ConsumerOptions): Promise<Consumer>;
+  unsubscribe(name: string): Promise<void>;
+  /** Splits an active segment in two. Any process may call this. Rejects with `invalidOperation` for another segment. */
+  split(segmentId: number): Promise<void>;
+  /**
+   * Deletes the entries that all consumers and remote clusters have acknowledged, and the sealed segments that they have finished.
+   * A topic without a consumer's subscription keeps everything. Returns the ids of the deleted segments.
+   */
+  prune(): Promise<readonly number[]>;
+  source(remote: string): EntrySource;
+  cursors(remote: string): CursorStore;
+  layoutHost(): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost };
+  copyStore(): CopyStore;
+}
+
+export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: readonly string[]): BrokerTopic {
+  return {
+    name: topic.name,
+    loadLayout: async () => (await topic.state()).layout,
+    producer: (name, options = {}) => new TopicProducer(topic, name, codecs, options),
+    subscribe: (name, options = {}) => subscribe(topic, name, codecs, options),
+    unsubscribe: async (name) => new Subscription(topic, 'consumers', name).remove(),
+    split: async (segmentId) => {
+      const { clock } = topic.records;
+      for (;;) {
+        const { layout } = await topic.state();
+        const next = splitSegment(layout, segmentId, { nowMs: clock.timeOfDay?.() ?? clock.now() });
+        if ((await commit(topic, layout.epoch, next)).type === 'committed') return;
+      }
+    },
+    prune: async () => {
+      // Keep the entries of a remote cluster whose replicator has not started yet.
+      for (const remote of remotes) await new Subscription(topic, 'remotes', remote).open();
+      return prune(topic);
+    },
+    source: (remote) => entrySource(topic, remote),
+    cursors: (remote) => cursorStore(topic, remote),
+    layoutHost: () => layoutHost(topic),
+    copyStore: () => copyStore(topic),
+  };
+}

@@ -1,0 +1,23 @@
+/** The command `check`. */
+import { check } from './check.js';
+import { problemsOf, summaryOf } from './check-findings.js';
+import { narrowed } from './check-narrowed.js';
+import { type Invocation, withClusters } from './invocation.js';
+
+export async function checkCommand(invocation: Invocation): Promise<number> {
+  const { call, print } = invocation;
+  const { findings, patterns } = narrowed(await withClusters(invocation, check), call);
+  const isReady = findings.every(({ severity }) => severity !== 'fault');
+  if (call.json) {
+    print.log(JSON.stringify({ isReady, patterns, problems: problemsOf(findings, Date.now()) }));
+    return isReady ? 0 : 1;
+  }
+  for (const { pattern, topics } of patterns) print.log(`${pattern} selects ${topics} topic${topics === 1 ? '' : 's'}`);
+  for (const { severity, code, where, what, remedy, command } of summaryOf(findings)) {
+    const help = `${remedy}${command ? `: ${call.suggest(command)}` : ''}\n  code: ${code}`;
+    if (severity === 'fault') print.error(`fault: ${where}: ${what}\n  remedy: ${help}`);
+    else print.log(`advice: ${where}: ${what}\n  note: ${help}`);
+  }
+  if (isReady) print.log(`ready to replicate: ${call.suggest(['run'])}`);
+  return isReady ? 0 : 1;
+}

@@ -1,0 +1,42 @@
+/** The findings of `check`, and their forms: problems for programs, and groups for people. */
+import { type Condition, compareProblems, type Problem, problemOf } from '../core/health/index.js';
+import type { Finding } from '../ports/index.js';
+
+export type PlacedFinding = Finding & Pick<Condition, 'code' | 'place' | 'command'>;
+
+/** A group of findings names this many places. */
+const MAX_PLACES = 10;
+
+/** Gives findings their place, and a code if they have none. */
+export function placed(
+  code: Condition['code'],
+  place: Condition['place'],
+  findings: readonly Finding[],
+): readonly PlacedFinding[] {
+  return findings.map((finding) => ({ code, place, ...finding }));
+}
+
+/** Returns the findings as the status lists its problems. A fault is critical, and advice is a warning. */
+export function problemsOf(findings: readonly PlacedFinding[], nowMs: number): readonly Problem[] {
+  const problems = findings.map(({ severity, code, place, what, remedy, command }): Problem => {
+    const problem = problemOf({ code, place, cause: what, remedy, ...(command && { command }) }, nowMs);
+    return { ...problem, severity: severity === 'fault' ? 'critical' : 'warning' };
+  });
+  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()].sort(compareProblems);
+}
+
+/** Groups findings that describe the same problem. Faults come last, so that they stay visible in a terminal. */
+export function summaryOf<F extends Finding>(findings: readonly F[]): readonly F[] {
+  const groups = new Map<string, { readonly first: F; readonly places: Set<string> }>();
+  for (const finding of findings) {
+    const key = JSON.stringify({ ...finding, where: '', place: '' });
+    const group = groups.get(key) ?? { first: finding, places: new Set() };
+    groups.set(key, group);
+    group.places.add(finding.where);
+  }
+  const joined = Array.from(groups.values(), ({ first, places }) => {
+    const more = places.size > MAX_PLACES ? ` and ${places.size - MAX_PLACES} more` : '';
+    return { ...first, where: [...places].slice(0, MAX_PLACES).join(', ') + more };
+  });
+  return joined.sort((a, b) => a.severity.localeCompare(b.severity));
+}

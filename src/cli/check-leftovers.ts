@@ -1,0 +1,56 @@
+/** Finds what the state topic of a cluster still has of topics that are no longer replicated, and records that cannot be read. */
+import type { UnreadableRecord } from '../adapters/pulsar/index.js';
+import { messageOf, NewerVersionError, show } from '../core/errors.js';
+import { type PlacedFinding, placed } from './check-findings.js';
+import type { Cluster } from './cluster.js';
+import { type Config, settingsFor } from './config/index.js';
+
+export async function leftovers(
+  { name: to, admin, state, stateTopic }: Pick<Cluster, 'name' | 'admin' | 'state' | 'stateTopic'>,
+  config: Config,
+): Promise<readonly PlacedFinding[]> {
+  const stateNamespace = config.clusters.get(to)?.stateNamespace ?? config.stateNamespace;
+  const topics = await admin.persistentTopics(stateNamespace);
+  if (topics.type !== 'ok' || !topics.value.includes(stateTopic)) return [];
+  try {
+    const unused = (await state.storeNames()).flatMap(({ topic, remote }): PlacedFinding | [] => {
+      const from = remote.split('>')[0] ?? '';
+      if (settingsFor(config, topic).directions.some((pair) => pair[0] === from && pair[1] === to)) return [];
+      return {
+        severity: 'advice',
+        code: 'topicRemoved',
+        place: { topic, from, to },
+        where: `topic ${topic} from ${from} to ${to}`,
+        what: 'it is not replicated any more, but its subscriptions remain, and the clusters keep messages for them',
+        remedy: 'select it in the configuration again, or remove them',
+        command: ['end', topic],
+      };
+    });
+    return [...unused, ...(await state.unreadable()).map((record) => unreadableFinding(to, record))];
+  } catch (error) {
+    const remedy = `grant the role produce and consume on ${stateNamespace}`;
+    const finding = { severity: 'fault', where: `cluster ${to}`, what: messageOf(error), remedy } as const;
+    return placed('clusterUnusable', { cluster: to }, [finding]);
+  }
+}
+
+function unreadableFinding(to: string, { key, name, error }: UnreadableRecord): PlacedFinding {
+  const isNewer = error instanceof NewerVersionError;
+  const what = `the record ${show(key)} cannot be read: ${error.message}`;
+  const code = isNewer ? 'newerVersion' : 'recordUnreadable';
+  if (name === undefined) {
+    const remedy = isNewer ? 'upgrade this process' : 'replication does not need the record';
+    return { severity: 'advice', code, place: { cluster: to }, where: `cluster ${to}`, what, remedy };
+  }
+  const { topic, remote } = name;
+  const [from = ''] = remote.split('>');
+  return {
+    severity: 'fault',
+    code,
+    place: { topic, from, to },
+    where: `topic ${topic} from ${from} to ${to}`,
+    what,
+    remedy: `${isNewer ? 'upgrade this process, or ' : ''}delete the record, which may repeat messages`,
+    command: ['reset', topic, '--cluster', from, '--to', to],
+  };
+}

@@ -1,0 +1,94 @@
+/** Compares the policies of the namespaces with what replication needs of them. */
+import { type NamespaceRules, namespaceRules } from '../adapters/pulsar/admin/index.js';
+import { policyFindings, statePolicyFindings, subscriptionsOf } from '../adapters/pulsar/cluster/index.js';
+import { isPattern, matches, namespaceOf, settingsFor } from '../core/selection/index.js';
+import { type PlacedFinding, placed } from './check-findings.js';
+import type { Survey } from './check-selection.js';
+import type { Cluster } from './cluster.js';
+
+const TRANSACTIONS = {
+  severity: 'advice',
+  what: 'transactions are enabled',
+  remedy: 'a transaction that stays open on a segment delays the takeover of that segment until it ends',
+} as const;
+
+/** The topics of a namespace that are replicated from or to a cluster. A pattern stands for the topics that it will select. */
+export function topicsOn({ config, selected }: Survey, namespace: string, cluster: string): readonly string[] {
+  const coming = [...config.topics.keys()].filter(isPattern).flatMap((pattern) => {
+    const topic = `${namespace}/${pattern.split('/')[2]}`;
+    return matches(pattern, topic) ? topic : [];
+  });
+  return [...selected.filter((topic) => namespaceOf(topic) === namespace), ...coming].filter((topic) =>
+    settingsFor(config, topic).directions.flat().includes(cluster),
+  );
+}
+
+export async function checkNamespace(found: Survey, namespace: string): Promise<readonly PlacedFinding[]> {
+  const used = [...found.clusters.values()].filter(({ name }) => topicsOn(found, namespace, name).length > 0);
+  const read = await Promise.all(used.map(({ admin }) => namespaceRules(admin, namespace)));
+  const rules = new Map(read.map((one, i) => [used[i]?.name, one.type === 'ok' ? one.value : undefined]));
+  const all = used.map(async (cluster, i) => {
+    if (read[i]?.type !== 'ok') return [];
+    const own = rules.get(cluster.name);
+    const place = { cluster: cluster.name, namespace };
+    const where = `namespace ${namespace} on cluster ${cluster.name}`;
+    if (own === undefined) {
+      const [what, remedy] = [
+        'its policies were not checked',
+        'name a layoutToken of a tenant admin, who may read them',
+      ];
+      return placed('policyLimits', place, [{ severity: 'advice', where, what, remedy }]);
+    }
+    const topics = topicsOn(found, namespace, cluster.name);
+    const uses = await Promise.all(topics.map((topic) => useOf(found, topic, cluster, own)));
+    const sources = [...new Set(uses.flatMap(({ from }) => from))].map((name) => rules.get(name));
+    const notes = policyFindings(own, { topics: uses, sources }).map((note) => ({ ...note, where }));
+    const ofBrokers = own.transactions === true ? [{ ...TRANSACTIONS, where: `cluster ${cluster.name}` }] : [];
+    return [
+      ...placed('policyLimits', place, notes),
+      ...placed('policyLimits', { cluster: cluster.name }, ofBrokers),
+      ...uses.flatMap(({ findings }) => findings),
+    ];
+  });
+  return (await Promise.all(all)).flat();
+}
+
+async function useOf({ config, listed }: Survey, topic: string, cluster: Cluster, rules: NamespaceRules) {
+  const { name, admin, subscriptionPrefix } = cluster;
+  const { directions } = settingsFor(config, topic);
+  const from = directions.flatMap(([source, destination]) => (destination === name ? source : []));
+  const to = directions.flatMap(([source, destination]) => (source === name ? destination : []));
+  const use = { from, sources: from.length, destinations: to.length, subscriptions: 0, findings: [] };
+  if (!listed.get(topic)?.has(name) || (rules.maxSubscriptionsPerTopic === 0 && rules.createsSubscriptions)) return use;
+  const [layout, stats] = await Promise.all([admin.scalableLayout(topic), admin.subscriptions(topic)]);
+  if (layout.type !== 'ok' || stats.type !== 'ok') return use;
+  const subscriptions = [...stats.value.keys()].filter((one) => !one.startsWith(`${subscriptionPrefix}.`)).length;
+  // The admin REST API creates a subscription only on active segments. On the others, the first consumer creates it.
+  const lacking = [...layout.value.segments.values()].filter(
+    ({ segmentId, state }) =>
+      state === 'sealed' &&
+      to.some((destination) => {
+        const own = stats.value.get(subscriptionsOf(subscriptionPrefix, name, destination).subscription);
+        return !own?.backlogs.has(segmentId) && !own?.unavailable.includes(segmentId);
+      }),
+  );
+  if (rules.createsSubscriptions || lacking.length === 0) return { ...use, subscriptions };
+  const finding: PlacedFinding = {
+    severity: 'fault',
+    code: 'policyBlocks',
+    place: { cluster: name, topic },
+    where: `topic ${topic} on cluster ${name}`,
+    what: 'it has segments that were sealed before isthmus subscribed, and consumers may not create subscriptions',
+    remedy: 'allow autoSubscriptionCreation until these segments are replicated',
+  };
+  return { ...use, subscriptions, findings: [finding] };
+}
+
+/** Checks the policies of the state namespace, if it exists. */
+export async function checkStatePolicies({ name, admin, stateNamespace }: Cluster): Promise<readonly PlacedFinding[]> {
+  const read = await namespaceRules(admin, stateNamespace);
+  if (read.type !== 'ok' || read.value === undefined) return [];
+  const where = `state namespace ${stateNamespace} on cluster ${name}`;
+  const notes = statePolicyFindings(read.value).map((note) => ({ ...note, where }));
+  return placed('policyBlocks', { cluster: name, namespace: stateNamespace }, notes);
+}

@@ -1,0 +1,236 @@
+/** The commands and options of the program. The parser, the help and `docs/commands.md` all come from these tables. */
+
+export const DEFAULT_CONFIG = 'isthmus.yaml';
+export const CONFIG_VARIABLE = 'ISTHMUS_CONFIG';
+
+export interface Option {
+  readonly type: 'string' | 'boolean';
+  readonly short?: string;
+  readonly multiple?: boolean;
+  /** The placeholder for the value in the help, such as FILE. */
+  readonly value?: string;
+  readonly default?: string | boolean;
+  /** The only values that are accepted. */
+  readonly choices?: readonly string[];
+  readonly help: string;
+}
+
+export const OPTIONS = {
+  all: { type: 'boolean', default: false, help: 'in place of TOPIC: all topics' },
+  cluster: {
+    type: 'string',
+    value: 'NAME',
+    help: 'only what is replicated from this cluster. Segment numbers are those of this cluster',
+  },
+  config: {
+    type: 'string',
+    short: 'c',
+    value: 'FILE',
+    help: `the configuration file. Default: the variable ${CONFIG_VARIABLE}, or ${DEFAULT_CONFIG}`,
+  },
+  encoded: {
+    type: 'boolean',
+    default: false,
+    help: 'the arguments are percent-encoded names, and never patterns: %2A is a star',
+  },
+  'dry-run': { type: 'boolean', default: false, help: 'print what would happen, and change nothing' },
+  'fail-on': {
+    type: 'string',
+    value: 'SEVERITY',
+    choices: ['critical', 'warning'],
+    help: 'end with exit code 1 if there is a problem of this severity or worse: critical or warning',
+  },
+  force: { type: 'boolean', default: false, help: 'continue although consumers would not get some messages' },
+  from: { type: 'string', value: 'NAME', help: 'the same as --cluster' },
+  'from-client-conf': {
+    type: 'string',
+    multiple: true,
+    value: '[NAME=]FILE',
+    help: "take a cluster from a client.conf of Pulsar's tools. Give it once for each cluster",
+  },
+  help: { type: 'boolean', short: 'h', default: false, help: 'explain the command' },
+  json: { type: 'boolean', default: false, help: 'print the result as JSON' },
+  last: { type: 'string', value: 'TIME', help: 'only the messages of this last time, such as 15m or 1d' },
+  log: {
+    type: 'string',
+    default: 'text',
+    value: 'FORMAT',
+    choices: ['text', 'json'],
+    help: 'text, or json for one object on each line',
+  },
+  lost: { type: 'string', value: 'NAME', help: 'this cluster is lost, and is not contacted' },
+  repair: { type: 'boolean', default: false, help: 'send missing messages again' },
+  schema: { type: 'boolean', default: false, help: 'print the JSON Schema of the configuration, and write no file' },
+  to: { type: 'string', value: 'NAME', help: 'only what is replicated to this cluster' },
+  trace: { type: 'string', value: 'TOPIC', help: 'print each step of the replication of a topic' },
+  version: { type: 'boolean', short: 'v', default: false, help: 'print the version' },
+  watch: { type: 'boolean', default: false, help: 'print the status every two seconds' },
+  yes: { type: 'boolean', short: 'y', default: false, help: 'do not ask before data is destroyed' },
+} as const satisfies Record<string, Option>;
+
+export type OptionName = keyof typeof OPTIONS;
+
+type Argument = 'TOPIC' | 'SEGMENT' | 'SUBSCRIPTION' | 'COMMAND';
+
+export const GROUPS = ['Set up and observe', 'Intervene', 'Move consumers'] as const;
+
+export interface Command {
+  readonly group: (typeof GROUPS)[number];
+  /** The arguments. Those in brackets are optional. */
+  readonly takes: readonly (Argument | `[${Argument}]`)[];
+  /** The options besides the common ones, and besides those that come with the argument TOPIC. */
+  readonly options: readonly OptionName[];
+  /** Replaces the general description of an option for this command. */
+  readonly meanings?: { readonly [Name in OptionName]?: Pick<Option, 'help' | 'value' | 'choices'> };
+  readonly summary: string;
+  readonly details?: string;
+  /** Calls, without the name of the program. */
+  readonly examples?: readonly string[];
+}
+
+export const COMMON_OPTIONS: readonly OptionName[] = ['config', 'json', 'help'];
+export const TOPIC_OPTIONS: readonly OptionName[] = ['all', 'encoded'];
+
+const TABLE = {
+  init: {
+    group: 'Set up and observe',
+    takes: [],
+    options: ['from-client-conf', 'schema'],
+    summary: 'write a configuration file that explains every setting',
+    details: 'It does not overwrite a file.',
+    examples: ['init', 'init --from-client-conf east=east/client.conf --from-client-conf west=west/client.conf'],
+  },
+  check: {
+    group: 'Set up and observe',
+    takes: ['[TOPIC]'],
+    options: [],
+    summary: 'read the clusters, and say what is wrong and how to fix it',
+    details: 'It changes nothing. With TOPIC, it leaves out the findings about other topics.',
+  },
+  run: {
+    group: 'Set up and observe',
+    takes: [],
+    options: ['log', 'trace'],
+    meanings: { json: { help: 'the same as --log json' } },
+    summary: 'replicate until the program is stopped',
+  },
+  status: {
+    group: 'Set up and observe',
+    takes: ['[TOPIC]'],
+    options: ['watch', 'fail-on'],
+    summary: 'show what is replicated, what lags, and what it waits for',
+    examples: ['status', "status 'shop/eu/*' --watch"],
+  },
+  verify: {
+    group: 'Set up and observe',
+    takes: ['TOPIC'],
+    options: ['cluster', 'from', 'to', 'last', 'repair', 'log'],
+    summary: 'find messages that are missing, changed, stored twice or out of order',
+    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h'],
+  },
+  help: {
+    group: 'Set up and observe',
+    takes: ['[COMMAND]'],
+    options: [],
+    summary: 'list the commands, or explain one',
+  },
+  skip: {
+    group: 'Intervene',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run', 'yes'],
+    summary: 'skip the entries that cannot be stored on the destination',
+    details: 'They are never replicated.',
+    examples: ['skip shop/eu/orders 2 --cluster east --to west'],
+  },
+  pause: {
+    group: 'Intervene',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run'],
+    summary: 'stop replicating until resume, also after restarts',
+    details: 'The source keeps the messages.',
+    examples: ['pause shop/eu/orders', 'pause --all --to west'],
+  },
+  resume: {
+    group: 'Intervene',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run'],
+    summary: 'continue after a pause',
+    examples: ["resume 'shop/*/*'"],
+  },
+  merge: {
+    group: 'Intervene',
+    takes: ['TOPIC', 'SEGMENT', 'SEGMENT'],
+    options: ['cluster', 'from', 'dry-run'],
+    summary: 'merge two neighbouring segments on all clusters',
+    examples: ['merge shop/eu/orders 3 4 --cluster east'],
+  },
+  reset: {
+    group: 'Intervene',
+    takes: ['TOPIC'],
+    options: ['cluster', 'to', 'from', 'dry-run', 'yes'],
+    meanings: {
+      from: {
+        value: 'WHERE',
+        choices: ['earliest', 'latest'],
+        help: 'earliest starts at the first entry. latest starts after the last one, and drops the backlog',
+      },
+    },
+    summary: 'forget what was sent, and start again',
+    details: 'By default, replication starts after the last acknowledged entry.',
+    examples: ['reset shop/eu/orders --cluster east --to west', 'reset --all --from latest --dry-run'],
+  },
+  end: {
+    group: 'Intervene',
+    takes: ['TOPIC'],
+    options: ['cluster', 'from', 'to', 'lost', 'dry-run', 'yes'],
+    meanings: { lost: { help: 'this cluster is lost for good: also remove what keeps messages for it' } },
+    summary: 'clean up after a topic that is no longer configured',
+    details: 'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again.',
+    examples: ['end shop/eu/orders', 'end --all --dry-run'],
+  },
+  switch: {
+    group: 'Move consumers',
+    takes: ['TOPIC', '[SUBSCRIPTION]'],
+    options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes'],
+    meanings: {
+      from: { help: 'the cluster on which the consumers have stopped' },
+      cluster: { help: 'the same as --from' },
+      lost: { help: 'in place of --from: the cluster is lost, and is not contacted' },
+      to: { help: 'the cluster on which the consumers continue' },
+    },
+    summary: 'let consumers continue on another cluster where they stopped',
+    details: 'Stop them first. Without SUBSCRIPTION, it moves all subscriptions that the configuration lists.',
+    examples: ['switch shop/eu/orders billing --from east --to west', 'switch --all --lost east --to west'],
+  },
+} as const satisfies Record<string, Command>;
+
+export type CommandName = keyof typeof TABLE;
+
+export const COMMANDS: Readonly<Record<CommandName, Command>> = TABLE;
+
+export const EXIT_CODES = {
+  0: 'success',
+  1: 'the command has failed, or has found a fault or a difference',
+  2: 'the call or the configuration is invalid',
+  3: 'verify has found no difference, and cannot tell whether the clusters are equal',
+};
+
+export function isCommand(name: string): name is CommandName {
+  return Object.hasOwn(COMMANDS, name);
+}
+
+export function takesTopic(command: CommandName): boolean {
+  return COMMANDS[command].takes[0]?.includes('TOPIC') ?? false;
+}
+
+/** All options that a command accepts, with the meanings that they have for it. */
+export function optionsOf(command: CommandName): ReadonlyMap<string, Option> {
+  const { options, meanings } = COMMANDS[command];
+  const names = [...options, ...(takesTopic(command) ? TOPIC_OPTIONS : []), ...COMMON_OPTIONS];
+  return new Map(names.map((name) => [name, { ...OPTIONS[name], ...meanings?.[name] }]));
+}
+
+/** For example `isthmus skip TOPIC [SEGMENT]`. */
+export function formOf(command: CommandName): string {
+  return ['isthmus', command, ...COMMANDS[command].takes].join(' ');
+}

@@ -1,0 +1,331 @@
+/**
+ * All settings of the configuration file. The types, the defaults, the JSON Schema, the file of `isthmus init` and the tables in
+ * docs/configuration.md come from here. After a change: `UPDATE_DOCS=1 npx vitest run references`.
+ */
+import { hostname } from 'node:os';
+import { z } from 'zod';
+import { defaultSettings, type GivenSettings } from '../../core/selection/index.js';
+import { ADMIN_URL, fileIn, HOST_NAME, LISTEN_HOST, SERVICE_URL, SNI_PROXY_URL } from './addresses.js';
+import { isGroup } from './document.js';
+import {
+  clusterName,
+  direction,
+  NAME,
+  NAMESPACE,
+  subscriptionName,
+  topicName,
+  type Warn,
+  withoutScheme,
+} from './names.js';
+import { tokenSchema } from './secret-sources.js';
+import { BYTES, count, seconds } from './units.js';
+import {
+  choice,
+  FLAG,
+  group,
+  OTHER_FORM,
+  one,
+  optional,
+  refuse,
+  required,
+  several,
+  table,
+  text,
+  withDefault,
+  word,
+} from './values.js';
+import { expand } from './variables.js';
+
+/** The facts outside a value that its meaning depends on. */
+export interface Surroundings {
+  /** Where relative file names start. */
+  readonly folder: string;
+  /** The names of the clusters in the file. */
+  readonly clusters: readonly string[];
+  readonly warn: Warn;
+}
+
+const RATE = group({
+  bytesPerSecond: optional(one(BYTES), { about: 'The bytes in each second', absent: 'unlimited' }),
+  messagesPerSecond: optional(one(count()), { about: 'The messages in each second', absent: 'unlimited' }),
+});
+
+const POLICY = word((given) => given === 'policy', 'policy', { const: 'policy' });
+
+function topicSchema({ clusters, warn }: Surroundings) {
+  const usual = defaultSettings([]);
+  const simple = <Schema extends z.ZodType>(name: keyof GivenSettings, schema: Schema, about: string) =>
+    optional(schema, { about, absent: `\`${usual[name]}\``, example: String(usual[name]) });
+  const shape = {
+    directions: optional(z.union([POLICY, several(direction(clusters), { mayBeEmpty: true })]), {
+      about:
+        "From which cluster to which: `[east -> west]`. With `[]`, the topic is not replicated. With `policy`, the clusters' own policies decide",
+      absent: 'between all clusters, both ways',
+      example: '[east -> west]',
+    }),
+    startAt: simple(
+      'startAt',
+      one(choice('earliest', 'latest')),
+      'Where a topic starts that was never replicated: `earliest`, or `latest` for messages sent after both clusters were first reached',
+    ),
+    createTopics: simple(
+      'createTopics',
+      one(FLAG),
+      'Create the topic where it is missing on a destination. Otherwise, replication waits for it',
+    ),
+    copyAttributes: simple(
+      'copyAttributes',
+      one(FLAG),
+      'Give a created topic the subscriptions, properties and policies that it has on the source',
+    ),
+    convergeLayouts: simple(
+      'convergeLayouts',
+      one(FLAG),
+      'Split and merge segments until they are equal on all clusters. If `false`, entries that do not fit are always re-batched',
+    ),
+    compressParts: simple(
+      'compressParts',
+      one(FLAG),
+      'Compress the parts of a re-batched entry with its codec. If `false`, they are sent uncompressed, which needs less CPU',
+    ),
+    unkeyedBatches: simple(
+      'unkeyedBatches',
+      one(choice('inspect', 'trust')),
+      'While layouts differ, `inspect` opens batches that seem to have no keys. `trust` saves this work if no message of the topic has a key',
+    ),
+    messageTtlSeconds: optional(one(seconds(0)), {
+      about: 'Older messages are not replicated. With 0, all are',
+      absent: 'the time to live of the namespace on the source',
+      example: '1h',
+    }),
+    subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
+      about: 'Subscriptions whose consumers can continue on another cluster after the loss of theirs',
+      example: '[billing]',
+    }),
+    rate: optional(RATE, {
+      about: 'The limit for each topic and direction: `bytesPerSecond`, `messagesPerSecond`, or both',
+      absent: 'unlimited',
+      example: '{ messagesPerSecond: 1000 }',
+    }),
+    audit: simple('audit', one(FLAG), 'Compare the messages with their copies continuously'),
+    auditIntervalSeconds: simple(
+      'auditIntervalSeconds',
+      one(seconds(1, 86_400)),
+      'The pause between two comparisons of the audit, at most a day',
+    ),
+    auditBytesPerSecond: simple(
+      'auditBytesPerSecond',
+      one(BYTES),
+      'The limit for what the audit of one direction reads from both clusters together',
+    ),
+  } satisfies { readonly [Name in keyof GivenSettings]-?: z.ZodType<GivenSettings[Name]> };
+  // An empty `rate` lifts the limit of a pattern. An empty `directions` could mean all or none, and is refused.
+  return group(shape, { blank: ['rate', 'directions'] });
+}
+
+/** The keys of Pulsar's `client.conf` and of its clients. */
+const PULSAR_NAMES = {
+  brokerServiceUrl: 'serviceUrls',
+  webServiceUrl: 'adminUrls',
+  serviceHttpUrl: 'adminUrls',
+  tlsTrustCertsFilePath: 'caFile',
+  tlsCertificateFilePath: 'certFile',
+  tlsKeyFilePath: 'keyFile',
+  authParams: 'token',
+  authPlugin: 'token',
+};
+
+/** TLS cannot send an IP address as the name of a server. */
+const SNI_SERVICE_URL = /^pulsar\+ssl:\/\/(?!\[|[\d.]+(:|$))/;
+
+function clusterSchema(folder: string) {
+  const file = one(fileIn(folder));
+  const shape = {
+    serviceUrls: required(several(SERVICE_URL), {
+      about: 'One or more URLs of brokers, a load balancer or a Pulsar proxy: `pulsar://` or `pulsar+ssl://`',
+    }),
+    adminUrls: required(several(ADMIN_URL), {
+      about:
+        'One or more URLs of the admin REST API: `http://` or `https://`, with the path prefix of an ingress if there is one',
+    }),
+    listenerName: optional(one(text(/^[^\s:,]+$/, 'the name of an advertised listener')), {
+      about:
+        'If the brokers have internal addresses: the one of their `advertisedListeners` that can be reached from here',
+      absent: 'the internal one',
+      example: 'external',
+    }),
+    sniProxyUrl: optional(one(SNI_PROXY_URL), {
+      about: 'A proxy that routes TLS connections to the brokers by their server name',
+      example: 'pulsar+ssl://gateway-west.example:4443',
+    }),
+    connectionsPerBroker: optional(one(count(1, 256)), {
+      about: 'The most connections to one broker on which entries are sent. As many again may be used to read',
+      absent: '`16`',
+      example: '4',
+    }),
+    stateNamespace: optional(one(NAMESPACE), {
+      about: 'The state namespace of this cluster. Clusters that share a configuration store need different ones',
+      absent: 'that of the program',
+      example: 'public/isthmus-west',
+    }),
+    token: optional(tokenSchema(folder), {
+      about:
+        'The token of a role with the rights produce and consume: `{ file: NAME }`, `{ env: NAME }` or `{ oauth2: ... }`',
+      example: '{ file: west.token }',
+    }),
+    layoutToken: optional(tokenSchema(folder), {
+      about: 'The same for a tenant admin, who may change layouts, create topics and create the state namespace',
+      absent: '`token`',
+      example:
+        '{ oauth2: { issuerUrl: https://login.example, clientId: isthmus, clientSecret: { env: WEST_SECRET } } }',
+    }),
+    caFile: optional(file, {
+      about: "A PEM file with the authorities that sign the brokers' certificates",
+      absent: 'those of Node',
+      example: 'authorities.pem',
+    }),
+    certFile: optional(file, {
+      about: 'A PEM file with the certificate of the program. Without a token, the certificate proves the role',
+      example: 'isthmus.pem',
+    }),
+    keyFile: optional(file, { about: 'A PEM file with the key of that certificate', example: 'isthmus-key.pem' }),
+    rate: withDefault(RATE, null, {
+      about: 'The limit for everything that is sent to this cluster: `bytesPerSecond`, `messagesPerSecond`, or both',
+      absent: 'unlimited',
+      example: '{ bytesPerSecond: 50MB, messagesPerSecond: 100000 }',
+    }),
+    maxSegments: withDefault(one(count()), 64, { about: "The brokers' `scalableTopicMaxSegments`" }),
+    maxEntryBucketsPerSegment: withDefault(one(count(1, 1_024)), 1_024, {
+      about: "The brokers' `scalableTopicEntryBucketMaxPerSegment`",
+    }),
+  };
+  return group(shape, { instead: PULSAR_NAMES }).transform((given, context) => {
+    const { certFile, keyFile, maxSegments, maxEntryBucketsPerSegment, ...cluster } = given;
+    const { serviceUrls, sniProxyUrl } = cluster;
+    if ((certFile === undefined) !== (keyFile === undefined)) {
+      const missing = certFile === undefined ? 'certFile' : 'keyFile';
+      refuse(context, 'is missing; it must be a file: certFile and keyFile belong together', [missing]);
+    }
+    if (sniProxyUrl !== undefined && !serviceUrls.every((url) => SNI_SERVICE_URL.test(url))) {
+      refuse(context, 'with sniProxyUrl, each of the serviceUrls must be pulsar+ssl:// with a host name', [
+        'serviceUrls',
+      ]);
+    } else if (new Set(serviceUrls.map((url) => url.split(':')[0])).size > 1) {
+      refuse(context, 'either all URLs have TLS or none', ['serviceUrls']);
+    }
+    return {
+      ...cluster,
+      ...(certFile !== undefined && keyFile !== undefined && { certificate: { certFile, keyFile } }),
+      caps: { maxSegments, maxEntryBucketsPerSegment },
+    };
+  });
+}
+
+/** An entry of `topics`. `key` leads to it in the file. */
+export interface TopicEntry {
+  readonly key: string | number;
+  readonly name: string;
+  readonly settings: Partial<GivenSettings>;
+}
+
+/** The word `policy`, a list of names, or names with their settings. */
+function topicsSchema(settings: ReturnType<typeof topicSchema>, warn: Warn) {
+  const name = topicName(warn);
+  const isList = (given: unknown) => given !== undefined && !isGroup(given);
+  return z.union([
+    POLICY.transform((directions): TopicEntry[] => [{ key: 0, name: '*/*/*', settings: { directions } }]),
+    z
+      .preprocess((given, context) => (isList(given) ? given : refuse(context, OTHER_FORM)), several(name))
+      .transform((names) => names.map((name, key): TopicEntry => ({ key, name, settings: {} }))),
+    table(name, settings, 1, 'at least one topic is needed').transform((entries) =>
+      Object.entries(entries).map(
+        ([key, settings]): TopicEntry => ({ key, name: withoutScheme(expand(key).text), settings }),
+      ),
+    ),
+  ]);
+}
+
+const HTTP = group({
+  host: withDefault(one(LISTEN_HOST), '127.0.0.1', { about: 'The address to listen on' }),
+  port: withDefault(one(count(0, 65_535)), 8085, { about: 'The port to listen on' }),
+  names: withDefault(several(HOST_NAME, { mayBeEmpty: true }), [], {
+    about: 'The host names under which the page is called, other than `localhost`',
+    absent: 'none',
+    example: '[isthmus.example]',
+  }),
+});
+
+const isFlag = (value: boolean) => (given: string) => FLAG.read(given) === value && !/\d/.test(given);
+const HTTP_OR_FLAG = z.union([
+  word(isFlag(false), undefined, { const: false }),
+  word(isFlag(true), HTTP.parse({}), { const: true }),
+  HTTP,
+]);
+
+const BUDGET = group({
+  bytesPerSecond: withDefault(one(BYTES), '16MiB', { about: 'The bytes that are re-batched in each second' }),
+  slots: withDefault(one(count()), 1, { about: 'The entries that are re-batched at the same time' }),
+});
+
+const PREFIX = text(
+  /^(?!pulsar\.repl)[\w.-]+$/,
+  'a valid prefix (letters, digits, dots and dashes, not starting with pulsar.repl)',
+);
+
+/** The number of directions grows with the square of this. */
+const MAX_CLUSTERS = 100;
+
+export function configSchema(surroundings: Surroundings) {
+  const settings = topicSchema(surroundings);
+  const shape = {
+    clusters: required(
+      table(NAME, clusterSchema(surroundings.folder), 2, 'at least 2 clusters are needed', MAX_CLUSTERS),
+      {
+        about:
+          'The clusters, each under the name that it has in Pulsar. Each copy of a message carries the name of its source, so keep these names',
+        table: 'clusters',
+      },
+    ),
+    topics: required(topicsSchema(settings, surroundings.warn), {
+      about:
+        'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
+    }),
+    defaults: withDefault(settings, null, {
+      about: 'The settings of all topics. A topic or a pattern can have each of them too, and its own value wins',
+      absent: 'those of a topic',
+      table: 'topics',
+    }),
+    http: withDefault(HTTP_OR_FLAG, null, {
+      about: 'The status page and the metrics, or `false` for none',
+      absent: 'on',
+      isSpread: true,
+    }),
+    stateNamespace: withDefault(one(NAMESPACE), 'public/isthmus', {
+      about: 'The namespace for cursors and locks on each cluster. The program creates it. It cannot be replicated',
+    }),
+    subscriptionPrefix: withDefault(one(PREFIX), 'isthmus', { about: 'The start of the names of all subscriptions' }),
+    name: optional(one(NAME), {
+      about: 'The name of this process. Processes with the same configuration share the work, and each needs its own',
+      absent: 'host name and process id',
+      example: 'isthmus-1',
+    }),
+    nearCluster: optional(one(clusterName(surroundings.clusters)), {
+      about: 'The cluster beside which this process runs. Each direction goes to the processes nearest to its source',
+      absent: 'unknown',
+      example: 'east',
+    }),
+    budget: withDefault(BUDGET, null, {
+      about: 'The limits for re-batching. Entries that are copied verbatim never wait for them',
+      absent: 'as follows',
+      isSpread: true,
+    }),
+  };
+  // A key that begins with `x-` or a dot holds anchors, as in Docker Compose and GitLab.
+  return group(shape, { ignored: /^(x-|\.|\$schema$)/ }).transform((given) => ({
+    name: `${hostname()}-${process.pid}`,
+    ...given,
+  }));
+}
+
+export type GivenConfig = z.output<ReturnType<typeof configSchema>>;
+export type ClusterConfig = Readonly<z.output<ReturnType<typeof clusterSchema>>>;

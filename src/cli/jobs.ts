@@ -1,0 +1,154 @@
+/** Runs a command on one topic or on many: the dry run, the question before data is destroyed, the summary, and the JSON. */
+import { messageOf } from '../core/errors.js';
+import { ConcurrencyLimit } from '../platform/index.js';
+import type { Invocation } from './invocation.js';
+import type { Print } from './output.js';
+import { plural } from './status/index.js';
+
+/** One result of a job, for `--json` and for the totals. A count that is not known is null. */
+export type Facts = Readonly<Record<string, unknown>>;
+
+type Outcome = 'done' | 'unchanged' | 'different' | 'cannotTell' | 'failed';
+
+/** Thrown if a command does not apply to a topic. That is a failure only if the user has named this topic. */
+export class NotApplicable extends Error {}
+
+export interface Report {
+  readonly isDryRun: boolean;
+  /** The results of the dry run that the user has confirmed, if there was a question. */
+  readonly confirmed: readonly Facts[] | undefined;
+  /** Prints a line of the result. */
+  readonly log: (text: string) => void;
+  /** Prints a line that is no part of the result. */
+  readonly progress: (text: string) => void;
+  readonly add: (facts: Facts) => void;
+}
+
+export interface Job {
+  readonly topic: string;
+  readonly subscription?: string;
+  /** Resolves with `failed` only if it has printed why. */
+  run(report: Report): Promise<Outcome>;
+}
+
+export interface Batch {
+  readonly jobs: readonly Job[];
+  /** The word for a job in the summary. */
+  readonly unit: 'topic' | 'subscription';
+  /** False if the user has named exactly one job. There is no summary then. */
+  readonly isPattern: boolean;
+  readonly atOnce: number;
+  /** The name of the fact that counts the destroyed data. If it is absent, the user is not asked. */
+  readonly destroys?: string | undefined;
+  /** For some counts among the facts, what the summary says about their sum. */
+  readonly totals?: Readonly<Record<string, (sum: number) => string>> | undefined;
+  /** Reasons why jobs may be missing. Any of them makes the command fail. */
+  readonly leftOut: readonly string[];
+  /** The exit code of a failure; default 1. */
+  readonly failureCode?: number | undefined;
+}
+
+interface Result {
+  readonly job: Job;
+  readonly outcome: Outcome;
+  readonly failure?: string;
+  readonly results: readonly Facts[];
+  readonly lines: readonly string[];
+}
+
+const OUTCOMES = {
+  done: 'done',
+  unchanged: 'with nothing to do',
+  different: 'with differences',
+  cannotTell: 'cannot tell',
+  failed: 'failed',
+};
+
+/** Returns the exit code. */
+export async function runJobs(batch: Batch, { call, print, terminal }: Invocation): Promise<number> {
+  const isDryRun = call['dry-run'];
+  for (const reason of batch.leftOut) print.error(oneLine(reason));
+  const { destroys } = batch;
+  let shown: readonly Result[] | undefined;
+  if (destroys !== undefined && !isDryRun && !call.yes && terminal.confirm !== undefined) {
+    shown = await runAll(batch, { log: () => undefined, error: print.error }, true);
+    if (factsOf(shown, destroys).some((count) => count !== 0)) {
+      printEnd(batch, shown, true, { log: print.error, error: print.error }, true);
+      if (!(await terminal.confirm('This cannot be undone. Continue?'))) {
+        print.error('nothing was changed');
+        return 1;
+      }
+    }
+  }
+  const output = call.json ? { log: () => undefined, error: print.error } : print;
+  const results = await runAll(batch, output, isDryRun, shown);
+  printEnd(batch, results, isDryRun, output);
+  if (call.json) {
+    const items = results.map(({ job: { topic, subscription }, ...rest }) => ({ topic, subscription, ...rest }));
+    print.log(JSON.stringify({ command: call.command, isDryRun, leftOut: batch.leftOut, items }));
+  }
+  const has = (outcome: Outcome) => results.some((result) => result.outcome === outcome);
+  if (has('different')) return 1;
+  return has('failed') || has('cannotTell') || batch.leftOut.length > 0 ? (batch.failureCode ?? 1) : 0;
+}
+
+function runAll(batch: Batch, print: Print, isDryRun: boolean, shown?: readonly Result[]): Promise<readonly Result[]> {
+  const limit = new ConcurrencyLimit(batch.atOnce);
+  const runOne = async (job: Job, seen: Result | undefined): Promise<Result> => {
+    // The user has not confirmed a job that failed in the dry run, so it must not run now.
+    if (seen?.failure !== undefined) return { ...seen, lines: [], results: [] };
+    const [results, lines]: [Facts[], string[]] = [[], []];
+    const placed = (text: string) =>
+      oneLine(batch.isPattern && !text.includes(job.topic) ? `${nameOf(job)}: ${text}` : text);
+    const report: Report = {
+      isDryRun,
+      confirmed: seen?.results,
+      log: (text) => {
+        lines.push(placed(text));
+        print.log(placed(text));
+      },
+      progress: (text) => print.error(placed(text)),
+      add: (facts) => results.push(facts),
+    };
+    try {
+      return { job, outcome: await job.run(report), results, lines };
+    } catch (error) {
+      const outcome = error instanceof NotApplicable && batch.isPattern ? 'unchanged' : 'failed';
+      return { job, outcome, failure: messageOf(error), results, lines };
+    }
+  };
+  return Promise.all(batch.jobs.map((job, i) => limit.run(() => runOne(job, shown?.[i]))));
+}
+
+/** Failures come last but for the summary, so that they stay visible in a terminal. */
+function printEnd(batch: Batch, results: readonly Result[], isDryRun: boolean, print: Print, withLines = false): void {
+  if (withLines) for (const line of results.flatMap(({ lines }) => lines)) print.log(line);
+  for (const { job, outcome, failure } of results) {
+    if (outcome === 'failed' && failure !== undefined) print.error(oneLine(`${nameOf(job)}: ${failure}`));
+  }
+  if (!batch.isPattern || results.length === 0) return;
+  const outcomes = Object.entries({ ...OUTCOMES, ...(isDryRun ? { done: 'to do' } : {}) }).flatMap(([key, text]) => {
+    const count = results.filter(({ outcome }) => outcome === key).length;
+    return count === 0 ? [] : `${count.toLocaleString('en-US')} ${text}`;
+  });
+  const totals = Object.entries(batch.totals ?? {}).flatMap(([name, text]) => {
+    const counts = factsOf(results, name);
+    const sum = counts.reduce<number>((all, count) => all + Number(count), 0);
+    return counts.length === 0 ? [] : `${text(sum)}${counts.includes(null) ? ', and an unknown number more' : ''}`;
+  });
+  const summary = [`${plural(results.length, batch.unit)}: ${outcomes.join(', ')}`, ...totals].join('; ');
+  print.log(`${isDryRun ? 'dry run of ' : ''}${summary}`);
+}
+
+function factsOf(results: readonly Result[], name: string): readonly unknown[] {
+  return results.flatMap((result) => result.results.flatMap((facts) => (name in facts ? [facts[name]] : [])));
+}
+
+function nameOf({ topic, subscription }: Job): string {
+  return subscription === undefined ? topic : `${subscription} of ${topic}`;
+}
+
+/** A line break in a name must not start a line that looks like a result. */
+function oneLine(text: string): string {
+  return text.replaceAll('\n', '\\n');
+}

@@ -1,0 +1,78 @@
+/** Merges the problems, lags and audits of several processes. */
+import {
+  compareProblems,
+  type DirectionLag,
+  type Health,
+  type Problem,
+  problemKey,
+  problemOf,
+} from '../../core/health/index.js';
+import type { StatusDocument } from './document.js';
+import { type Group, grouped } from './grouped.js';
+
+const keyOf = ({ topic, from, to }: Pick<DirectionLag, 'topic' | 'from' | 'to'>) => JSON.stringify([topic, from, to]);
+
+/** `joined` has the members and topics of all documents. Returns undefined if only earlier releases have answered. */
+export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[]): Health | undefined {
+  if (all.every(({ problems }) => problems === undefined)) return undefined;
+  const reported = all.flatMap(({ problems = [] }) => problems).sort((a, b) => a.sinceMs - b.sinceMs);
+  const audits = all.flatMap(({ audits = [] }) => audits);
+  audits.sort((a, b) => (b.verifiedUpToMs ?? 0) - (a.verifiedUpToMs ?? 0));
+  return {
+    problems: [...grouped(reported, problemKey).map(([first]) => first), ...silent(joined, all)].sort(compareProblems),
+    lags: joinLags(joined, all),
+    audits: grouped(audits, keyOf).map((same) => ({
+      ...same.find(({ failure }) => failure !== undefined),
+      ...same[0],
+    })),
+  };
+}
+
+function silent({ members, atMs }: StatusDocument, all: readonly StatusDocument[]): readonly Problem[] {
+  const cause = 'it sends heartbeats but has not answered, so the status lacks its segments and its problems';
+  return members
+    .filter(({ name }) => !all.some(({ process }) => process === name))
+    .map(({ name }) => problemOf({ code: 'processSilent', place: { process: name }, cause }, atMs));
+}
+
+function joinLags({ topics }: StatusDocument, all: readonly StatusDocument[]): readonly DirectionLag[] {
+  const groups = grouped(
+    all.flatMap(({ lags = [] }) => lags),
+    keyOf,
+  );
+  const lags = new Map(groups.map((same) => [keyOf(same[0]), joinLag(same)]));
+  for (const { topic, directions } of topics) {
+    for (const { from, to, backlog, segments } of directions) {
+      const place = { topic, from, to };
+      const lag = lags.get(keyOf(place));
+      const elsewhere = segments.flatMap(({ segmentId, state }) => (state === 'drained' ? [] : segmentId));
+      if (lag === undefined) lags.set(keyOf(place), { ...place, state: 'unknown', elsewhere });
+      // The line of the direction counts each segment once, even if several processes have measured it.
+      else if (lag.backlog !== undefined && backlog !== undefined) lags.set(keyOf(place), { ...lag, backlog });
+    }
+  }
+  return [...lags.values()];
+}
+
+/** A direction is up to date only if every process says so, and no segment is left that none of them has measured. */
+function joinLag(same: Group<DirectionLag>): DirectionLag {
+  const [{ topic, from, to, elsewhere: first }] = same;
+  const elsewhere = first.filter((segmentId) => same.every((one) => one.elsewhere.includes(segmentId)));
+  const ofAll = (member: 'lagMs' | 'backlog' | 'completeBeforeMs') => {
+    const values = same.flatMap((one) => one[member] ?? []);
+    return values.length === same.length && elsewhere.length === 0 ? values : undefined;
+  };
+  const [backlogs, times] = [ofAll('backlog'), ofAll('completeBeforeMs')];
+  const lagMs = Math.max(...same.map((one) => one.lagMs ?? 0));
+  const isUpToDate = elsewhere.length === 0 && same.every(({ state }) => state === 'upToDate');
+  return {
+    topic,
+    from,
+    to,
+    state: isUpToDate ? 'upToDate' : same.some(({ state }) => state === 'behind') ? 'behind' : 'unknown',
+    ...(lagMs > 0 || ofAll('lagMs') ? { lagMs } : {}),
+    ...(backlogs && { backlog: Math.max(...backlogs) }),
+    ...(times && { completeBeforeMs: Math.min(...times) }),
+    elsewhere,
+  };
+}

@@ -1,0 +1,126 @@
+/** The parts of the status text that stay readable with thousands of topics: the problems, a summary, and a table. */
+import { type DirectionAudit, type DirectionLag, type Problem, problemPlaceText } from '../../core/health/index.js';
+import type { Suggest } from '../suggest.js';
+import type { StatusDocument, TopicLine } from './document.js';
+import { grouped } from './grouped.js';
+import { remedyText } from './remedy.js';
+import { duration, plural } from './words.js';
+
+/** The limits of a short status. They keep its first problem on the screen. */
+const SHORT = { problemsOfCode: 2, rows: 10 };
+
+const STATE_WORDS = { behind: 'behind', unknown: 'lag unknown', upToDate: 'up to date' } as const;
+const STATES = ['behind', 'unknown', 'upToDate'] as const;
+
+export function summaryLine({ problems, lags = [] }: StatusDocument): string {
+  if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
+  const critical = problems.filter(({ severity }) => severity === 'critical').length;
+  const counts = STATES.flatMap((state) => {
+    const { length } = lags.filter((lag) => lag.state === state);
+    return length === 0 ? [] : `${length.toLocaleString('en-US')} ${STATE_WORDS[state]}`;
+  });
+  const found = problems.length === 0 ? 'no problems' : `${plural(problems.length, 'problem')}, ${critical} critical`;
+  return `${found}; ${plural(lags.length, 'direction')}${lags.length === 0 ? '' : `: ${counts.join(', ')}`}`;
+}
+
+/** The problems in the order of the document, and the obstacles that are no problems yet. */
+export function* problemLines(status: StatusDocument, suggest: Suggest, isShort: boolean): Iterable<string> {
+  const { problems = [], obstacles, atMs } = status;
+  for (const same of grouped(problems, ({ code }) => code)) {
+    const shown = isShort ? same.slice(0, SHORT.problemsOfCode) : same;
+    for (const problem of shown) {
+      const { place, cause, severity, code, sinceMs } = problem;
+      yield '';
+      yield [problemPlaceText(place), cause].filter(Boolean).join(': ');
+      yield `    ${severity}, ${code}, for ${duration(Math.max(0, atMs - sinceMs))}`;
+      yield `    to do: ${remedyText(problem, suggest)}`;
+    }
+    if (same.length > shown.length) yield `and ${plural(same.length - shown.length, 'more problem')} ${same[0].code}`;
+  }
+  const causes = new Set(problems.map(({ cause }) => cause));
+  const others = obstacles.filter(({ what }) => !causes.has(what));
+  const shown = isShort ? others.slice(0, SHORT.problemsOfCode) : others;
+  for (const { where, what, remedy } of shown) yield* ['', `${where}: ${what}`, `    to do: ${remedy}`];
+  if (others.length > shown.length) yield `and ${plural(others.length - shown.length, 'more obstacle')}`;
+}
+
+export interface TopicRow {
+  readonly topic: string;
+  /** Absent for a topic that has not started. */
+  readonly line: TopicLine | undefined;
+  /** The worst problem of the topic. */
+  readonly problem: Problem | undefined;
+  readonly lags: readonly DirectionLag[];
+  readonly audits: readonly DirectionAudit[];
+}
+
+/** Topics with problems come first, in the order of these. Then come those that lag most, and the others by name. */
+export function topicRows({ topics, problems = [], lags = [], audits = [] }: StatusDocument): readonly TopicRow[] {
+  const byTopic = <T>(items: readonly T[], topicOf: (item: T) => string | undefined) =>
+    new Map(grouped(items, (item) => topicOf(item) ?? '').map((same) => [topicOf(same[0]), same]));
+  const own = ({ topic }: { readonly topic: string }) => topic;
+  const [lines, lagsOf, auditsOf] = [byTopic(topics, own), byTopic(lags, own), byTopic(audits, own)];
+  const troubled = byTopic(problems, ({ place }) => place.topic);
+  const rowOf = (topic: string): TopicRow => ({
+    topic,
+    line: lines.get(topic)?.[0],
+    problem: troubled.get(topic)?.[0],
+    lags: lagsOf.get(topic) ?? [],
+    audits: auditsOf.get(topic) ?? [],
+  });
+  const others = [...new Set([...topics, ...lags].map(own))].filter((topic) => !troubled.has(topic));
+  const rank = (row: TopicRow) => STATES.indexOf(stateOf(row));
+  const behindMs = (row: TopicRow) => (stateOf(row) === 'behind' ? (longestLagMs(row) ?? 0) : 0);
+  return [
+    ...[...troubled.keys()].flatMap((topic) => (topic === undefined ? [] : rowOf(topic))),
+    ...others
+      .sort()
+      .map(rowOf)
+      .sort((a, b) => rank(a) - rank(b) || behindMs(b) - behindMs(a)),
+  ];
+}
+
+function stateOf({ lags }: TopicRow): DirectionLag['state'] {
+  return STATES.find((state) => lags.some((lag) => lag.state === state)) ?? 'unknown';
+}
+
+function longestLagMs(row: TopicRow): number | undefined {
+  const longest = Math.max(0, ...row.lags.map(({ lagMs = 0 }) => lagMs));
+  return longest > 0 || stateOf(row) === 'upToDate' ? longest : undefined;
+}
+
+/** The time up to which all audited directions were compared. */
+export function verifiedText(audits: readonly DirectionAudit[]): string {
+  const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
+  if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
+  return earliestMs === 0 ? 'not yet' : `${new Date(earliestMs).toISOString().slice(0, 19)}Z`;
+}
+
+const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-' } as const;
+
+function cellsOf(row: TopicRow): readonly string[] {
+  const { topic, line, problem, lags, audits } = row;
+  const lagMs = longestLagMs(row);
+  const backlogs = lags.flatMap(({ backlog }) => backlog ?? []);
+  return [
+    problem?.code ?? STATE_WORDS[stateOf(row)],
+    lagMs === undefined ? '-' : duration(lagMs),
+    backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
+    LAYOUT_WORDS[line?.convergence.state ?? 'unknown'],
+    audits.length === 0 ? '-' : verifiedText(audits),
+    topic,
+  ];
+}
+
+/** The name comes last, so that a long one does not widen the other rows. */
+export function* tableLines(rows: readonly TopicRow[], suggest: Suggest, isShort: boolean): Iterable<string> {
+  const head = ['STATE', 'LAG', 'BACKLOG', 'LAYOUTS', 'VERIFIED UP TO', 'TOPIC'];
+  const shown = isShort ? rows.slice(0, SHORT.rows) : rows;
+  const table = [head, ...shown.map(cellsOf)];
+  const widths = head.map((_, i) => table.reduce((width, cells) => Math.max(width, cells[i]?.length ?? 0), 0));
+  for (const cells of table) {
+    yield cells.map((cell, i) => (i < head.length - 1 ? cell.padEnd(widths[i] ?? 0) : cell)).join('  ');
+  }
+  const more = rows.length - shown.length;
+  if (more > 0) yield `and ${plural(more, 'more topic')}. To list everything: ${suggest(['status', '--all'])}`;
+}

@@ -1,0 +1,169 @@
+/** The command `switch`: finds the subscriptions that a call names, and moves each. */
+import { directionsTo, type InventoryCluster, topicsOn } from '../adapters/pulsar/cluster/index.js';
+import { messageOf } from '../core/errors.js';
+import { ConcurrencyLimit } from '../platform/index.js';
+import { UsageError } from './arguments.js';
+import { type Config, clustersOf, followsPolicies, settingsFor } from './config/index.js';
+import type { Invocation } from './invocation.js';
+import { type Job, type Report, runJobs } from './jobs.js';
+import { plural } from './status/index.js';
+import { replaceLost, switchConsumers, type TopicCluster } from './switch.js';
+import { namedAmong, namesPattern, otherTopics } from './targets.js';
+
+type Cluster = TopicCluster & InventoryCluster;
+
+interface Move {
+  readonly invocation: Invocation;
+  readonly config: Config;
+  readonly clusters: ReadonlyMap<string, Cluster>;
+  readonly source: Cluster;
+  readonly destination: Cluster;
+  /** False if the user has named one subscription of one topic. */
+  readonly isMany: boolean;
+}
+
+const AT_ONCE = 8;
+/** After this time without an answer of the source, the command says how to do without it. */
+const PATIENCE_MS = 2_000;
+
+export async function switchCommand(
+  invocation: Invocation,
+  config: Config,
+  clusters: ReadonlyMap<string, Cluster>,
+): Promise<number> {
+  const { call } = invocation;
+  const { topic: name = '', subscription, cluster: from, lost, to = '', force } = call;
+  const [source, destination] = [clusters.get(from ?? lost ?? ''), clusters.get(to)];
+  const isOne = (from === undefined) !== (lost === undefined);
+  if (source === undefined || destination === undefined || source === destination || !isOne) {
+    const names = [...clusters.keys()].join(', ');
+    throw new UsageError(`isthmus switch: --from or --lost, and --to, are two of the clusters ${names}`, 'switch');
+  }
+  const { known, leftOut } = namesPattern(call)
+    ? await sharedTopics(config, source, destination)
+    : { known: [name], leftOut: [] };
+  const isManyTopics = namesPattern(call) && namesPattern(call, known);
+  const topics = namedAmong(call, known);
+  const move = { invocation, config, clusters, source, destination, isMany: isManyTopics || !subscription };
+  const [first] = topics;
+  const reaching = lost === undefined && first !== undefined ? reaches(move, first) : true;
+  // One subscription is tried again for a while. For many, those times would add up.
+  if (move.isMany && !(await reaching)) return 1;
+  const limit = new ConcurrencyLimit(AT_ONCE);
+  const jobs = topics.map(async (topic) => {
+    const names = await limit.run(() => subscriptionsOf(move, topic, isManyTopics));
+    return names.map((one): Job => ({ topic, subscription: one, run: (report) => moveOne(move, topic, one, report) }));
+  });
+  const found = (await Promise.all(jobs)).flat();
+  const code = await runJobs(
+    {
+      jobs: found,
+      unit: 'subscription',
+      isPattern: move.isMany,
+      atOnce: AT_ONCE,
+      destroys: force && lost === undefined ? 'notDelivered' : undefined,
+      totals: {
+        repeats: (sum) => `up to ${plural(sum, 'message')} repeated on ${to}`,
+        ...(force ? { notDelivered: (sum: number) => `${plural(sum, 'message')} not delivered there` } : {}),
+      },
+      leftOut: found.length === 0 ? [...leftOut, whyNone(move, topics, known)] : leftOut,
+    },
+    invocation,
+  );
+  if (code !== 0) await reaching;
+  return code;
+}
+
+/** The topics that are replicated between the two clusters, in either direction. The source is not contacted. */
+async function sharedTopics(config: Config, source: Cluster, destination: Cluster) {
+  const [started, present] = await Promise.all([
+    directionsTo(destination),
+    // The records of the other direction are on the source, so the topics of the destination are listed too.
+    topicsOn(destination, config).catch(messageOf),
+  ]);
+  const known = started.flatMap(({ topic, from }) => (from === source.name ? topic : []));
+  if (typeof present === 'string') {
+    return {
+      known,
+      leftOut: [`what is not replicated from ${source.name} to ${destination.name} is left out: ${present}`],
+    };
+  }
+  const isShared = (pair: readonly string[]) => pair.includes(source.name) && pair.includes(destination.name);
+  for (const [topic, { directions }] of present) if (directions.some(isShared)) known.push(topic);
+  return { known, leftOut: [] };
+}
+
+/** Returns false if the source does not answer. Says at once how to do without it, also if it is only slow. */
+async function reaches({ invocation: { call, print }, source, destination }: Move, topic: string): Promise<boolean> {
+  const isPatternGiven = namesPattern(call);
+  const names = [call.all ? '--all' : (call.topic ?? ''), ...(call.subscription ? [call.subscription] : [])];
+  const options = ['--lost', source.name, '--to', destination.name, ...(call['dry-run'] ? ['--dry-run'] : [])];
+  const failover = call.suggest(['switch', ...names, ...options], isPatternGiven);
+  const warn = (what: string) =>
+    print.error(`${source.name} ${what}. If it is lost, fail over without it: ${failover}`);
+  const timer = setTimeout(() => warn('has not answered yet'), PATIENCE_MS).unref();
+  const answer = await source.admin.scalableLayout(topic).finally(() => clearTimeout(timer));
+  if (answer.type === 'unavailable') warn(`does not answer: ${answer.reason}`);
+  return answer.type !== 'unavailable';
+}
+
+/** With a pattern, a named subscription is moved where it is listed or exists. */
+async function subscriptionsOf(move: Move, topic: string, isManyTopics: boolean): Promise<readonly string[]> {
+  const { subscription, lost } = move.invocation.call;
+  const listed = settingsFor(move.config, topic).subscriptions;
+  if (subscription === undefined) return listed;
+  if (!isManyTopics || listed.includes(subscription)) return [subscription];
+  const found = await (lost === undefined ? move.source : move.destination).admin.subscriptions(topic);
+  // After another failure, the switch itself tries again and reports it.
+  const isMissing = found.type === 'ok' ? !found.value.has(subscription) : found.type === 'notFound';
+  return isMissing ? [] : [subscription];
+}
+
+async function moveOne(move: Move, topic: string, subscription: string, report: Report): ReturnType<Job['run']> {
+  const { config, clusters, source, destination } = move;
+  const { lost, force: isForced } = move.invocation.call;
+  const { isDryRun, log, progress } = report;
+  const hasConsumers = async ({ admin }: Cluster) => {
+    const found = await admin.subscriptions(topic);
+    return found.type === 'ok' && (found.value.get(subscription)?.consumers ?? 0) > 0;
+  };
+  if (move.isMany && (await hasConsumers(destination)) && (lost !== undefined || !(await hasConsumers(source)))) {
+    log(`${subscription} of ${topic} has consumers on ${destination.name} already, and stays as it is`);
+    return 'unchanged';
+  }
+  const { subscriptionPrefix } = config;
+  const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress };
+  if (lost !== undefined) {
+    report.add(await replaceLost({ ...options, lost }));
+    return 'done';
+  }
+  const { startAt, directions } = settingsFor(config, topic);
+  if (startAt === 'latest') {
+    // Old messages may exist only on the destination. The switch would acknowledge them unread.
+    const reason = `${source.name} may lack old messages of ${destination.name}, because the topic is replicated with startAt: latest`;
+    const loss = `${reason}. Consumers would never get them on ${destination.name}`;
+    if (!isForced) throw new Error(`${loss}. To continue without them, add --force`);
+    if (isDryRun) log(loss);
+  }
+  // Contact only the clusters of this topic, so that an outage of another one cannot fail the command.
+  const names = new Set([source.name, destination.name, ...clustersOf(config, topic)]);
+  const facts = await switchConsumers({
+    ...options,
+    from: source,
+    clusters: [...clusters.values()].filter(({ name }) => names.has(name)),
+    directions: followsPolicies(config) ? undefined : directions,
+    isForced,
+  });
+  report.add(startAt === 'latest' ? { ...facts, notDelivered: null } : facts);
+  return 'done';
+}
+
+function whyNone({ invocation, source, destination }: Move, topics: readonly string[], known: readonly string[]) {
+  const { topic = '', subscription, all } = invocation.call;
+  const which = all ? 'topic' : `topic that matches ${topic}`;
+  if (topics.length === 0) {
+    return `no ${which} is replicated between ${source.name} and ${destination.name}${all ? '' : otherTopics(topic, known)}`;
+  }
+  if (subscription !== undefined) return `no ${which} has the subscription ${subscription}`;
+  return `the configuration lists no subscriptions for ${all ? 'any topic' : topic}. List them there, or name one`;
+}

@@ -1,0 +1,13 @@
+import { IsthmusError } from '../core/errors.js';
+import { type CreationPolicy, policyFromConfig as read } from '../core/index.js';
+
+/** @deprecated Import it from `isthmus/core`. @hidden */
+export function policyFromConfig(config: Readonly<Record<string, unknown>>): CreationPolicy {
+  if (String(config.requireSameShape) === 'true') {
+    throw new IsthmusError(
+      'invalidArgument',
+      'requireSameShape does not exist any more: layouts that differ are joined',
+    );
+  }
+  return read(config);
+}

@@ -1,0 +1,112 @@
+/**
+ * Follows the destination from one comparison of the continuous audit to the next: where to read on, and which copies are late
+ * duplicates.
+ *
+ * Invariants:
+ * 1. Every copy of an entry that was not compared yet was stored after `copiesAfter`. If it is not deleted, it is after `resume`.
+ * 2. An entry is compared only after the cursor has passed it. So all its copies are stored up to `seen`, and a later one is a
+ *    duplicate.
+ * 3. The original of a copy up to `seen` was stored before the next comparison begins. So that comparison includes it, unless it is
+ *    cut short.
+ */
+import type { SourcePosition } from '../entry/index.js';
+import type { Segment } from '../layout/index.js';
+import type { StoredEntry } from '../replication/index.js';
+import { copyIn } from './copies.js';
+import { isAtOrAfter, type SegmentPlace } from './retention.js';
+
+export interface CopyMark {
+  /** Up to this place, the destination may delete entries without affecting the next comparison. */
+  readonly copiesAfter: SegmentPlace;
+  /** The next comparison reads the destination segment after this place. */
+  readonly resume: SegmentPlace;
+  /** The segment was read up to this place. */
+  readonly seen: SegmentPlace;
+}
+
+/** The compared entries of one source ledger. */
+export interface ComparedSpan {
+  readonly first: SourcePosition;
+  readonly last: SourcePosition;
+}
+
+/** A second copy of an entry that an earlier comparison has covered. */
+export interface LateCopy {
+  readonly position: SourcePosition;
+  readonly segmentId: number;
+  readonly at: SourcePosition;
+}
+
+export interface CopyMarksOptions {
+  readonly from: string;
+  /** The marks after the last comparison, by destination segment. */
+  readonly marks: ReadonlyMap<number, CopyMark>;
+  /** The entries of earlier comparisons, and those of this one. */
+  readonly earlier: readonly ComparedSpan[];
+  readonly current: readonly ComparedSpan[];
+  /** True if this comparison has not read the source to its end. */
+  readonly isCut: boolean;
+}
+
+export class CopyMarks {
+  /** Number of messages in late copies. */
+  lateMessages = 0;
+  firstLate: LateCopy | undefined;
+  private readonly isEarlier: (position: SourcePosition) => boolean;
+  private readonly isCurrent: (position: SourcePosition) => boolean;
+  /** By segment: the last entry that was read, or the place before the first copy that the next comparison needs. */
+  private readonly places = new Map<number, SegmentPlace>();
+  private readonly held = new Set<number>();
+
+  constructor(private readonly options: CopyMarksOptions) {
+    this.isEarlier = isWithin(options.earlier);
+    this.isCurrent = isWithin(options.current);
+    for (const [segmentId, { resume }] of options.marks) this.places.set(segmentId, resume);
+  }
+
+  /** Adds an entry of the destination. Add the entries of each segment in stored order. */
+  add({ segmentId }: Segment, { position: at, bytes }: StoredEntry): void {
+    const { from, marks, isCut } = this.options;
+    const copy = copyIn(bytes, at, from);
+    if (copy !== undefined && !this.isCurrent(copy.source)) {
+      const isNew = !isAtOrAfter(marks.get(segmentId)?.seen, at);
+      const { chunk, numMessagesInBatch = 1 } = copy.entry.metadata;
+      if (!this.isEarlier(copy.source)) {
+        if (isNew || isCut) this.held.add(segmentId);
+      } else if (isNew && !copy.isSentAgain && chunk === undefined) {
+        // Chunks are left out, because all chunks of a message are sent again if a segment is sealed between them.
+        this.lateMessages += numMessagesInBatch;
+        this.firstLate ??= { position: copy.source, segmentId, at };
+      }
+    }
+    if (!this.held.has(segmentId)) this.places.set(segmentId, at);
+  }
+
+  /** Returns the mark of a segment that was read up to `end`. */
+  markOf(segmentId: number, end: SegmentPlace): CopyMark {
+    const before = this.options.marks.get(segmentId);
+    const copiesAfter = this.options.isCut ? before?.copiesAfter : before?.seen;
+    return { copiesAfter, resume: this.held.has(segmentId) ? this.places.get(segmentId) : end, seen: end };
+  }
+}
+
+function isWithin(spans: readonly ComparedSpan[]): (position: SourcePosition) => boolean {
+  const byLedger = new Map(spans.map((span) => [span.first.ledgerId, span]));
+  return ({ ledgerId, entryId }) => {
+    const span = byLedger.get(ledgerId);
+    return span !== undefined && span.first.entryId <= entryId && entryId <= span.last.entryId;
+  };
+}
+
+/** Late duplicates are recognised for this number of source ledgers, those that were compared last. */
+const MAX_SPANS = 128;
+
+export function joinSpans(earlier: readonly ComparedSpan[], current: readonly ComparedSpan[]): readonly ComparedSpan[] {
+  const byLedger = new Map(earlier.map((span) => [span.first.ledgerId, span]));
+  for (const { first, last } of current) {
+    const known = byLedger.get(first.ledgerId);
+    byLedger.delete(first.ledgerId);
+    byLedger.set(first.ledgerId, { first: known?.first ?? first, last });
+  }
+  return [...byLedger.values()].slice(-MAX_SPANS);
+}

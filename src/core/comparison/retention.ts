@@ -1,0 +1,126 @@
+/**
+ * Decides whether the destination can have deleted the copy of a message. Each segment deletes its oldest entries first, and the
+ * copies of one key pass through the segments in the order of their ids. So a copy was not deleted if every segment that can have
+ * stored it has deleted nothing, or still has an older copy.
+ */
+import type { SourcePosition } from '../entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../layout/index.js';
+import { hasReached } from '../replication/index.js';
+import { contains, covers } from '../ring/index.js';
+
+/** A position in a segment. `end` is after the last entry of a sealed segment, and undefined is before the first entry. */
+export type SegmentPlace = SourcePosition | 'end' | undefined;
+
+/** True if `place` is at or after `other`. */
+export function isAtOrAfter(place: SegmentPlace, other: SegmentPlace): boolean {
+  return place === 'end' || (other !== 'end' && hasReached(place, other));
+}
+
+/** The entries that a destination segment still kept after the comparison had read it. */
+export interface KeptSegment {
+  readonly segment: Segment;
+  /** Entries up to this place may be deleted. `end` if the segment was pruned, or was not read. */
+  readonly deletedUpTo: SegmentPlace;
+  /** The copies of the compared entries cannot be stored up to this place. */
+  readonly copiesAfter?: SegmentPlace;
+}
+
+/** A source entry. `order` is its number in the order of all compared entries. */
+export interface Original {
+  readonly segment: Segment;
+  readonly order: number;
+  readonly publishedAtMs: number;
+}
+
+/** The copies that one destination segment has of one source segment. */
+interface Copies {
+  /** The position of the first copy, and the order of its original. */
+  readonly firstAt: SourcePosition;
+  readonly first: number;
+  /** The highest order of an original. */
+  last: number;
+}
+
+/** How far the clock of a producer may be ahead of the clock of the destination, in milliseconds. */
+const CLOCK_SKEW_MS = 60_000;
+
+export class Retention {
+  /** By destination segment id, then by source segment id. */
+  private readonly copies = new Map<number, Map<number, Copies>>();
+  /** The segments of the destination, by ascending id. */
+  private kept: KeptSegment[] = [];
+  private readonly lineages = new Map<number, ReadonlySet<number>>();
+
+  constructor(private readonly source: Pick<Layout, 'segments'>) {}
+
+  /** Records a copy. Add the segments in ascending order of their ids, and the copies of each in stored order. */
+  add(segment: Segment, at: SourcePosition, original: Omit<Original, 'publishedAtMs'>): void {
+    let bySource = this.copies.get(segment.segmentId);
+    if (bySource === undefined) {
+      bySource = new Map();
+      this.copies.set(segment.segmentId, bySource);
+      this.kept.push({ segment, deletedUpTo: { ...at, entryId: at.entryId - 1n } });
+    }
+    const { order } = original;
+    const known = bySource.get(original.segment.segmentId);
+    if (known === undefined) bySource.set(original.segment.segmentId, { firstAt: at, first: order, last: order });
+    else known.last = Math.max(known.last, order);
+  }
+
+  /** Without this call, only segments with copies are known, and each may have deleted everything before its first copy. */
+  learn(kept: readonly KeptSegment[]): void {
+    this.kept = [...kept].sort((a, b) => a.segment.segmentId - b.segment.segmentId);
+  }
+
+  /** Returns one hash of each part of a source segment for which `mayHaveDeleted` can have another answer. */
+  hashesIn({ range }: Segment): readonly number[] {
+    const starts = this.kept.flatMap(({ segment }) => [segment.range.start, segment.range.end + 1]);
+    return [...new Set([range.start, ...starts.filter((hash) => contains(range, hash))])];
+  }
+
+  /** `hash` is the segment hash of the message's key. */
+  mayHaveDeleted(original: Original, hash: number): boolean {
+    const chain = this.kept.filter(({ segment }) => contains(segment.range, hash));
+    const start = chain.findLastIndex((kept, i) => this.isFirstPossible(original, kept, chain[i - 1]));
+    if (start < 0) return true;
+    for (const [i, kept] of chain.entries()) {
+      if (i < start) continue;
+      const { segment, deletedUpTo, copiesAfter } = kept;
+      if (!isAtOrAfter(copiesAfter, deletedUpTo) && !this.hasOlderCopy(kept, original)) return true;
+      const last = this.copies.get(segment.segmentId)?.get(original.segment.segmentId)?.last ?? 0;
+      if (last > original.order || segment.state === 'active') {
+        // The copy cannot be in a later segment.
+        return false;
+      }
+      if (chain[i + 1]?.segment.parentIds.includes(segment.segmentId) !== true && !isLegacy(segment)) return true;
+    }
+    return true;
+  }
+
+  /** True if the copy cannot be in a segment before this one. */
+  private isFirstPossible(original: Original, kept: KeptSegment, before: KeptSegment | undefined): boolean {
+    const { createdAtEpoch, createdAtMs, parentIds, range } = kept.segment;
+    if (createdAtEpoch === 0 || original.publishedAtMs > createdAtMs + CLOCK_SKEW_MS) return true;
+    // After a merge, an older copy proves nothing: it may have waited for one parent, while the other stored later copies.
+    const isSplit = before !== undefined && parentIds.includes(before.segment.segmentId);
+    return isSplit && covers(before.segment.range, range) && this.hasOlderCopy(kept, original);
+  }
+
+  private hasOlderCopy({ segment, deletedUpTo }: KeptSegment, original: Original): boolean {
+    const lineage = this.lineageOf(original.segment);
+    for (const [sourceId, { first, firstAt }] of this.copies.get(segment.segmentId) ?? []) {
+      if (first < original.order && lineage.has(sourceId) && !isAtOrAfter(deletedUpTo, firstAt)) return true;
+    }
+    return false;
+  }
+
+  /** The ids of a source segment and its ancestors. */
+  private lineageOf({ segmentId }: Segment): ReadonlySet<number> {
+    const known = this.lineages.get(segmentId);
+    if (known !== undefined) return known;
+    const lineage = new Set([segmentId]);
+    for (const id of lineage) for (const parent of this.source.segments.get(id)?.parentIds ?? []) lineage.add(parent);
+    this.lineages.set(segmentId, lineage);
+    return lineage;
+  }
+}

@@ -1,0 +1,69 @@
+/** Finds everything that is wrong at one moment. */
+import type { ProblemCode } from './codes.js';
+import { directionConditions } from './direction-conditions.js';
+import type { HealthFacts, ObstacleFacts, TopicFacts } from './facts.js';
+import { commandFor } from './remedies.js';
+import type { Condition } from './types.js';
+
+const STEP_CODES: Readonly<Record<string, ProblemCode>> = {
+  prepare: 'clusterUnusable',
+  readPolicies: 'namespaceUnreadable',
+  watchTopics: 'namespaceUnreadable',
+  findTopic: 'topicUnusable',
+  createTopic: 'topicMissing',
+  openTopic: 'topicUnusable',
+  // A failed call does not show that the subscription is missing, so this is not `messagesNotKept`.
+  retain: 'sourceUnreadable',
+  control: 'layoutRefused',
+};
+
+const LAYOUT_UNKNOWN_MS = 300_000;
+
+/** Several conditions can have the same code and place. The first one then names the cause. */
+export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
+  yield* facts.reported;
+  for (const obstacle of facts.obstacles) if (obstacle.severity === 'fault') yield obstacleCondition(obstacle);
+  for (const { cluster, isReady } of facts.clusters) {
+    const cause = 'it has not passed its checks since the start';
+    if (!isReady) yield { code: 'clusterUnreachable', place: { cluster }, cause };
+  }
+  for (const direction of facts.directions) yield* directionConditions(direction, facts.nowMs);
+  for (const topic of facts.topics) yield* topicConditions(topic);
+}
+
+/** An obstacle of an unknown step counts as one that blocks replication. */
+function obstacleCondition({ step, code, place, what, remedy }: ObstacleFacts): Condition {
+  return { code: code ?? STEP_CODES[step] ?? 'directionBlocked', place, cause: what, remedy };
+}
+
+function* topicConditions(facts: TopicFacts): Iterable<Condition> {
+  const { topic, clusters, subscriptions, audits = [], notKept = [], missingDirections = [] } = facts;
+  for (const { cluster, controller } of clusters) {
+    const { changeError, peers = [] } = controller ?? {};
+    if (changeError !== undefined) yield { code: 'layoutRefused', place: { topic, cluster }, cause: changeError };
+    for (const { cluster: peer, ageMs = 0, lastError } of peers) {
+      if (ageMs <= LAYOUT_UNKNOWN_MS) continue;
+      const cause = `${cluster} has not received the layout of ${peer} for more than 5 minutes`;
+      const place = { topic, from: peer, to: cluster };
+      yield { code: 'layoutUnknown', place, cause: lastError === undefined ? cause : `${cause}: ${lastError}` };
+    }
+  }
+  for (const { subscription, from, to, failure } of subscriptions) {
+    if (failure !== undefined)
+      yield { code: 'failoverAtRisk', place: { topic, from, to, subscription }, cause: failure };
+  }
+  for (const { from, to, difference, failure } of audits) {
+    const place = { topic, from, to };
+    const command = commandFor('verify', place);
+    if (difference !== undefined) yield { code: 'copiesDiffer', place, cause: difference, command };
+    if (failure !== undefined) yield { code: 'auditStalled', place, cause: failure };
+  }
+  for (const { from, to } of notKept) {
+    const cause = `${to} lacks the topic, so ${from} keeps no messages for it`;
+    yield { code: 'messagesNotKept', place: { topic, from, to }, cause };
+  }
+  for (const { from, via, to } of missingDirections) {
+    const cause = `messages of ${from} reach ${via}, but not ${to}, because copies are never sent on`;
+    yield { code: 'directionMissing', place: { topic, from, to }, cause };
+  }
+}

@@ -1,0 +1,103 @@
+/** Finds what is wrong with one direction of a topic. */
+import { messageOf } from '../errors.js';
+import type { DirectionFacts, SegmentFacts } from './facts.js';
+import { commandFor, remedyForStop } from './remedies.js';
+import type { Condition } from './types.js';
+import { waitText } from './words.js';
+
+const LAGGING_MS = 60_000;
+const STALLED_MS = 90_000;
+/** The process that has an idle segment needs up to five minutes to notice a backlog of markers, and to pass it. */
+const STALLED_ELSEWHERE_MS = 360_000;
+/** A failure explains a backlog only if nothing was replicated for this time, because a queue keeps its last failure. */
+const FAILING_MS = 5_000;
+/** A loss is a problem for a day, so that an operator sees it even if it happened at night. */
+const LOSS_MS = 24 * 3_600_000;
+
+export function* directionConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
+  const { topic, from, to, isPaused, failure, refusal, detour, segments } = direction;
+  const place = { topic, from, to };
+  yield* losses(direction, nowMs);
+  if (isPaused) yield { code: 'paused', place, cause: 'an operator has paused it', ...remedyForStop('paused', place) };
+  if (failure !== undefined) yield { code: 'directionBlocked', place, cause: failure };
+  if (refusal !== undefined) yield { code: 'sourceUnreadable', place, cause: refusal };
+  if (detour !== undefined && segments.some(({ state }) => state === 'running')) {
+    yield { code: 'farFromSource', place, cause: detour };
+  }
+  for (const segment of segments) {
+    const { segmentId, waitingFor, error } = segment;
+    const own = { ...place, segmentId };
+    // Without a backlog, the error of a read or of an acknowledgement can be old, because no later call has had a result.
+    const hasWork = segment.backlog !== 0;
+    if (hasWork && segment.failure !== undefined) yield { code: 'progressNotStored', place, cause: segment.failure };
+    if (error !== undefined) yield { code: 'segmentFailed', place: own, cause: messageOf(error) };
+    else if (waitingFor.for === 'operator') {
+      const { reason, message } = waitingFor;
+      const remedy = remedyForStop(reason, own, segment.held?.reason);
+      const code = reason === 'held' ? 'entryHeld' : 'segmentStopped';
+      if (reason !== 'paused') yield { code, place: own, cause: `${reason}: ${message}`, ...remedy };
+      else if (!isPaused) yield { code: 'paused', place: own, cause: 'an operator has paused it', ...remedy };
+    } else if (hasWork && waitingFor.for === 'source')
+      yield { code: 'sourceUnreadable', place, cause: causeOf(segment) };
+    else if (isRefused(segment)) yield { code: 'destinationUnwritable', place, cause: causeOf(segment) };
+  }
+  yield* lateness(direction);
+}
+
+function* losses({ topic, from, to, losses = [] }: DirectionFacts, nowMs: number): Iterable<Condition> {
+  const place = { topic, from, to };
+  for (const { segmentId, certainty, atMs, cause } of [...losses].sort((a, b) => b.atMs - a.atMs)) {
+    // Brokers also delete entries in harmless maintenance. So a possible loss counts only if a limit or an action explains it.
+    if (nowMs - atMs > LOSS_MS || (certainty === 'possible' && cause === undefined)) continue;
+    const [code, verb] =
+      certainty === 'certain' ? (['messagesLost', 'has'] as const) : (['messagesMaybeLost', 'may have'] as const);
+    const what = `${from} ${verb} deleted entries of segment ${segmentId} before they were replicated`;
+    yield { code, place, cause: cause ? `${what}: ${cause}` : what, command: commandFor('verify', place) };
+  }
+}
+
+/** These conditions rest on the figures of the source alone. So they also cover causes that no other condition knows. */
+function* lateness({ topic, from, to, lag, segments }: DirectionFacts): Iterable<Condition> {
+  const place = { topic, from, to };
+  const stalled = segments.find(isStalled);
+  if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
+  if (lag?.state === 'unknown') {
+    const { backlogFailure } = segments.find((segment) => segment.backlogFailure !== undefined) ?? {};
+    const general = segments.length === 0 ? 'replication has not started' : `${from} has not reported its backlog`;
+    yield { code: 'lagUnknown', place, cause: backlogFailure ?? general };
+  }
+  if ((lag?.lagMs ?? 0) <= LAGGING_MS) return;
+  const late = segments.filter(({ lagMs = 0 }) => lagMs > LAGGING_MS);
+  const worst = late.find(({ waitingFor }) => waitingFor.for !== 'parents') ?? late[0];
+  const why = worst === undefined ? 'replication has not started' : causeOf(worst);
+  yield { code: 'lagging', place, cause: `messages have waited for more than a minute: ${why}` };
+}
+
+function isStalled({ stillMs = 0, waitingFor }: SegmentFacts): boolean {
+  if (waitingFor.for === 'parents' || waitingFor.for === 'operator') return false;
+  return stillMs >= (waitingFor.for === 'claim' ? STALLED_ELSEWHERE_MS : STALLED_MS);
+}
+
+function isRefused({ waitingFor, lanes, stillMs = 0 }: SegmentFacts): boolean {
+  const isWaiting = waitingFor.for === 'remoteSegment' || stillMs >= FAILING_MS;
+  return isWaiting && lanes.some(({ failure }) => failure !== undefined);
+}
+
+/** Names what delays a segment that has a backlog. */
+function causeOf(segment: SegmentFacts): string {
+  const { segmentId, waitingFor, lanes, readingBack, failure } = segment;
+  const lane = lanes.find((one) => one.failure !== undefined);
+  if (readingBack !== undefined) {
+    return `segment ${segmentId} searches remote segment ${readingBack.segmentId} for earlier copies; an open transaction there blocks that`;
+  }
+  if (lane !== undefined && waitingFor.for !== 'source' && isRefused(segment)) {
+    return `segment ${segmentId} cannot write to remote segment ${lane.segmentId}: ${lane.failure}`;
+  }
+  const isQuiet = waitingFor.for === 'entries' || waitingFor.for === 'cursor';
+  if (failure !== undefined && isQuiet) return `segment ${segmentId}: ${failure}`;
+  if (waitingFor.for === 'claim') return `no process makes progress on segment ${segmentId}`;
+  if (waitingFor.for === 'entries') {
+    return `the source delivers segment ${segmentId} slowly or not at all, as under a dispatch rate or an open transaction`;
+  }
+  return `segment ${segmentId} waits for ${waitText(waitingFor)}`;
+}

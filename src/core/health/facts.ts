@@ -1,0 +1,80 @@
+/** What a supervisor knows, without any judgement. */
+import type { ControllerStatus } from '../convergence/index.js';
+import type { SegmentReport } from '../replication/index.js';
+import type { ProblemCode } from './codes.js';
+import type { Condition, DirectionAudit, DirectionLag, ProblemPlace } from './types.js';
+
+export interface HealthFacts {
+  /** The time of day, in milliseconds since the epoch. */
+  readonly nowMs: number;
+  readonly clusters: readonly { readonly cluster: string; readonly isReady: boolean }[];
+  readonly obstacles: readonly ObstacleFacts[];
+  readonly directions: readonly DirectionFacts[];
+  readonly topics: readonly TopicFacts[];
+  /** The conditions that adapters and the host have found themselves. */
+  readonly reported: readonly Condition[];
+}
+
+/** A step of the supervisor that fails. */
+export interface ObstacleFacts {
+  readonly step: string;
+  readonly severity: 'fault' | 'advice';
+  readonly place: ProblemPlace;
+  readonly what: string;
+  readonly remedy: string;
+  readonly code?: ProblemCode;
+}
+
+export interface DirectionFacts {
+  readonly topic: string;
+  readonly from: string;
+  readonly to: string;
+  /** Undefined if other processes replicate all segments. */
+  readonly lag: DirectionLag | undefined;
+  readonly isPaused: boolean;
+  /** Why no segment can continue. */
+  readonly failure?: string | undefined;
+  /** Why the source refuses to let this process claim a segment. */
+  readonly refusal?: string | undefined;
+  /** Why the entries that this process replicates cross a link twice. */
+  readonly detour?: string | undefined;
+  /** Empty while no replicator runs. */
+  readonly segments: readonly SegmentFacts[];
+  readonly losses?: readonly LossFacts[] | undefined;
+}
+
+export interface SegmentFacts extends Pick<SegmentReport, 'segmentId' | 'state' | 'waitingFor' | 'held' | 'lanes'> {
+  readonly backlog?: number;
+  readonly lagMs?: number;
+  readonly stillMs?: number;
+  readonly readingBack?: { readonly segmentId: number };
+  /** Why the cursor cannot be written, or the source not be acknowledged. */
+  readonly failure?: string;
+  /** Why the backlog is not known. */
+  readonly backlogFailure?: string;
+  readonly error?: unknown;
+}
+
+export interface LossFacts {
+  readonly segmentId: number;
+  readonly certainty: 'certain' | 'possible';
+  /** When the loss was found, in milliseconds since the epoch. */
+  readonly atMs: number;
+  readonly cause?: string | undefined;
+}
+
+export interface TopicFacts {
+  readonly topic: string;
+  readonly clusters: readonly { readonly cluster: string; readonly controller?: ControllerStatus }[];
+  readonly subscriptions: readonly {
+    readonly subscription: string;
+    readonly from: string;
+    readonly to: string;
+    readonly failure: string | undefined;
+  }[];
+  readonly audits?: readonly DirectionAudit[];
+  /** The directions whose source keeps no messages for the destination. */
+  readonly notKept?: readonly { readonly from: string; readonly to: string }[];
+  /** Messages of `from` reach `via`, which replicates to `to`, but never sends copies on. */
+  readonly missingDirections?: readonly { readonly from: string; readonly via: string; readonly to: string }[];
+}

@@ -1,0 +1,9 @@
+/** Judges the state of replication: measures the lag, and turns facts into one list of problems with stable codes. */
+export * from './backlog-age.js';
+export * from './codes.js';
+export type * from './facts.js';
+export * from './lag.js';
+export * from './problems.js';
+export * from './remedies.js';
+export type * from './types.js';
+export * from './words.js';

@@ -1,0 +1,78 @@
+import type { ProblemCode, ProblemSeverity } from './codes.js';
+
+/** Where a problem is. A direction has `topic`, `from` and `to`. A problem of the whole process has no member. */
+export interface ProblemPlace {
+  readonly cluster?: string;
+  readonly namespace?: string;
+  readonly topic?: string;
+  readonly from?: string;
+  readonly to?: string;
+  readonly segmentId?: number;
+  readonly subscription?: string;
+  readonly process?: string;
+}
+
+/** Something that is wrong at the moment. It becomes a problem when it has lasted long enough for its code. */
+export interface Condition {
+  readonly code: ProblemCode;
+  readonly place: ProblemPlace;
+  readonly cause: string;
+  /** Default: the general remedy of the code. */
+  readonly remedy?: string;
+  /** The arguments of an `isthmus` command that helps, not quoted, such as `['resume', 'shop/eu/orders']`. */
+  readonly command?: readonly string[];
+}
+
+/** The code and the place identify a problem. Its cause can change while it lasts. */
+export interface Problem extends Condition {
+  readonly severity: ProblemSeverity;
+  readonly remedy: string;
+  /** When this process first saw the condition, in milliseconds since the epoch. */
+  readonly sinceMs: number;
+}
+
+/** All that is needed to say whether replication is well. */
+export interface Health {
+  /** The worst first. */
+  readonly problems: readonly Problem[];
+  /** The lag of each direction of which the process replicates a segment, or should. */
+  readonly lags: readonly DirectionLag[];
+  readonly audits: readonly DirectionAudit[];
+}
+
+/** How far one direction of a topic is behind, by the figures of its source. */
+export interface DirectionLag {
+  readonly topic: string;
+  readonly from: string;
+  readonly to: string;
+  /** `upToDate`: the source has answered when it was last asked, and no entry has waited for more than 15 seconds. */
+  readonly state: 'upToDate' | 'behind' | 'unknown';
+  /** The age of the oldest entry that the destination lacks. In the state `unknown`, it is absent or a lower bound. */
+  readonly lagMs?: number;
+  /** The number of entries that the source keeps for the destination. Absent if unknown. */
+  readonly backlog?: number;
+  /**
+   * Every entry that the source stored before this time is replicated, unless it was skipped or reported as lost. In milliseconds
+   * since the epoch. Absent until that is known for some time.
+   */
+  readonly completeBeforeMs?: number;
+  /** The segments that the figures leave out, because another process measures them. */
+  readonly elsewhere: readonly number[];
+}
+
+/** The state of the continuous comparison of one direction. */
+export interface DirectionAudit {
+  readonly topic: string;
+  readonly from: string;
+  readonly to: string;
+  /** The messages between these times were compared, in milliseconds since the epoch. Absent before the first comparison. */
+  readonly verifiedSinceMs?: number;
+  readonly verifiedUpToMs?: number;
+  /** Numbers of messages, since the audit began. */
+  readonly compared?: number;
+  readonly notCompared?: number;
+  /** What differs between the clusters. Absent if nothing does. */
+  readonly difference?: string;
+  /** Why the comparison does not continue. */
+  readonly failure?: string;
+}

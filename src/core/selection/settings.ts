@@ -1,0 +1,99 @@
+import { isPattern, matches, PatternIndex } from './patterns.js';
+import type { Direction, GivenSettings, Selection, TopicSettings } from './types.js';
+
+/** The settings of a topic for which the user has given none. By default, every cluster replicates to every other one. */
+export function defaultSettings(clusters: readonly string[]): TopicSettings {
+  return {
+    directions: clusters.flatMap((from) => clusters.filter((to) => to !== from).map((to): Direction => [from, to])),
+    startAt: 'earliest',
+    createTopics: false,
+    copyAttributes: false,
+    convergeLayouts: true,
+    compressParts: true,
+    unkeyedBatches: 'inspect',
+    messageTtlSeconds: undefined,
+    rate: {},
+    subscriptions: [],
+    audit: false,
+    auditIntervalSeconds: 30,
+    auditBytesPerSecond: 5_000_000,
+  };
+}
+
+/**
+ * Resolves the settings of a topic. Settings for the exact topic name override those of patterns, longer patterns override shorter
+ * ones, and the defaults come last. A topic that matches no name or pattern is not replicated.
+ */
+export function settingsFor(selection: Selection, topic: string): TopicSettings {
+  const { topics } = selection;
+  // If two topic patterns have the same length, the later one takes precedence.
+  const entries = [...patternsOf(topics).matching(topic), ...(topics.has(topic) && !isPattern(topic) ? [topic] : [])];
+  const settings = Object.assign({}, selection.defaults, ...entries.map((entry) => topics.get(entry))) as GivenSettings;
+  const namespace = namespaceOf(topic);
+  const isInternal = [selection, ...selection.clusters.values()].some((one) => one.stateNamespace === namespace);
+  const isReplicated = entries.length > 0 && !isInternal;
+  const given = settings.directions === 'policy' ? directionsByPolicy(selection, namespace) : settings.directions;
+  // Ignore unknown clusters: a namespace policy or a changed configuration can name one.
+  const directions = given.filter((pair) => isReplicated && pair.every((cluster) => selection.clusters.has(cluster)));
+  return { ...settings, directions };
+}
+
+/** The map of a selection never changes, so its patterns are indexed once. */
+const indexes = new WeakMap<Selection['topics'], PatternIndex>();
+
+function patternsOf(topics: Selection['topics']): PatternIndex {
+  const index = indexes.get(topics) ?? new PatternIndex(topics.keys());
+  indexes.set(topics, index);
+  return index;
+}
+
+/** Returns the clusters that may replicate a topic. If namespace policies can affect the answer, returns all clusters. */
+export function clustersOf(selection: Selection, topic: string): ReadonlySet<string> {
+  return new Set(
+    followsPolicies(selection) ? selection.clusters.keys() : settingsFor(selection, topic).directions.flat(),
+  );
+}
+
+/** The directions derived from namespace policies: each cluster replicates to those in its own `replication_clusters`. */
+function directionsByPolicy({ policies }: Selection, namespace: string): readonly Direction[] {
+  return [...policies].flatMap(([from, namespaces]) => {
+    const destinations = namespaces.get(namespace)?.clusters ?? [];
+    return destinations.filter((to) => to !== from).map((to): Direction => [from, to]);
+  });
+}
+
+/** True if the choice of topics to replicate depends on the clusters' namespace policies or namespace lists. */
+export function followsPolicies({ topics, defaults }: Selection): boolean {
+  return [...topics].some(
+    ([entry, { directions = defaults.directions }]) => directions === 'policy' || isPattern(namespaceOf(entry)),
+  );
+}
+
+/** The message TTL for replication from this cluster, in seconds; 0 without a limit. Older messages are not replicated. */
+export function messageTtlSeconds(selection: Selection, topic: string, from: string): number {
+  const policies = selection.policies.get(from)?.get(namespaceOf(topic));
+  return settingsFor(selection, topic).messageTtlSeconds ?? policies?.messageTtlSeconds ?? 0;
+}
+
+/** The topics that the selection names without a pattern, and that are replicated. */
+export function namedTopics(selection: Selection): readonly string[] {
+  return [...selection.topics.keys()].filter(
+    (topic) => !isPattern(topic) && settingsFor(selection, topic).directions.length > 0,
+  );
+}
+
+/** The namespaces of a cluster in which topics can match a pattern. */
+export function watchedNamespaces({ topics, policies }: Selection, cluster: string): readonly string[] {
+  const known = [...(policies.get(cluster)?.keys() ?? [])];
+  const namespaces = [...topics.keys()].filter(isPattern).map(namespaceOf);
+  return [...new Set(namespaces.flatMap((one) => (isPattern(one) ? known.filter((name) => matches(one, name)) : one)))];
+}
+
+/** `tenant/namespace` of a topic or a pattern; empty if the name has no slash. */
+export function namespaceOf(topic: string): string {
+  return topic.slice(0, Math.max(0, topic.lastIndexOf('/')));
+}
+
+export function allSettings(selection: Selection): readonly TopicSettings[] {
+  return [...selection.topics.keys()].map((entry) => settingsFor(selection, entry));
+}

@@ -1,0 +1,227 @@
+/**
+ * Makes the sender's folder the remote topic of a replicator. The topic has one segment with one bucket, so each source entry
+ * comes whole and in order. Its messages become records. They are stored together with the dedup state, so an entry that the
+ * replicator sends again after a crash is not stored twice.
+ */
+import { DedupWindow, producerKey } from '../../core/dedup/index.js';
+import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '../../core/entry/index.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
+import { createLayout } from '../../core/layout/index.js';
+import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
+import { defaultCodecs, Notifier } from '../../platform/index.js';
+import type {
+  CursorRecord,
+  CursorStore,
+  OpenResult,
+  RemoteProducer,
+  RemoteTopic,
+  Send,
+  SendResult,
+} from '../../ports/index.js';
+import { checkRecord, type SenderStore, type TopicRecord } from '../store/index.js';
+import { OUTBOX, type Outbox } from './outbox.js';
+
+export interface SenderReplicationOptions {
+  /** A name for the source topic, 1 to 500 characters. The folder keeps the progress under it, so each topic needs its own. */
+  readonly source: string;
+  /** The target's name in the replicator's status, and for messages that list their destinations; default `narad`. */
+  readonly cluster?: string;
+  /**
+   * Makes the record for a message; undefined leaves the message out. If it throws, the replicator holds the entry. Default: the
+   * payload, with the message's key or else its ordering key. Properties and all other fields are dropped.
+   */
+  readonly toRecord?: (message: Message) => TopicRecord | undefined;
+  /** While the folder has this many unsent records, it takes no more, and messages stay in the source topic; default 100,000. */
+  readonly maxUnsent?: number;
+  /** The codecs that open compressed entries. Default: those of `defaultCodecs`. */
+  readonly codecs?: Codecs;
+}
+
+/** With an `EntrySource`, these are all the ports that `createReplicator` needs. */
+export interface SenderReplicationPorts {
+  readonly remote: RemoteTopic;
+  readonly cursors: CursorStore;
+}
+
+type Settings = Required<Pick<SenderReplicationOptions, 'maxUnsent' | 'toRecord'>> & {
+  readonly codecs: Codecs | Promise<Codecs>;
+};
+
+const MAX_NAME_LENGTH = 500;
+/** A commit takes no further entry once it has this many records. */
+const COMMIT_RECORDS = 4_096;
+/** The limit applies to each message, and the target server checks it. Entries are never divided. */
+const MAX_ENTRY_BYTES = 2 ** 30;
+
+export function replicatorPorts(outbox: Outbox, options: SenderReplicationOptions): SenderReplicationPorts {
+  const { source, cluster = 'narad', maxUnsent = 100_000, toRecord = plainRecord } = options;
+  for (const [name, value] of Object.entries({ source, cluster })) {
+    if (typeof value === 'string' && /^\P{Cc}+$/u.test(value) && value.length <= MAX_NAME_LENGTH) continue;
+    throw new IsthmusError(
+      'invalidArgument',
+      `${name} ${show(value)}: it must be 1 to ${MAX_NAME_LENGTH} printable characters`,
+    );
+  }
+  checkInteger('maxUnsent', maxUnsent, 1);
+  if (typeof toRecord !== 'function')
+    throw new IsthmusError('invalidArgument', `toRecord ${show(toRecord)}: it must be a function`);
+  const settings = { maxUnsent, toRecord, codecs: options.codecs ?? defaultCodecs() };
+  const { epoch, active, segments } = createLayout({ buckets: 1, nowMs: 1 });
+  const remote: RemoteTopic = {
+    cluster,
+    maxEntryBytes: MAX_ENTRY_BYTES,
+    supports: { dedup: 'window', failStop: true },
+    async *layouts(signal) {
+      yield { cluster, epoch, active, segments };
+      // The layout never changes.
+      await new Notifier().changed(signal).catch(() => undefined);
+    },
+    open: (segment, _segmentId, onResult) => {
+      const name = producerKey(source, segment);
+      const open = (store: SenderStore): OpenResult => {
+        const watermark = windowOf(store, name).watermark(name);
+        const producer = new OutboxProducer(outbox, settings, name, onResult);
+        return (
+          fullness(store, maxUnsent) ?? { type: 'opened', producer, ...(watermark !== undefined && { watermark }) }
+        );
+      };
+      return outbox.step(open).catch((error: unknown) => ({ type: 'unavailable', reason: messageOf(error) }));
+    },
+    watermark: (segment) =>
+      outbox.step((store) => {
+        const name = producerKey(source, segment);
+        const watermark = windowOf(store, name).watermark(name);
+        return { type: 'known', ...(watermark !== undefined && { watermark }) };
+      }),
+    readBack: withoutReadBack,
+  };
+  return { remote, cursors: outboxCursors(outbox, `replicator/${source}`) };
+}
+
+class OutboxProducer implements RemoteProducer {
+  private readonly waiting: Send[] = [];
+  private isOpen = true;
+  private isStoring = false;
+
+  constructor(
+    private readonly outbox: Outbox,
+    private readonly settings: Settings,
+    private readonly name: string,
+    private readonly onResult: (result: SendResult) => void,
+  ) {}
+
+  send(send: Send): void {
+    this.waiting.push(send);
+    if (!this.isStoring) void this.storeAll();
+  }
+
+  async barrier(): Promise<never> {
+    return withoutReadBack();
+  }
+
+  async close(): Promise<void> {
+    this.isOpen = false;
+  }
+
+  private async storeAll(): Promise<void> {
+    this.isStoring = true;
+    while (this.isOpen && this.waiting.length > 0) {
+      const results = await this.outbox
+        .step((store) => this.commit(store))
+        .catch((error: unknown) =>
+          this.waiting.map((): SendResult => ({ type: 'ambiguous', reason: messageOf(error) })),
+        );
+      this.waiting.splice(0, results.length);
+      for (const result of results) if (this.isOpen) this.onResult(result);
+    }
+    this.isStoring = false;
+  }
+
+  /** Stores the first waiting entries, and returns their results. After a refused entry, the dedup window refuses later ones. */
+  private async commit(store: SenderStore): Promise<SendResult[]> {
+    const { maxUnsent } = this.settings;
+    const codecs = await this.settings.codecs;
+    const full = fullness(store, maxUnsent);
+    if (full !== undefined) return this.waiting.map(() => full);
+    const window = windowOf(store, this.name);
+    const records: TopicRecord[] = [];
+    const results: SendResult[] = [];
+    for (const send of this.waiting) {
+      if (records.length >= Math.min(COMMIT_RECORDS, maxUnsent)) break;
+      const answer = window.offer(this.name, send);
+      if (answer.type !== 'accept') {
+        results.push(answer);
+        continue;
+      }
+      try {
+        for (const record of this.recordsOf(send, codecs)) records.push(record);
+        answer.commit();
+        results.push({ type: 'stored' });
+      } catch (error) {
+        results.push({ type: 'rejected', reason: messageOf(error) });
+      }
+    }
+    await store.topics.appendAll(OUTBOX, 0, records, new Map([[windowKey(this.name), window.snapshot()]]));
+    return results;
+  }
+
+  /** Throws if the entry cannot be opened, or `toRecord` fails for one of its messages. */
+  private recordsOf({ buffers }: Send, codecs: Codecs): TopicRecord[] {
+    const bytes = joinBuffers(buffers);
+    if (parseEntry(bytes).metadata.chunk !== undefined) {
+      throw new Error('the entry is a chunk of a large message, and the HTTPS sender does not join chunks');
+    }
+    const { toRecord } = this.settings;
+    const records = readEntry(bytes, codecs).flatMap((message) => toRecord(message) ?? []);
+    for (const record of records) checkRecord(record);
+    return records;
+  }
+}
+
+function plainRecord({ partitionKey, partitionKeyB64, orderingKey, payload }: Message): TopicRecord {
+  if (partitionKey === undefined) return { key: orderingKey ?? '', payload };
+  return { key: partitionKeyB64 === true ? Buffer.from(partitionKey, 'base64') : partitionKey, payload };
+}
+
+const windowKey = (producer: string) => `window/${producer}`;
+
+function windowOf({ tables }: SenderStore, producer: string): DedupWindow {
+  const snapshot = tables.get(windowKey(producer));
+  return snapshot === undefined ? new DedupWindow() : DedupWindow.restore(snapshot);
+}
+
+/** The failure with which a full folder refuses entries; undefined if it has room. The replicator retries after a backoff. */
+function fullness({ topics }: SenderStore, maxUnsent: number): { type: 'throttled'; reason: string } | undefined {
+  const unsent = topics.count(OUTBOX, 0, 0);
+  if (unsent < maxUnsent) return undefined;
+  return {
+    type: 'throttled',
+    reason: `the sender has ${unsent} unsent records, and maxUnsent is ${maxUnsent}: see its status`,
+  };
+}
+
+/** Keeps the replicator's cursors in the folder, as one value under `key`. */
+function outboxCursors(outbox: Outbox, key: string): CursorStore {
+  const load = ({ tables }: SenderStore): Map<number, CursorRecord> => {
+    const stored = (tables.get(key) ?? []) as readonly (readonly [number, unknown])[];
+    return new Map(stored.map(([segmentId, record]) => [segmentId, parseCursor(record)]));
+  };
+  return {
+    load: () => outbox.step(load),
+    write: (changes) =>
+      outbox.step(async (store) => {
+        const stored = load(store);
+        const session = laterSession(stored, changes);
+        if (session !== undefined) return { type: 'fenced', session };
+        const records = [...new Map([...stored, ...changes])].flatMap(([segmentId, record]) =>
+          record === undefined ? [] : [[segmentId, formatCursor(record)]],
+        );
+        await store.tables.write(new Map([[key, records]]));
+        return { type: 'written' };
+      }),
+  };
+}
+
+function withoutReadBack(): never {
+  throw new IsthmusError('invalidOperation', 'this remote keeps dedup windows, so it is not read back');
+}

@@ -1,0 +1,60 @@
+import type { SourcePosition } from '../core/entry/index.js';
+import type { Layout, Segment } from '../core/layout/index.js';
+import type { Send, SendResult, StoredEntry } from '../core/replication/index.js';
+import type { SegmentHash } from '../core/ring/index.js';
+import type { CursorStore } from './cursor-store.js';
+import type { SchemaTranslator } from './schema-translator.js';
+
+/**
+ * Reads a topic on one cluster, to compare it with another. No method changes the topic or keeps its entries from being deleted. A
+ * call that rejects is repeated, unless its segment has left the layout.
+ */
+export interface AuditedTopic {
+  readonly cluster: string;
+  /** As in `EntrySource`. */
+  readonly segmentHash?: SegmentHash | undefined;
+  /** Returns the current layout, not a cached one. */
+  layout(): Promise<Layout>;
+  /** A position at or after the last entry of an active segment, and before every later entry. Undefined if there was no entry. */
+  end(segment: Segment): Promise<SourcePosition | undefined>;
+  /** Entries up to this position may be deleted, and all later ones are kept. Undefined only if none was ever deleted. */
+  deletedUpTo(segment: Segment): Promise<SourcePosition | undefined>;
+  /**
+   * Yields the entries after the position `after`, up to `through` or to the end of a sealed segment. Leaves out deleted entries, and
+   * may leave out markers.
+   */
+  read(
+    segment: Segment,
+    range: { readonly after: SourcePosition | undefined; readonly through: SourcePosition | 'end' },
+    signal: AbortSignal,
+  ): AsyncIterable<readonly StoredEntry[]>;
+}
+
+/** Keeps the progress of the continuous audit of one direction, as a JSON object. All processes see the same value. */
+export interface AuditStore {
+  /** Returns the last saved value; undefined if there is none. */
+  load(): Promise<unknown>;
+  /** Replaces the value; undefined removes it. */
+  save(progress: object | undefined): Promise<void>;
+}
+
+/** The ports for comparing one direction of a topic. */
+export interface AuditPorts {
+  readonly source: AuditedTopic;
+  readonly destination: AuditedTopic;
+  /** The cursors of the direction's replicator. */
+  readonly cursors: Pick<CursorStore, 'load'>;
+  readonly store: AuditStore;
+  /** The names under which a producer may list the destination. Default: only the name of its cluster. */
+  readonly toNames?: readonly string[] | undefined;
+}
+
+/** Writes missing messages to the destination. */
+export interface RepairPorts {
+  /** The size of the largest entry that `append` stores, in bytes. Rejects if the cluster does not answer. */
+  maxEntryBytes(): Promise<number>;
+  /** Adds one entry at the end of a segment. */
+  append(segment: Segment, send: Send): Promise<SendResult>;
+  /** Without a translator, schema versions are copied unchanged. */
+  readonly schemas?: SchemaTranslator;
+}

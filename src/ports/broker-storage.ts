@@ -1,0 +1,45 @@
+import type { ReadLimits } from './entry-source.js';
+
+/** An entry of a log. */
+export interface LogEntry {
+  /** The number of the entry in its log. isthmus counts from 0, without gaps. */
+  readonly index: number;
+  readonly bytes: Uint8Array;
+}
+
+/** The writes of one transaction. Each list may be empty. No key appears twice, and no log is both extended and trimmed. */
+export interface StorageChange {
+  /** Records to insert or replace. */
+  readonly puts: readonly { readonly key: string; readonly value: string }[];
+  /** The keys of records to delete. */
+  readonly deletes: readonly string[];
+  /** Entries to add to logs. A log exists as soon as it has an entry. */
+  readonly appends: readonly (LogEntry & { readonly log: string })[];
+  /** Deletes the entries of a log whose index is lower than `before`. */
+  readonly trims: readonly { readonly log: string; readonly before: number }[];
+}
+
+/**
+ * The storage of one cluster: text records by key, and logs of binary entries. `openBroker` builds topics on it. Keys and log
+ * names are case-sensitive ASCII of at most 1,500 characters. Every read must see each update that has resolved, in any process.
+ */
+export interface BrokerStorage {
+  /** Returns the value of each key, in the order of the keys; undefined for a key without a record. */
+  get(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
+  /**
+   * Returns the entries of a log from the index `from` on, in ascending order, and at most `maxEntries`. `maxBytes` is a hint: the
+   * result may end at the first entry that exceeds it. Does not wait for entries.
+   */
+  read(log: string, from: number, limits: ReadLimits): Promise<readonly LogEntry[]>;
+  /**
+   * One transaction: locks the keys, also those without a record, gives their values to `decide`, and writes the returned change
+   * completely or not at all. Resolves when the change survives a crash. If it rejects, the change may be stored or not.
+   * `decide` never throws. A storage without locks may call it again after a conflict.
+   */
+  update(keys: readonly string[], decide: (values: readonly (string | undefined)[]) => StorageChange): Promise<void>;
+  /**
+   * Calls `wake` with the key of each record that another process changes, until the storage is closed. Calls may be late, lost or
+   * needless, because isthmus also polls. Without this method, it polls more often.
+   */
+  watch?(wake: (key: string) => void): void;
+}

@@ -1,0 +1,65 @@
+import type { SourcePosition } from '../core/entry/index.js';
+import type { Layout } from '../core/layout/index.js';
+import type { CursorRecord, StoredEntry } from '../core/replication/index.js';
+import type { ObservedSegments } from '../core/subscriptions/index.js';
+import type { LockedSubscription } from './locked-subscription.js';
+
+/** One topic on one cluster, as far as it is needed to move consumers to and from that cluster. Failures are rejections. */
+export interface SubscriptionCluster {
+  readonly cluster: string;
+  /** The current layout; undefined if the cluster does not have the topic. */
+  layout(): Promise<Layout | undefined>;
+  /** For each segment that has entries, a position at or after its last entry, and before all future entries. */
+  ends(): Promise<ReadonlyMap<number, SourcePosition>>;
+  /**
+   * Calls `visit` for each entry after a position that consumers would see, in order, until the reader is closed. Without a
+   * position, it starts at the first entry. It changes no subscription.
+   */
+  read(
+    segmentId: number,
+    after: SourcePosition | undefined,
+    visit: (entry: StoredEntry) => void,
+  ): Promise<SegmentReader>;
+  /** The number of connected consumers of applications. Rejects if the topic has no such subscription. */
+  consumers(subscription: string): Promise<number>;
+  /**
+   * The current state of a subscription, without disturbing its consumers. Leaves out only the segments that certainly lack the
+   * subscription, and rejects if the state of a segment is unknown.
+   */
+  observe(subscription: string): Promise<ObservedSegments>;
+  /** Returns a handle that locks the subscription at its first call. Rejects if the topic has no such subscription. */
+  lock(subscription: string): Promise<LockedSubscription>;
+  /** The stored cursors of the replication from another cluster to this one, by source segment. */
+  cursorsFrom(source: string): Promise<ReadonlyMap<number, CursorRecord>>;
+  /** The paused segments of the replication from another cluster to this one. `undefined` stands for the whole topic. */
+  pausedFrom?(source: string): Promise<ReadonlySet<number | undefined>>;
+  /** The records for a failover from another cluster to this one. They must survive the loss of that cluster. */
+  failoversFrom(source: string): FailoverStore;
+}
+
+export interface SegmentReader {
+  /** Resolves when all entries up to a position from `ends` were visited. Rejects if the reader has failed. */
+  reach(end: SourcePosition, signal: AbortSignal): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** How far the consumers of a subscription were on another cluster. The record is plain JSON. */
+export interface FailoverRecord {
+  /** When the subscription was observed, in milliseconds since the epoch. */
+  readonly atMs: number;
+  /** An upper bound on the messages that were acknowledged at that time, and would come again. Absent if unknown. */
+  readonly repeats?: number;
+  /** The positions that a failover may acknowledge. Store it unchanged. Without it, a failover acknowledges nothing. */
+  readonly evidence?: unknown;
+}
+
+/** The failover records of one topic and one pair of clusters, by subscription. */
+export interface FailoverStore {
+  load(): Promise<ReadonlyMap<string, FailoverRecord>>;
+  /** The record as this process last saw it. Used only for the status. */
+  peek(subscription: string): FailoverRecord | undefined;
+  /** Stores a record; undefined removes it. */
+  write(subscription: string, record: FailoverRecord | undefined): Promise<void>;
+  /** False if another process writes these records. This only saves work: several writers are safe. Default: true. */
+  isWriter?(): Promise<boolean>;
+}

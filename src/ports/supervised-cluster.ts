@@ -1,0 +1,170 @@
+/**
+ * A whole cluster, as the supervisor uses it. A cluster gives what it has: a broker has the source and the layout of its own
+ * cluster, and only a remote and a channel for each other one.
+ */
+import type { Caps, LocalPolicy } from '../core/convergence/index.js';
+import type { Condition } from '../core/health/index.js';
+import type { Layout } from '../core/layout/index.js';
+import type { NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
+import type { AuditPorts } from './audited-topic.js';
+import type { CursorStore } from './cursor-store.js';
+import type { EntrySource } from './entry-source.js';
+import type { Finding } from './finding.js';
+import type { LoadSource } from './load-source.js';
+import type { ExchangeHandler, PeerChannel } from './peer-channel.js';
+import type { RemoteTopic } from './remote-topic.js';
+import type { SchemaTranslator } from './schema-translator.js';
+import type { LayoutHost } from './segment-host.js';
+import type { SubscriptionCluster } from './subscription-cluster.js';
+import type { TopicAdmin } from './topic-admin.js';
+
+/** Reports something that an operator should know, as one line of text. */
+export type Notify = (message: string) => void;
+
+/** If a method rejects, the supervisor reports the error, and repeats the call after a backoff. */
+export interface SupervisedCluster {
+  readonly name: string;
+  /** Returns the ports of a topic. `onRecreated` may be called when the topic was deleted and created again. */
+  openTopic(
+    topic: string,
+    context: { readonly signal: AbortSignal; readonly onRecreated: (deleted?: Layout) => void },
+  ): SupervisedTopic | Promise<SupervisedTopic>;
+  /** Called once for each result of `openTopic`, when nothing uses it any more. Not repeated if it rejects. */
+  closeTopic?(topic: SupervisedTopic): void | Promise<void>;
+  /** The limits for the layout of a topic; default 64 segments of 1,024 buckets. */
+  readonly caps?: Caps;
+  /**
+   * Returns the channel on which the cluster `from` reaches the layout controllers of this cluster. Default: the controllers of
+   * this process.
+   */
+  channel?(from: string): PeerChannel;
+  /**
+   * Resolves when this process has become the only leader of the cluster, and rejects when the signal aborts. Only the leader
+   * changes layouts. Without this method, this process must be the only one.
+   */
+  lead?(signal: AbortSignal, onFailure: (reason: string) => void): Promise<ClusterLease>;
+  /** True if the sources have `claim`, so that all processes replicate from this cluster. Default: only the leader does. */
+  readonly sharesSegments?: boolean;
+  /** Makes the cluster usable. It is repeated until it returns no fault. No topic is opened before that. */
+  prepare?(signal: AbortSignal, notify: Notify): Promise<readonly Finding[]>;
+  /**
+   * Reports the topics of a namespace: first all, then each change. Resolves when the watch has ended, with the faults that
+   * prevented it. The namespace is a name without its last part; it has a `*` only if there is no `readPolicies`. Without this
+   * method, the cluster is assumed to have each topic that another cluster has.
+   */
+  watchTopics?(
+    namespace: string,
+    onUpdate: (update: TopicListUpdate) => void,
+    signal: AbortSignal,
+  ): Promise<readonly Finding[]>;
+  /** How long a deleted topic stays open, so that it can report `onRecreated`, in milliseconds; default 0. */
+  readonly keepDeletedMs?: number;
+  /** Checks a topic that is selected by its exact name. It is repeated until it returns no fault, and the topic is then opened. */
+  checkTopic?(topic: string, settings: TopicSettings): Promise<readonly Finding[]>;
+  /** Reads the policies of all namespaces in which topics can be selected. The findings name those that could not be read. */
+  readPolicies?(selection: Selection): Promise<PoliciesRead>;
+  /** Returns what the adapter knows to be wrong with a cluster that is ready. Called every few seconds, so it must not wait. */
+  conditions?(selection: Selection): Iterable<Condition>;
+  /**
+   * Makes the cluster keep the messages of a topic for the cluster `to`, although replication cannot start yet. Changes nothing if
+   * they are kept already. Returns false if the cluster lacks the topic. Not needed if only `prune` deletes messages.
+   */
+  retain?(topic: string, to: string, startAt: TopicSettings['startAt']): Promise<boolean>;
+  /** Needed for the setting `createTopics`. */
+  readonly topicAdmin?: TopicAdmin;
+  /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
+  subscriptions?(topic: string): SubscriptionCluster;
+  /** A namespace that is never replicated. */
+  readonly stateNamespace?: string;
+  /** Called when the supervisor begins to stop. Fails the pending calls if the cluster does not answer. */
+  abandonIfUnreachable?(): void;
+  /** Called when the supervisor has stopped. */
+  close?(): Promise<void>;
+}
+
+export type TopicListUpdate =
+  | { readonly type: 'snapshot'; readonly topics: readonly string[] }
+  | { readonly type: 'diff'; readonly added: readonly string[]; readonly removed: readonly string[] };
+
+export interface PoliciesRead {
+  /** The policies by `tenant/namespace`. */
+  readonly policies: ReadonlyMap<string, NamespacePolicies>;
+  readonly findings: readonly Finding[];
+}
+
+/** One term of the leadership of a cluster. */
+export interface ClusterLease {
+  /** An integer of 1..2^32, higher than that of every earlier leader of the cluster. */
+  readonly term: number;
+  /** Resolves with the reason when the lease is lost. Default: never. */
+  readonly ended?: Promise<string>;
+  /** True while this process is certain that it has the lease. Default: until `ended` resolves. */
+  holds?(): boolean;
+  /** Passes the layout requests of other clusters to the handler, until the returned function is called. */
+  answerPeers?(handler: ExchangeHandler): () => void;
+  /** Lets another process lead. Called when everything that needed the lease has stopped. */
+  release?(): Promise<void>;
+}
+
+/** One topic on one cluster. Replication from it runs in this process if it has `source` and `cursors`, or `connect`. */
+export interface SupervisedTopic {
+  source?(to: string): EntrySource;
+  cursors?(to: string): CursorStore;
+  remote?(from: string): RemoteTopic;
+  /**
+   * Replaces `source`, `cursors` and the destination's `remote`, if the ports depend on both clusters, or must be closed.
+   * `nearCluster` is the supervisor's option of that name.
+   */
+  connect?(destination: SupervisedTopic, notify: Notify, nearCluster?: string): Promise<DirectionConnection>;
+  /**
+   * Returns the number of entries that each segment keeps for a destination, by segment id. Needed to measure the lag of a direction
+   * whose replicator cannot start.
+   */
+  backlogs?(to: string): Promise<ReadonlyMap<number, number>>;
+  /** Needed for the setting `audit`. Called before each comparison with the topic on the cluster `to`. */
+  audit?(destination: SupervisedTopic, to: string): AuditPorts | Promise<AuditPorts>;
+  /** Needed to change the layout. `isLeader` returns false as soon as this process may have lost its lease. */
+  layoutHost?(isLeader: () => boolean): LayoutHost;
+  /** Splits and merges segments by their load. */
+  readonly autoScale?: { readonly policy: LocalPolicy; readonly loads: LoadSource };
+  /**
+   * Called on the leader before each start of a layout controller, and not repeated if it rejects. `deleted` has the last layouts
+   * of the deleted topics of this name. Replication of a recreated topic waits for this call.
+   */
+  repairLayout?(deleted: readonly Layout[], notify: Notify): Promise<void>;
+  /**
+   * Called on the leader while a layout controller runs. When it resolves, the controller stops, `repairLayout` is called, and a new
+   * controller starts. A rejection is ignored.
+   */
+  untilRepairNeeded?(signal: AbortSignal): Promise<void>;
+  /** Keeps the cluster from merging segments by itself. Returns why that failed; it is then repeated every minute. */
+  stopAutomaticMerges?(): Promise<string | undefined>;
+  /** Deletes the sealed segments that nothing needs. `hasDrained` is true if every destination has all entries of a segment. */
+  prune?(hasDrained: (segmentId: number) => boolean): unknown;
+  /** The last known layout, for the status. */
+  readonly layout?: Layout | undefined;
+  /** Why the layout is not known or not current, for the status. */
+  readonly failure?: string | undefined;
+}
+
+/** The ports of one replicator. */
+export interface DirectionConnection {
+  readonly source: EntrySource;
+  readonly remote: RemoteTopic;
+  readonly cursors: CursorStore;
+  readonly schemas?: SchemaTranslator;
+  /** See the replicator's option `remoteNames`. */
+  readonly remoteNames?: readonly string[];
+  /** The pauses that operators have stored for all processes. The set has segment ids, and `undefined` for the whole topic. */
+  readonly pauses?: {
+    readonly paused: ReadonlySet<number | undefined>;
+    /** The returned function removes the listener. */
+    onChange(listener: () => void): () => void;
+  };
+  /** Why this process cannot claim a segment, for the status. */
+  readonly failure?: string | undefined;
+  /** Called when the replicator has stopped. */
+  close?(): Promise<unknown>;
+  /** Called after `close`, unless the replicator restarts. Other processes should now take over the segments. */
+  leave?(): void;
+}

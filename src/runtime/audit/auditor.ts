@@ -1,0 +1,189 @@
+/**
+ * The continuous audit of one direction. One process compares, and stores its progress after each comparison. The other processes
+ * read that progress, so that all show the same. The audit has no subscription, so it keeps no entry from being deleted.
+ */
+import {
+  type AuditProgress,
+  describeDifferences,
+  type FoundDifferences,
+  formatAuditProgress,
+  parseAuditProgress,
+} from '../../core/comparison/index.js';
+import type { Codecs } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { DirectionAudit } from '../../core/health/index.js';
+import { orAborted, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
+import type { AuditPorts, AuditStore, Clock, Random, StoredEntry } from '../../ports/index.js';
+import { SharedLimit } from '../shared-limit.js';
+import { timeOfDay } from './compare.js';
+import { auditRound, type Round } from './round.js';
+
+export interface AuditSettings {
+  /** The pause between two comparisons, in milliseconds. */
+  readonly intervalMs: number;
+  /** How much the audit reads from both clusters together. */
+  readonly bytesPerSecond: number;
+  /** The message TTL of the topic, in milliseconds; 0 if it has none. */
+  readonly ttlMs: number;
+}
+
+export interface AuditorOptions {
+  /** Called before each comparison. If it rejects, the audit reports a failure. */
+  readonly ports: () => Promise<AuditPorts>;
+  /** True while this process is the one that compares. */
+  readonly isResponsible: () => boolean;
+  readonly codecs: () => Promise<Codecs>;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The most source entries in one comparison. Default: 2,000,000, which need about 30 MB. */
+  readonly maxEntries?: number;
+}
+
+export type AuditState = Omit<DirectionAudit, 'topic' | 'from' | 'to'>;
+
+/** A difference is reported for this time after the latest one, unless an operator repairs the topic. */
+const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
+/** The audit is behind if its latest complete comparison began this long ago, and two intervals more. */
+const BEHIND_MS = 10 * 60_000;
+
+export class Auditor {
+  private progress: AuditProgress | undefined;
+  private failure: string | undefined;
+  /** True while the comparison waits for the replicator. */
+  private isWaiting = false;
+  private readonly startedAtMs: number;
+  private readonly limit: SharedLimit;
+  private readonly stopping = sharedAbortController();
+
+  /** Starts at once. */
+  constructor(
+    private readonly options: AuditorOptions,
+    private settings: AuditSettings,
+  ) {
+    this.limit = new SharedLimit({ bytesPerSecond: settings.bytesPerSecond }, options.clock);
+    this.startedAtMs = timeOfDay(options.clock);
+    void this.run();
+  }
+
+  change(settings: AuditSettings): void {
+    this.settings = settings;
+    this.limit.configure({ bytesPerSecond: settings.bytesPerSecond });
+  }
+
+  /** Gives up the current comparison. The next auditor repeats it. */
+  stop(): void {
+    this.stopping.abort();
+  }
+
+  state(): AuditState {
+    const { progress } = this;
+    const failure = this.failure ?? this.whyBehind();
+    const found = this.recent(progress?.differences);
+    return {
+      ...(progress && { compared: progress.compared, notCompared: progress.notCompared }),
+      ...(progress && {
+        verifiedSinceMs: Math.min(progress.sinceMs, progress.upToMs),
+        verifiedUpToMs: progress.upToMs,
+      }),
+      ...(found && { difference: `${describeDifferences(found).join(', ')}; the first is ${found.example}` }),
+      ...(failure === undefined ? {} : { failure }),
+    };
+  }
+
+  private whyBehind(): string | undefined {
+    const { clock, isResponsible } = this.options;
+    const ageMs = timeOfDay(clock) - Math.max(this.startedAtMs, this.progress?.upToMs ?? 0);
+    if (ageMs <= BEHIND_MS + 2 * this.settings.intervalMs) return undefined;
+    const behind = `the audit is more than ${BEHIND_MS / 60_000} minutes behind`;
+    if (!isResponsible()) return `${behind}; the process that leads the source cluster has to run it`;
+    return `${behind}, because ${this.isWaiting ? 'it waits for the replicator' : 'it reads too slowly: raise auditBytesPerSecond'}`;
+  }
+
+  private async run(): Promise<void> {
+    const { clock, random } = this.options;
+    const { signal } = this.stopping;
+    // Spread the comparisons of many topics over the interval.
+    await sleepOrAbort(clock, random.next() * this.settings.intervalMs, signal);
+    while (!signal.aborted) {
+      try {
+        const hasMore = await orAborted(this.compareOnce(signal), signal);
+        this.failure = undefined;
+        if (hasMore) continue;
+      } catch (error) {
+        this.failure = messageOf(error);
+      }
+      await sleepOrAbort(clock, this.settings.intervalMs, signal);
+    }
+  }
+
+  /** Returns true if the source has more entries to compare. */
+  private async compareOnce(signal: AbortSignal): Promise<boolean> {
+    const { clock, isResponsible, maxEntries = 2_000_000 } = this.options;
+    const ports = await this.options.ports();
+    const before = await loadProgress(ports.store);
+    this.progress = before;
+    if (!isResponsible()) return false;
+    const round = await auditRound(ports, before, {
+      ...{ clock, signal, maxEntries, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
+      pace: (entries) => this.pace(entries, signal),
+      isWanted: isResponsible,
+      onStep: ({ step }) => {
+        this.isWaiting = step === 'replication';
+        if (this.isWaiting) this.failure = undefined;
+      },
+    });
+    if (round === undefined) return false;
+    // Load again: an operator may have repaired the topic, or another process may have compared the same entries.
+    const stored = await loadProgress(ports.store);
+    if (signal.aborted || !isResponsible() || placesOf(stored) !== placesOf(before)) return false;
+    const progress = { ...round.progress, differences: this.withFound(stored?.differences, round) };
+    await ports.store.save(formatAuditProgress(progress));
+    this.progress = progress;
+    return round.isCut;
+  }
+
+  private async pace(entries: readonly StoredEntry[], signal: AbortSignal): Promise<void> {
+    const amount = { bytes: entries.reduce((sum, { bytes }) => sum + bytes.length, 0), messages: 0 };
+    const granted = new Promise<void>((resolve) => this.limit.acquire(entries, amount, resolve));
+    await orAborted(granted, signal).finally(() => this.limit.release(entries));
+  }
+
+  private recent(found: FoundDifferences | undefined): FoundDifferences | undefined {
+    return found && timeOfDay(this.options.clock) - found.atMs < KEEP_DIFFERENCES_MS ? found : undefined;
+  }
+
+  private withFound(stored: FoundDifferences | undefined, { found }: Round): FoundDifferences | undefined {
+    const earlier = this.recent(stored);
+    if (found === undefined) return earlier;
+    const sum = (kind: Exclude<keyof typeof found, 'example'>) => found[kind] + (earlier?.[kind] ?? 0);
+    return {
+      ...{ missing: sum('missing'), changed: sum('changed'), extra: sum('extra') },
+      ...{ outOfOrder: sum('outOfOrder'), unexamined: sum('unexamined') },
+      example: earlier?.example ?? found.example,
+      atMs: timeOfDay(this.options.clock),
+    };
+  }
+}
+
+async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
+  const value = await store.load();
+  return value === undefined ? undefined : parseAuditProgress(value);
+}
+
+function placesOf(progress: AuditProgress | undefined): string {
+  return JSON.stringify(progress && formatAuditProgress({ ...progress, differences: undefined }));
+}
+
+/** How long an auditor may need from loading its progress to saving it, in milliseconds. */
+const SAVING_MS = 3_000;
+
+/** Ends the report of the differences that the audit has found before a time. Returns true if there were any. */
+export async function clearDifferences(store: AuditStore, beforeMs: number, clock: Clock): Promise<boolean> {
+  for (let hadAny = false; ; hadAny = true) {
+    const progress = await loadProgress(store);
+    if (progress?.differences === undefined || progress.differences.atMs > beforeMs) return hadAny;
+    await store.save(formatAuditProgress({ ...progress, differences: undefined }));
+    // Look again, because an auditor that is saving its progress right now writes the differences back.
+    await clock.sleep(SAVING_MS, new AbortController().signal);
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * The steps of one comparison, which `verify` and the continuous audit share. Their order makes the result certain:
+ * 1. Read the source, up to where it ends now.
+ * 2. Wait until the cursors have passed these entries. From then on, all their copies are stored.
+ * 3. Read the destination, up to where it ends then.
+ * 4. Ask the destination what it has deleted. This comes last, because a reader skips the entries that are deleted while it reads.
+ */
+import { backoffMs } from '../../core/backoff.js';
+import {
+  Comparison,
+  type Difference,
+  Examination,
+  isAtOrAfter,
+  type KeptSegment,
+  type SegmentPlace,
+  skippedIn,
+} from '../../core/comparison/index.js';
+import type { Codecs } from '../../core/entry/index.js';
+import type { Segment } from '../../core/layout/index.js';
+import { recordOf } from '../../core/replication/index.js';
+import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
+import { positionBefore } from '../rebuilt-source.js';
+import { type ReaderOptions, type Snapshot, TopicReader } from './reader.js';
+
+export type ComparedPorts = Omit<AuditPorts, 'store'>;
+
+export interface CompareOptions extends ReaderOptions {
+  readonly codecs: Codecs;
+  /** The message TTL of the topic, in milliseconds. Older messages may be absent on the destination. With 0, there is no TTL. */
+  readonly ttlMs: number;
+  /** Messages that were published before this time are left out. */
+  readonly sinceMs?: number | undefined;
+  /** Called when a step begins, and when it turns to another segment. */
+  readonly onStep?: ((step: CompareStep) => void) | undefined;
+}
+
+export interface CompareStep {
+  readonly step: 'source' | 'replication' | 'destination' | 'differingCopies' | 'differingEntries';
+  /** The step has finished `done` of its `segments`. */
+  readonly done: number;
+  readonly segments: number;
+}
+
+/** By segment id: reading begins after this place. */
+export type Starts = (segmentId: number) => SegmentPlace;
+
+/** An entry of the source that differs from its copies. */
+export interface DifferingEntry {
+  readonly segment: Segment;
+  readonly stored: StoredEntry;
+  readonly difference: Difference;
+}
+
+const CURSOR_POLL = { initialMs: 250, maxMs: 5_000 };
+
+export function timeOfDay(clock: Clock): number {
+  return Math.floor(clock.timeOfDay?.() ?? clock.now());
+}
+
+export class Compare {
+  private constructor(
+    private readonly ports: ComparedPorts,
+    private readonly options: CompareOptions,
+    readonly readers: { readonly source: TopicReader; readonly destination: TopicReader },
+    /** The comparison covers every message that the source had stored at `atMs`. */
+    readonly source: Snapshot & { readonly atMs: number },
+    readonly comparison: Comparison,
+    public cursors: ReadonlyMap<number, CursorRecord>,
+  ) {}
+
+  static async begin(ports: ComparedPorts, options: CompareOptions): Promise<Compare> {
+    const { clock, codecs, ttlMs, sinceMs } = options;
+    const source = new TopicReader(ports.source, options);
+    const cursors = await ports.cursors.load();
+    const atMs = timeOfDay(clock);
+    const snapshot = await source.snapshot();
+    const { cluster: from, segmentHash } = ports.source;
+    const comparison = new Comparison({
+      ...{ from, to: ports.destination.cluster, toNames: ports.toNames, sinceMs, layout: snapshot.layout },
+      ...{ codecs, segmentHash, ttlMs, nowMs: atMs, skipped: skippedIn(cursors) },
+    });
+    const readers = { source, destination: new TopicReader(ports.destination, options) };
+    return new Compare(ports, options, readers, { ...snapshot, atMs }, comparison, cursors);
+  }
+
+  /** Reads at most `maxEntries`. Returns how far each segment was read. */
+  async readSource(starts: Starts, maxEntries = Number.POSITIVE_INFINITY): Promise<ReadonlyMap<number, SegmentPlace>> {
+    const { layout, ends } = this.source;
+    const reached = new Map<number, SegmentPlace>();
+    let entries = 0;
+    for (const segment of this.during('source', [...layout.segments.values()])) {
+      const { segmentId } = segment;
+      let at = starts(segmentId);
+      if (entries < maxEntries) {
+        await this.readers.source.read(segment, at, ends.get(segmentId), (entry) => {
+          this.comparison.addEntry(segment, entry);
+          at = entry.position;
+          return ++entries < maxEntries;
+        });
+      }
+      reached.set(segmentId, entries < maxEntries && !isAtOrAfter(at, ends.get(segmentId)) ? ends.get(segmentId) : at);
+    }
+    this.comparison.endSource();
+    return reached;
+  }
+
+  /**
+   * Waits until the cursors have passed the entries that were read, or until `isPatient` returns false. Entries after the cursors
+   * are then left out. Returns true if there are none.
+   */
+  async awaitReplication(isPatient: () => boolean): Promise<boolean> {
+    const { clock, signal, onStep } = this.options;
+    const spans = this.comparison.spans();
+    for (let polls = 0; spans.length > 0; polls++) {
+      this.cursors = await this.ports.cursors.load();
+      // The cursor of a pruned segment is removed.
+      const { segments } = await this.readers.source.layout();
+      const cursorOf = (segment: Segment): SegmentPlace => {
+        const cursor = recordOf(segment, this.cursors);
+        return cursor?.drained || !segments.has(segment.segmentId) ? 'end' : cursor?.settled;
+      };
+      if (spans.every(({ segment, last }) => isAtOrAfter(cursorOf(segment), last))) break;
+      if (!isPatient()) {
+        this.comparison.stopAt(cursorOf);
+        return false;
+      }
+      onStep?.({ step: 'replication', done: 0, segments: 0 });
+      await clock.sleep(backoffMs(CURSOR_POLL, polls), signal);
+    }
+    return true;
+  }
+
+  /**
+   * Reads the destination, and reports each entry of the source that differs. Returns how far the destination was read. With
+   * `needsRecord`, a copy counts as deleted only if the cursor says that it was sent.
+   */
+  async readDestination(
+    starts: Starts,
+    options: {
+      readonly needsRecord: boolean;
+      /** The copies were stored after these places, also those that are deleted. */
+      readonly copiesAfter: Starts;
+      readonly onEntry?: (segment: Segment, entry: StoredEntry) => void;
+      readonly onDifference: (entry: DifferingEntry) => void | Promise<void>;
+    },
+  ): Promise<Snapshot> {
+    const { comparison, readers } = this;
+    const snapshot = await readers.destination.snapshot();
+    const read = async (step: CompareStep['step'], visit: (segment: Segment, entry: StoredEntry) => void) => {
+      for (const segment of this.during(step, [...snapshot.layout.segments.values()])) {
+        const { segmentId } = segment;
+        await readers.destination.read(segment, starts(segmentId), snapshot.ends.get(segmentId), (entry) =>
+          visit(segment, entry),
+        );
+      }
+    };
+    await read('destination', (segment, entry) => {
+      comparison.addCopy(segment, entry);
+      options.onEntry?.(segment, entry);
+    });
+    const examination = new Examination(comparison);
+    // The first pass only finds which entries differ. Read them again to identify their messages.
+    if (comparison.hasDifferingCopies)
+      await read('differingCopies', (segment, entry) => examination.addCopy(segment, entry));
+    if (!comparison.hasDifferences) return snapshot;
+    const destination = await this.keptOn(snapshot, options.copiesAfter);
+    const nowMs = timeOfDay(this.options.clock);
+    comparison.absences.learn({ nowMs, cursors: this.cursors, destination, needsRecord: options.needsRecord });
+    for (const { segment, first, last } of this.during('differingEntries', comparison.differences())) {
+      await readers.source.read(segment, positionBefore(first), last, (stored) => {
+        const difference = examination.judge(segment, stored);
+        return difference && options.onDifference({ segment, stored, difference });
+      });
+    }
+    comparison.endExamination();
+    return snapshot;
+  }
+
+  private async keptOn({ layout }: Snapshot, starts: Starts): Promise<readonly KeptSegment[]> {
+    const { destination } = this.readers;
+    const kept = await Promise.all(
+      Array.from(layout.segments.values(), async (segment) => {
+        const copiesAfter = starts(segment.segmentId);
+        return {
+          segment,
+          copiesAfter,
+          deletedUpTo: copiesAfter === 'end' ? copiesAfter : await destination.deletedUpTo(segment),
+        };
+      }),
+    );
+    // A pruned segment may have been read in part. A topic that was created again has other entries at the same places.
+    const { segments } = await destination.layout();
+    return kept.map((one) => (segments.has(one.segment.segmentId) ? one : { ...one, deletedUpTo: 'end' }));
+  }
+
+  private *during<T>(step: CompareStep['step'], segments: readonly T[]): Generator<T, void, undefined> {
+    for (const [done, segment] of segments.entries()) {
+      this.options.onStep?.({ step, done, segments: segments.length });
+      yield segment;
+    }
+  }
+}

@@ -1,0 +1,141 @@
+/** Reads one side of a comparison. Continues after an interruption, and goes on without a segment that is pruned meanwhile. */
+import { backoffMs } from '../../core/backoff.js';
+import { isAtOrAfter, type SegmentPlace } from '../../core/comparison/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { Layout, Segment } from '../../core/layout/index.js';
+import { isReplaced } from '../../core/replication/index.js';
+import { after, orAborted, withSignals } from '../../platform/index.js';
+import type { AuditedTopic, Clock, StoredEntry } from '../../ports/index.js';
+
+export interface ReaderOptions {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Called with each page of entries. The next one is read when the returned promise has resolved. */
+  readonly pace?: ((entries: readonly StoredEntry[]) => Promise<void>) | undefined;
+}
+
+/** The segments of a topic, and where each ended at one moment. */
+export interface Snapshot {
+  readonly layout: Layout;
+  readonly ends: ReadonlyMap<number, SegmentPlace>;
+}
+
+/** The attempts of a call cover about 30 s, which is how long a cluster needs to replace a broker. */
+const RETRY = { initialMs: 250, maxMs: 8_000 };
+const MAX_RETRIES = 8;
+/** A read that yields nothing for this time starts again. */
+const SILENCE_MS = 20_000;
+const MAX_SILENCES = 3;
+
+class Silence extends Error {}
+
+export class TopicReader {
+  private first: Layout | undefined;
+
+  constructor(
+    private readonly topic: AuditedTopic,
+    private readonly options: ReaderOptions,
+  ) {}
+
+  /** Rejects if the topic was deleted and created again since the first call, because positions then mean other entries. */
+  async layout(): Promise<Layout> {
+    const layout = await this.loadLayout();
+    this.first ??= layout;
+    if (!isReplaced(this.first, layout)) return layout;
+    throw new Error(`the topic was deleted and created again on ${this.topic.cluster}`);
+  }
+
+  async snapshot(): Promise<Snapshot> {
+    const layout = await this.layout();
+    const ends = Array.from(layout.segments.values(), async (segment) => {
+      const end = segment.state === 'sealed' ? 'end' : await this.place(segment, () => this.topic.end(segment));
+      return [segment.segmentId, end] as const;
+    });
+    return { layout, ends: new Map(await Promise.all(ends)) };
+  }
+
+  /** Returns `end` if the segment was pruned. */
+  deletedUpTo(segment: Segment): Promise<SegmentPlace> {
+    return this.place(segment, () => this.topic.deletedUpTo(segment));
+  }
+
+  /** Visits the entries after the place `from`, up to `through`. Stops early if `visit` returns false. */
+  async read(
+    segment: Segment,
+    from: SegmentPlace,
+    through: SegmentPlace,
+    visit: (entry: StoredEntry) => unknown,
+  ): Promise<void> {
+    let at = from;
+    const { clock, signal, pace } = this.options;
+    for (let failures = 0; at !== 'end' && through !== undefined && !isAtOrAfter(at, through); ) {
+      const range = { after: at, through };
+      const failure = await withSignals([signal], async (reading) => {
+        const pages = this.topic.read(segment, range, reading)[Symbol.asyncIterator]();
+        try {
+          for (;;) {
+            const next = await untilSilence(pages.next(), clock, reading).catch((error: unknown) => ({ error }));
+            if ('error' in next) return next;
+            if (next.done) return undefined;
+            failures = 0;
+            for (const entry of next.value) {
+              at = entry.position;
+              const result = visit(entry);
+              if ((result instanceof Promise ? await result : result) === false) return undefined;
+            }
+            await pace?.(next.value);
+          }
+        } finally {
+          void pages.return?.().catch(() => undefined);
+        }
+      });
+      if (failure === undefined || !(await this.mayRetry(segment, failure.error, failures++))) return;
+    }
+  }
+
+  private async loadLayout(): Promise<Layout> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await orAborted(this.topic.layout(), this.options.signal);
+      } catch (error) {
+        await this.backOff('the layout', error, failures);
+      }
+    }
+  }
+
+  private async place(segment: Segment, call: () => Promise<SegmentPlace>): Promise<SegmentPlace> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await orAborted(call(), this.options.signal);
+      } catch (error) {
+        if (!(await this.mayRetry(segment, error, failures))) return 'end';
+      }
+    }
+  }
+
+  /** Returns false if the segment was pruned. */
+  private async mayRetry({ segmentId }: Segment, error: unknown, failures: number): Promise<boolean> {
+    this.options.signal.throwIfAborted();
+    if (!(await this.layout()).segments.has(segmentId)) return false;
+    await this.backOff(`segment ${segmentId}`, error, failures);
+    return true;
+  }
+
+  /** Waits before the next attempt, and rejects after the last one. */
+  private async backOff(what: string, error: unknown, failures: number): Promise<void> {
+    const { clock, signal } = this.options;
+    signal.throwIfAborted();
+    if (failures < (error instanceof Silence ? MAX_SILENCES : MAX_RETRIES))
+      return clock.sleep(backoffMs(RETRY, failures), signal);
+    throw new Error(`${what} on ${this.topic.cluster} cannot be read: ${messageOf(error)}`);
+  }
+}
+
+function untilSilence<T>(reading: Promise<T>, clock: Clock, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const cancel = after(clock, SILENCE_MS, () =>
+      reject(new Silence('the broker delivers no more entries; the segment may have an open transaction')),
+    );
+    void orAborted(reading, signal).then(resolve, reject).finally(cancel);
+  });
+}

@@ -1,0 +1,133 @@
+/** One comparison of the continuous audit: of the messages that the source has stored since the last one. */
+import {
+  type AuditProgress,
+  belongTo,
+  CopyMarks,
+  type Difference,
+  type DifferenceCounts,
+  hasDifferences,
+  isAtOrAfter,
+  joinSpans,
+  type LateCopy,
+  type MovedCopy,
+  markOf,
+  type SegmentPlace,
+  summaryOf,
+} from '../../core/comparison/index.js';
+import { entryKey } from '../../core/entry/index.js';
+import type { Layout } from '../../core/layout/index.js';
+import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+
+export interface RoundOptions extends CompareOptions {
+  /** A comparison reads at most this number of source entries, which limits its memory. */
+  readonly maxEntries: number;
+  /** The comparison is given up when this returns false while it waits for the replicator. */
+  readonly isWanted: () => boolean;
+}
+
+export interface Round {
+  /** The new progress, without differences. */
+  readonly progress: AuditProgress;
+  readonly found?: DifferenceCounts & { readonly example: string };
+  /** True if the source has more entries than the comparison has read. */
+  readonly isCut: boolean;
+}
+
+/** Returns undefined if the comparison was given up. */
+export async function auditRound(
+  ports: ComparedPorts,
+  before: AuditProgress | undefined,
+  options: RoundOptions,
+): Promise<Round | undefined> {
+  const compare = await Compare.begin(ports, options);
+  const { source, comparison, readers } = compare;
+  const isValid =
+    before !== undefined &&
+    belongTo(before.source, source.layout) &&
+    belongTo(before.destination, await readers.destination.layout());
+  if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
+
+  const reached = await compare.readSource((id) => before.source.get(id)?.after, options.maxEntries);
+  const isCut = [...source.ends].some(([id, end]) => !isAtOrAfter(reached.get(id), end));
+  const hasGap = await hasDeletedUnread(compare, before, reached);
+  if (!(await compare.awaitReplication(options.isWanted))) return undefined;
+
+  const spans = comparison.spans();
+  const from = ports.source.cluster;
+  const marks = new CopyMarks({ from, marks: before.destination, earlier: before.spans, current: spans, isCut });
+  let first: Difference | undefined;
+  const destination = await compare.readDestination((id) => before.destination.get(id)?.resume, {
+    needsRecord: false,
+    copiesAfter: (id) => before.destination.get(id)?.copiesAfter,
+    onEntry: (segment, entry) => marks.add(segment, entry),
+    onDifference({ difference }) {
+      first ??= difference;
+    },
+  });
+  const { compared, notCompared, sentAgain: _, ...counts } = summaryOf(comparison);
+  const found = { ...counts, extra: counts.extra + marks.lateMessages };
+  const inDoubt = notCompared.filter(({ reason }) => reason === 'deleted' || reason === 'unreadable');
+  const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
+  const progress: AuditProgress = {
+    source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
+    destination: marksOf(destination.layout, (id) => marks.markOf(id, destination.ends.get(id))),
+    spans: joinSpans(before.spans, spans),
+    sinceMs: hasGap || inDoubt.length > 0 ? timeOfDay(options.clock) : before.sinceMs,
+    upToMs,
+    compared: before.compared + compared,
+    notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
+  };
+  const example = exampleOf(first ?? comparison.moved[0], marks.firstLate, from);
+  return { progress, isCut, ...(hasDifferences(found) && { found: { ...found, example } }) };
+}
+
+/** The audit begins at the present ends. The destination's are taken first, so that all later entries have their copies after them. */
+async function firstProgress(
+  { readers }: Compare,
+  before: AuditProgress | undefined,
+  { clock }: RoundOptions,
+): Promise<AuditProgress> {
+  const destination = await readers.destination.snapshot();
+  const source = await readers.source.snapshot();
+  const nowMs = timeOfDay(clock);
+  return {
+    source: marksOf(source.layout, (id) => ({ after: source.ends.get(id) })),
+    destination: marksOf(destination.layout, (id) => ({
+      copiesAfter: destination.ends.get(id),
+      resume: destination.ends.get(id),
+      seen: destination.ends.get(id),
+    })),
+    spans: [],
+    sinceMs: nowMs,
+    upToMs: nowMs,
+    compared: before?.compared ?? 0,
+    notCompared: before?.notCompared ?? 0,
+  };
+}
+
+function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
+  return new Map(Array.from(segments, ([id, segment]) => [id, { ...markOf(segment), ...of(id) }]));
+}
+
+/** True if the source may have deleted entries before the audit has read them. */
+async function hasDeletedUnread(
+  { source: { layout }, readers }: Compare,
+  before: AuditProgress,
+  reached: ReadonlyMap<number, SegmentPlace>,
+): Promise<boolean> {
+  const unfinished = [...before.source].flatMap(([id, { after }]) => (after === 'end' ? [] : id));
+  for (let id = Math.max(...before.source.keys()) + 1; id < layout.nextSegmentId; id++) unfinished.push(id);
+  for (const id of unfinished) {
+    const segment = layout.segments.get(id);
+    if (segment === undefined) return true;
+    const after = before.source.get(id)?.after;
+    if (!isAtOrAfter(after, reached.get(id)) && !isAtOrAfter(after, await readers.source.deletedUpTo(segment)))
+      return true;
+  }
+  return false;
+}
+
+function exampleOf(entry: Difference | MovedCopy | undefined, late: LateCopy | undefined, from: string): string {
+  if (entry !== undefined) return `entry ${entryKey(entry.position)} in segment ${entry.segmentId} of ${from}`;
+  return late === undefined ? `an entry that ${from} has deleted` : `entry ${entryKey(late.position)} of ${from}`;
+}

@@ -1,0 +1,39 @@
+/** How a process comes to replicate a segment: it owns the whole topic, or it shares the segments with other processes. */
+import type { Layout, Segment } from '../../core/layout/index.js';
+import type { CursorRecord, CursorStore } from '../../ports/index.js';
+import type { ClaimHost } from '../claims.js';
+import type { SegmentDriver } from '../segment.js';
+import type { Pacing } from './pacing.js';
+
+export interface Ownership {
+  /** The store through which this process writes its cursors. */
+  readonly cursors: CursorStore;
+  /** The segments that this process waits to claim. None of them has a driver. */
+  readonly unclaimed: ReadonlySet<number>;
+  /** Loads the cursors into `records`. If there are none and `startsAtEnd` is set, skips the existing entries. */
+  load(startsAtEnd: boolean, signal: AbortSignal): Promise<void>;
+  /** Replicates a segment that has no driver, as soon as this process may. */
+  takeUp(segment: Segment): void;
+  /** Follows the progress of other processes, until the signal aborts. */
+  followOthers?(signal: AbortSignal): Promise<void>;
+  /** Stops to compete for the segments that the test selects. */
+  giveUp?(selects: (segmentId: number) => boolean): void;
+}
+
+/** The parts of the replicator that an ownership uses. */
+export interface OwnershipHost extends Pick<ClaimHost, 'source' | 'clock' | 'random' | 'resume' | 'retry'> {
+  /** The latest known cursors, by source segment. */
+  readonly records: Map<number, CursorRecord>;
+  readonly drivers: ReadonlyMap<number, SegmentDriver>;
+  readonly pacing: Pacing;
+  /** Aborts when the replicator stops. */
+  readonly signal: AbortSignal;
+  sourceLayout(): Layout | undefined;
+  /** Creates the driver of a segment, which starts when `startReady` finds its parents drained. */
+  begin(segment: Segment, record: CursorRecord): SegmentDriver;
+  /** Forgets the driver of a segment. */
+  end(segmentId: number): void;
+  startReady(): void;
+  /** Runs a task in the background, and reports its failure. */
+  run(segmentId: number, task: Promise<void>): void;
+}

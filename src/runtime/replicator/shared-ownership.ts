@@ -1,0 +1,147 @@
+/** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
+import type { Segment } from '../../core/layout/index.js';
+import { recordOf } from '../../core/replication/index.js';
+import { orUndefined } from '../../platform/index.js';
+import type { CursorStore } from '../../ports/index.js';
+import { type ClaimHost, shareSegment } from '../claims.js';
+import { claimIdOf } from '../session.js';
+import type { Ownership, OwnershipHost } from './ownership.js';
+
+/** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */
+const FINISHED_CHECK_MS = 5_000;
+
+export class SharedOwnership implements Ownership {
+  readonly unclaimed = new Set<number>();
+  /** By segment id: cancels this process's attempts to claim the segment. */
+  private readonly competing = new Map<number, AbortController>();
+  /**
+   * The unclaimed segments that are drained and acknowledged. This process does not compete for them, because each claim costs
+   * several round trips, and a topic can keep hundreds of them.
+   */
+  private readonly finished = new Map<number, Segment>();
+  private nextCheckMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly host: OwnershipHost,
+    readonly cursors: CursorStore,
+    /** The interval at which the progress of other processes is read, in milliseconds. */
+    private readonly drainDelayMs: number,
+  ) {
+    host.signal.addEventListener('abort', () => {
+      for (const competing of this.competing.values()) competing.abort();
+    });
+  }
+
+  async load(startsAtEnd: boolean, signal: AbortSignal): Promise<void> {
+    const { host } = this;
+    await this.reload(signal);
+    if (!startsAtEnd || host.records.size > 0) return;
+    await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
+  }
+
+  /** A failure shows in the status, because it keeps waiting segments from starting. */
+  private async reload(signal: AbortSignal): Promise<void> {
+    const records = await this.host.retry('the cursors', signal, () => this.cursors.load());
+    for (const [id, record] of records) this.host.records.set(id, record);
+  }
+
+  takeUp(segment: Segment): void {
+    const { segmentId } = segment;
+    if (this.unclaimed.has(segmentId)) return;
+    this.unclaimed.add(segmentId);
+    if (!this.isDrainedForGood(segment)) return this.compete(segment);
+    this.finished.set(segmentId, segment);
+    this.host.run(segmentId, this.competeUnlessAcknowledged(segment));
+  }
+
+  /** True if the cursor is drained, and no later owner can still replace it with an older one. */
+  private isDrainedForGood(segment: Segment | undefined): boolean {
+    if (segment === undefined) return false;
+    const { records } = this.host;
+    const record = recordOf(segment, records);
+    return record?.drained === true && (records.get(claimIdOf(segment.segmentId))?.session ?? 0) <= record.session;
+  }
+
+  private async isAcknowledged(segmentId: number): Promise<boolean> {
+    return (await orUndefined(() => this.host.source.backlog(segmentId))) === 0;
+  }
+
+  private async competeUnlessAcknowledged(segment: Segment): Promise<void> {
+    if (!(await this.isAcknowledged(segment.segmentId)) && this.finished.delete(segment.segmentId))
+      this.compete(segment);
+  }
+
+  /** Stops to compete for the segments that another process has finished, and competes again if a cursor has moved back. */
+  private reviewFinished(): void {
+    const { host } = this;
+    for (const [id, segment] of this.finished) {
+      if (!this.isDrainedForGood(segment) && this.finished.delete(id)) this.compete(segment);
+    }
+    const isCandidate = (id: number) =>
+      this.unclaimed.has(id) && this.competing.has(id) && this.isDrainedForGood(host.sourceLayout()?.segments.get(id));
+    const candidates = [...this.unclaimed].filter(isCandidate);
+    if (candidates.length === 0 || host.clock.now() < this.nextCheckMs) return;
+    this.nextCheckMs = host.clock.now() + FINISHED_CHECK_MS;
+    const review = async (id: number) => {
+      const isAcknowledged = await this.isAcknowledged(id);
+      const segment = host.sourceLayout()?.segments.get(id);
+      if (!isAcknowledged || segment === undefined || !isCandidate(id)) return;
+      this.competing.get(id)?.abort();
+      this.competing.delete(id);
+      this.finished.set(id, segment);
+    };
+    for (const id of candidates) host.run(id, review(id));
+  }
+
+  private compete(segment: Segment): void {
+    const { segmentId } = segment;
+    const competing = new AbortController();
+    if (this.host.signal.aborted) competing.abort();
+    this.competing.set(segmentId, competing);
+    const shared = shareSegment(segment, this.claimHost(), competing.signal).catch((error: unknown) => {
+      if (!competing.signal.aborted) throw error;
+    });
+    this.host.run(segmentId, shared);
+  }
+
+  private claimHost(): ClaimHost {
+    const { host, cursors } = this;
+    return {
+      ...host,
+      cursors,
+      latest: (segment) => host.sourceLayout()?.segments.get(segment.segmentId) ?? { ...segment, state: 'sealed' },
+      begin: (segment, record) => {
+        this.unclaimed.delete(segment.segmentId);
+        const driver = host.begin(segment, record);
+        host.startReady();
+        return driver;
+      },
+      end: ({ segmentId }) => {
+        host.end(segmentId);
+        this.unclaimed.add(segmentId);
+      },
+    };
+  }
+
+  /** Polls the cursors for segments that other processes have drained, so that this process can start their child segments. */
+  async followOthers(signal: AbortSignal): Promise<void> {
+    const { host } = this;
+    for (;;) {
+      await host.pacing.interval(this.drainDelayMs, signal);
+      await this.reload(signal);
+      for (const [id, driver] of host.drivers) driver.claimedBy(host.records.get(claimIdOf(id))?.session ?? 0);
+      this.reviewFinished();
+      host.startReady();
+    }
+  }
+
+  giveUp(selects: (segmentId: number) => boolean): void {
+    for (const id of new Set([...this.unclaimed, ...this.competing.keys()])) {
+      if (!selects(id)) continue;
+      this.competing.get(id)?.abort();
+      this.competing.delete(id);
+      this.unclaimed.delete(id);
+      this.finished.delete(id);
+    }
+  }
+}

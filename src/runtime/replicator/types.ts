@@ -1,0 +1,105 @@
+/** The interface of a replicator. */
+import type { SourcePosition } from '../../core/entry/index.js';
+import type { ReplicatorCounters, SegmentNotice, SegmentOptions, SourceLoss } from '../../core/replication/index.js';
+import type { Clock, CursorStore, EntrySource, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
+import type { SegmentStatus } from '../segment.js';
+import type { SharedLimit } from '../shared-limit.js';
+
+export interface ReplicatorPorts {
+  readonly source: EntrySource;
+  readonly remote: RemoteTopic;
+  readonly cursors: CursorStore;
+  /** Without a translator, schema versions are copied unchanged. */
+  readonly schemas?: SchemaTranslator;
+  /** Limits re-batching. All replicators of the process can share one limit. Default: no limit. */
+  readonly slowPath?: SharedLimit;
+  /** Limits the send rate to the remote cluster. All replicators to that cluster can share one limit. Default: no limit. */
+  readonly rate?: SharedLimit;
+  /** The clock for timers and timestamps; default: the system clock. */
+  readonly clock?: Clock;
+  /** The source of random numbers; default: `Math.random`. */
+  readonly random?: Random;
+}
+
+/** Replicator options. The polling intervals `pinDelayMs`, `drainDelayMs` and `backlogDelayMs` grow up to 60-fold when idle. */
+export interface ReplicatorOptions extends SegmentOptions {
+  /**
+   * Where the first replication to this remote begins: at the oldest entry (default), or with new entries only. If several
+   * processes share the segments, `latest` means the end of the topic once the cursors are loaded, not when `start` is called.
+   */
+  readonly startAt?: 'earliest' | 'latest';
+  /** How often the replicator advances the pin, so that the remote can delete old entries, in milliseconds; default 5,000. */
+  readonly pinDelayMs?: number;
+  /**
+   * If several processes share the segments: how often this process checks which segments the other processes have fully
+   * replicated, in milliseconds; default 1,000.
+   */
+  readonly drainDelayMs?: number;
+  /** How often the backlog in the status is updated, in milliseconds; default 5,000. */
+  readonly backlogDelayMs?: number;
+  /**
+   * Receives everything that happens in each segment as text, which the tests of isthmus can replay. The text has no payloads,
+   * and hashes instead of keys. Tracing makes replication slower, so use it only to find a defect.
+   */
+  readonly trace?: (segmentId: number, line: string) => void;
+  /** How long `stop` waits for the remote and for the cursor store, in milliseconds; default 30,000. */
+  readonly stopTimeoutMs?: number;
+}
+
+export interface ReplicatorStatus {
+  readonly remote: string;
+  readonly state: 'idle' | 'running' | 'paused' | 'stopped';
+  /** Why the whole replicator is blocked, or why it has stopped by itself. */
+  readonly failure?: string;
+  /** The cluster on which the topic was deleted and created again, if the replicator has stopped for that reason. */
+  readonly recreatedOn?: string;
+  /** The segments in ascending order of their ids. */
+  readonly segments: readonly SegmentStatus[];
+  readonly counters: Readonly<ReplicatorCounters>;
+  /** The losses that this or another process has reported, oldest first. They are stored with the cursors. Absent if none. */
+  readonly losses?: readonly (SourceLoss & { readonly segmentId: number })[];
+  /** The sealed segments that this process has not fully replicated yet. The source must not delete them. */
+  readonly pinnedSegments: readonly number[];
+}
+
+export type ReplicatorEvent =
+  | { readonly type: 'drained'; readonly segmentId: number }
+  | ({ readonly segmentId: number } & SegmentNotice)
+  /**
+   * A call to an adapter has failed. If `willRetry` is true, the call is repeated until it succeeds, and its next failures are
+   * not reported. Otherwise the segment has stopped, because of a defect of isthmus or of the adapter.
+   */
+  | {
+      readonly type: 'failed';
+      readonly segmentId: number | undefined;
+      readonly error: unknown;
+      readonly willRetry: boolean;
+    };
+
+/** Replicates one topic to one remote. Iterating over it yields the events that occur from then on. */
+export interface Replicator extends AsyncIterable<ReplicatorEvent> {
+  start(): void;
+  /**
+   * Stops sending, waits for sends in flight, and stores the cursors. Returns after `stopTimeoutMs` at the latest. Entries
+   * without a result are sent again after the next start.
+   */
+  stop(): Promise<void>;
+  /** Stops reading and sending until `resume` is called, for one segment or, without an id, for all. */
+  pause(segmentId?: number): void;
+  /**
+   * Resumes one segment or, without an id, the topic. The two kinds of pause are independent: `resume(id)` undoes only
+   * `pause(id)`, and `resume()` undoes only `pause()`.
+   */
+  resume(segmentId?: number): void;
+  /**
+   * Ends replication to this remote for good: stops, and removes the subscriptions on both clusters and the stored progress.
+   * Rejects if something could not be removed; then call this again. If replication is enabled again later, it starts as for a
+   * new remote.
+   */
+  leave(): Promise<void>;
+  status(): ReplicatorStatus;
+  /** Skips the held entry at `position`. Returns false, and changes nothing, if no entry is held at that position. */
+  skip(segmentId: number, position: SourcePosition): boolean;
+  /** True if this remote does not need a sealed segment any more, because it is fully replicated. Undefined if unknown. */
+  hasDrained(segmentId: number): boolean | undefined;
+}

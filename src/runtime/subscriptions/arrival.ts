@@ -1,0 +1,139 @@
+/** Waits until the entries that the other clusters have now are replicated to a cluster. */
+import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { IsthmusError, show } from '../../core/errors.js';
+import type { Layout, Segment } from '../../core/layout/index.js';
+import { type CursorRecord, hasReached, recordOf } from '../../core/replication/index.js';
+import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
+import { deferred, withSignals } from '../../platform/index.js';
+import type { Clock, SubscriptionCluster } from '../../ports/index.js';
+
+/** One topic on all its clusters. */
+export interface SubscriptionTopic {
+  cluster(name: string): SubscriptionCluster | undefined;
+  /** The directions in which the topic is meant to be replicated, including those that have not started yet. */
+  directions(): readonly (readonly [from: string, to: string])[];
+}
+
+export interface ArrivalOptions {
+  readonly topic: SubscriptionTopic;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Called repeatedly while entries are missing, with a sentence for operators. */
+  readonly onWaiting?: (reason: string) => void;
+}
+
+const POLL_MS = 200;
+
+export function clusterOf(topic: SubscriptionTopic, name: string): SubscriptionCluster {
+  const cluster = topic.cluster(name);
+  if (cluster === undefined)
+    throw new IsthmusError('invalidArgument', `cluster ${show(name)}: there is no such cluster`);
+  return cluster;
+}
+
+export async function layoutOf(cluster: SubscriptionCluster): Promise<Layout> {
+  const layout = await cluster.layout();
+  if (layout === undefined) throw new IsthmusError('invalidOperation', `${cluster.cluster} does not have the topic`);
+  return layout;
+}
+
+export async function waitForArrivals(to: string, options: ArrivalOptions): Promise<Arrivals> {
+  const { topic } = options;
+  const sources = topic.directions().flatMap(([from, other]) => (other === to ? [from] : []));
+  // The signal ends the other waits if one of them fails.
+  return withSignals([options.signal], async (signal) => {
+    const waits = sources.map(async (from) => {
+      const omissions = await waitFor(clusterOf(topic, from), clusterOf(topic, to), { ...options, signal });
+      return omissions === undefined ? [] : [[from, omissions] as const];
+    });
+    return new Map((await Promise.all(waits)).flat());
+  });
+}
+
+/** Returns the entries that replication has left out; undefined if `from` does not have the topic. */
+async function waitFor(
+  from: SubscriptionCluster,
+  to: SubscriptionCluster,
+  { clock, signal, onWaiting }: ArrivalOptions,
+): Promise<readonly Omission[] | undefined> {
+  const layout = await from.layout();
+  if (layout === undefined) return undefined;
+  const ends = await from.ends();
+  const segments = Array.from(
+    layout.segments.values(),
+    (segment) => new Tail(from, segment, ends.get(segment.segmentId)),
+  );
+  for (let tails = segments; ; await clock.sleep(POLL_MS, signal)) {
+    const records = await to.cursorsFrom(from.cluster);
+    const arrived = await Promise.all(tails.map((tail) => tail.hasArrived(records, signal)));
+    tails = tails.filter((_, index) => !arrived[index]);
+    if (tails.length === 0) {
+      // Other clusters may still have copies from segments that are deleted here.
+      const deleted = [...records].filter(([segmentId]) => !layout.segments.has(segmentId));
+      return [...segments.flatMap(({ omissions }) => omissions), ...deleted.flatMap((one) => omissionsOf(...one))];
+    }
+    onWaiting?.(await describeWait(from, to, tails, records.size > 0));
+  }
+}
+
+async function describeWait(
+  { cluster: from }: SubscriptionCluster,
+  to: SubscriptionCluster,
+  tails: readonly Tail[],
+  hasStarted: boolean,
+): Promise<string> {
+  const waiting = `waiting until ${to.cluster} has all messages of ${from}`;
+  const ids = tails.map(({ segment }) => segment.segmentId);
+  const paused = (await to.pausedFrom?.(from)) ?? new Set();
+  if (paused.has(undefined)) return `${waiting}: the replication is paused`;
+  const pausedId = ids.find((segmentId) => paused.has(segmentId));
+  if (pausedId !== undefined) return `${waiting}: segment ${pausedId} is paused`;
+  if (!hasStarted) return `${waiting}: the replication has not started`;
+  return `${waiting}: ${ids.length === 1 ? 'segment' : 'segments'} ${ids.join(', ')}`;
+}
+
+/** The entries of one source segment between its replication cursor and the end that the segment had when the wait began. */
+class Tail {
+  omissions: readonly Omission[] = [];
+  /** The cursor at the previous poll. */
+  private seen: { readonly settled: SourcePosition | undefined } | undefined;
+  /** An entry that must be replicated, and that the cursor had not passed when it was read. */
+  private awaited: SourcePosition | undefined;
+
+  constructor(
+    private readonly from: SubscriptionCluster,
+    readonly segment: Segment,
+    private readonly end: SourcePosition | undefined,
+  ) {}
+
+  async hasArrived(records: ReadonlyMap<number, CursorRecord>, signal: AbortSignal): Promise<boolean> {
+    const { end, seen, segment } = this;
+    const record = recordOf(segment, records);
+    if (record !== undefined) this.omissions = omissionsOf(segment.segmentId, record);
+    const settled = record?.settled;
+    if (end === undefined || record?.drained || hasReached(settled, end)) return true;
+    // A segment is deleted only after it was replicated, and then its cursor is removed.
+    if (record === undefined && !(await layoutOf(this.from)).segments.has(segment.segmentId)) return true;
+    this.seen = { settled };
+    const hasMoved = seen === undefined || !hasReached(seen.settled, settled);
+    if (hasMoved || !hasReached(settled, this.awaited)) return false;
+    // A cursor can rest before markers, or before the copies of a paused topic. Nothing of that has to arrive.
+    this.awaited = await this.firstOriginal(settled, end, signal);
+    return this.awaited === undefined;
+  }
+
+  /** Finds the first entry in a range that was published on this cluster. */
+  private async firstOriginal(after: SourcePosition | undefined, end: SourcePosition, signal: AbortSignal) {
+    const found = deferred<SourcePosition>();
+    const reader = await this.from.read(this.segment.segmentId, after, ({ position, bytes }) => {
+      if (hasReached(end, position) && parseEntry(bytes).metadata.replicatedFrom === undefined) found.resolve(position);
+    });
+    try {
+      return await withSignals([signal], (reading) =>
+        Promise.race([found.promise, reader.reach(end, reading).then(() => undefined)]),
+      );
+    } finally {
+      await reader.close();
+    }
+  }
+}

@@ -1,0 +1,107 @@
+/** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
+import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached } from '../../core/replication/index.js';
+import {
+  AcknowledgementPlan,
+  hasArrived,
+  originOf,
+  parseStandbyPosition,
+  type StandbyPosition,
+} from '../../core/subscriptions/index.js';
+import { systemClock } from '../../platform/index.js';
+import type { Clock, SubscriptionCluster } from '../../ports/index.js';
+import { layoutOf } from './arrival.js';
+import { withAttempts, withLock } from './attempts.js';
+import { applyPlan } from './transfer.js';
+
+export interface FailoverOptions {
+  readonly subscription: string;
+  /** The name of the lost cluster. It is not contacted. */
+  readonly lost: string;
+  readonly to: SubscriptionCluster;
+  /** If true, nothing is changed. */
+  readonly isDryRun?: boolean;
+  /** Called with a sentence for operators when a step has failed and is repeated. */
+  readonly onWaiting?: (reason: string) => void;
+  readonly clock?: Clock;
+  readonly signal?: AbortSignal;
+}
+
+export interface FailoverResult {
+  /** When the subscription was last observed on the lost cluster. Messages that were acknowledged later come again too. */
+  readonly atMs: number;
+  /** An upper bound on the messages that were acknowledged at that time, and come again. */
+  readonly repeats: number;
+  /** False if the record proves no acknowledgement, for example because an earlier release wrote it. */
+  readonly hasEvidence: boolean;
+}
+
+/** Acknowledges on `to` what is proven to be acknowledged on `lost`. Returns undefined if `to` has no record. Safe to repeat. */
+export async function failOverSubscription(options: FailoverOptions): Promise<FailoverResult | undefined> {
+  const {
+    subscription,
+    lost,
+    to,
+    isDryRun = false,
+    clock = systemClock,
+    signal = new AbortController().signal,
+  } = options;
+  const record = (await to.failoversFrom(lost).load()).get(subscription);
+  if (record === undefined) return undefined;
+  const standby = parseStandbyPosition(record.evidence);
+  const bound = standby && record.repeats;
+  // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
+  const move = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
+  const reported = new Set<string>();
+  const { remaining, unproven } = await withAttempts(
+    () => moveStandby(move),
+    { clock, signal },
+    (reason) => {
+      if (!reported.has(reason)) options.onWaiting?.(reason);
+      reported.add(reason);
+    },
+  );
+  const repeats = bound === undefined ? remaining : bound + unproven;
+  return { atMs: record.atMs, repeats, hasEvidence: standby !== undefined };
+}
+
+interface Move {
+  readonly subscription: string;
+  /** The name of the consumers' cluster. */
+  readonly source: string;
+  readonly to: SubscriptionCluster;
+  readonly standby: StandbyPosition | undefined;
+  readonly isDryRun?: boolean;
+  /** If true, the backlog is read to its end, so that `remaining` is complete. */
+  readonly countsAll?: boolean;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
+ * cover messages that never reached the consumers' cluster.
+ */
+export function moveStandby(move: Move): Promise<AcknowledgementPlan['counts']> {
+  const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = move;
+  return withLock(to, subscription, async (locked) => {
+    const { segments } = await layoutOf(to);
+    const ends = new Map<number, SourcePosition>();
+    for (const [segmentId, end] of standby?.ends ?? []) {
+      if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
+    }
+    const plan = new AcknowledgementPlan();
+    await locked.read(
+      (segmentId, delivered) => {
+        const { position, bytes } = delivered;
+        if (standby === undefined || !hasReached(ends.get(segmentId), position))
+          return plan.add(segmentId, delivered, 'all');
+        const entry = parseEntry(bytes);
+        const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
+        plan.add(segmentId, delivered, hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven');
+      },
+      { upTo: countsAll ? undefined : ends, signal },
+    );
+    if (!isDryRun) await applyPlan(locked, plan);
+    return plan.counts;
+  });
+}

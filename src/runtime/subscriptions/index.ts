@@ -1,0 +1,9 @@
+/**
+ * Moves the consumers of a subscription to another cluster: `switchSubscription` while both clusters run, `SubscriptionFollower`
+ * and `failOverSubscription` for the loss of one. core/subscriptions states the invariant that all of them keep.
+ */
+export type { SubscriptionTopic } from './arrival.js';
+export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover.js';
+export { type FollowedSubscription, SubscriptionFollower, type SubscriptionFollowerOptions } from './follower.js';
+export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch.js';
+export { type PlannedTransfer, planTransfer, type SubscriptionTransfer, type TransferOptions } from './transfer.js';

@@ -1,0 +1,31 @@
+import type { Codecs } from '../../core/entry/index.js';
+import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
+import type { SharedLimit } from '../shared-limit.js';
+import type { Place, SupervisorEvent, SupervisorOptions } from './types.js';
+
+/** The resources that all parts of one supervisor share. */
+export interface Context {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Aborts when the supervisor begins to stop. */
+  readonly stopping: AbortSignal;
+  readonly options: Pick<SupervisorOptions, 'replicator' | 'controller' | 'trace' | 'nearCluster'>;
+  readonly slowPath: SharedLimit;
+  /** The rate limit of each destination cluster. */
+  readonly rates: ReadonlyMap<string, SharedLimit>;
+  readonly clusters: ReadonlyMap<string, SupervisedCluster>;
+  codecs(): Promise<Codecs>;
+  emit(event: SupervisorEvent): void;
+}
+
+/** The backoff after a failed call to a cluster. */
+export const RETRY = { initialMs: 1_000, maxMs: 30_000 };
+
+/** Makes a call that is not repeated, and reports its failure as an event. Never rejects. */
+export async function reportFailure(context: Context, place: Place, call: () => unknown): Promise<void> {
+  try {
+    await call();
+  } catch (error) {
+    context.emit({ type: 'failed', place, error });
+  }
+}

@@ -1,0 +1,127 @@
+/** Collects the facts of a supervisor, has them judged, and reports each problem when it begins and when it ends. */
+import {
+  type Condition,
+  type DirectionFacts,
+  type Health,
+  type HealthState,
+  judgeHealth,
+  lagOfSegments,
+} from '../../core/health/index.js';
+import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
+import type { Context } from './context.js';
+import { placeText } from './obstacles.js';
+import { StandbyGauges } from './standby-gauges.js';
+import type { Topics } from './topics.js';
+import type { Obstacle, SupervisedTopicStatus, SupervisorEvent, SupervisorStatus } from './types.js';
+
+const JUDGE_MS = 5_000;
+/** The least time between two judgements, however many events there are. */
+const PAUSE_MS = 500;
+/** With very many topics, the monitor waits longer, so that it uses at most this share of the time. */
+const MAX_SHARE = 0.005;
+const MAX_PAUSE_MS = 30_000;
+
+/** The parts of the status that are facts. */
+export type SupervisorFacts = Omit<SupervisorStatus, keyof Health>;
+
+export class HealthMonitor {
+  private state: HealthState = new Map();
+  private isRunning = false;
+  private hasNews = false;
+  private readonly news = new Notifier();
+  private readonly gauges: StandbyGauges;
+
+  constructor(
+    private readonly context: Context,
+    private readonly topics: Topics,
+    private readonly facts: () => SupervisorFacts,
+    private readonly hostConditions: (() => Iterable<Condition>) | undefined,
+  ) {
+    this.gauges = new StandbyGauges(context.clock, context.stopping);
+  }
+
+  /** Judges periodically, until the supervisor stops. */
+  async run(): Promise<void> {
+    const { clock, stopping } = this.context;
+    this.isRunning = true;
+    for (let pauseMs = PAUSE_MS; !stopping.aborted; ) {
+      await sleepOrAbort(clock, pauseMs, stopping);
+      if (!this.hasNews && pauseMs < JUDGE_MS) {
+        await this.news.changedWithin(clock, JUDGE_MS - pauseMs, stopping).catch(() => undefined);
+      }
+      this.hasNews = false;
+      const begunAtMs = clock.now();
+      if (!stopping.aborted) callHost('the status', () => void this.status());
+      pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_SHARE));
+    }
+  }
+
+  /** Judges soon after an event that can begin a problem. */
+  notice(event: SupervisorEvent): void {
+    if (event.type !== 'obstacle' && (event.type !== 'replicator' || event.event.type === 'drained')) return;
+    this.hasNews = true;
+    this.news.wake();
+  }
+
+  /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
+  status(): SupervisorStatus {
+    const { clock, emit, stopping } = this.context;
+    const facts = this.facts();
+    const audits = facts.topics.flatMap((topic) => topic.audits ?? []);
+    if (!this.isRunning || stopping.aborted) return { problems: [], lags: [], audits, ...facts };
+    const directions = facts.topics.flatMap((topic) => this.directionsOf(topic));
+    this.gauges.sweep();
+    const obstacles = facts.obstacles.map(withWhere);
+    const all = { ...facts, obstacles, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
+    const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
+    this.state = state;
+    for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
+    for (const problem of began) emit({ type: 'problem', change: 'began', problem });
+    return { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, ...facts };
+  }
+
+  private reported(): readonly Condition[] {
+    const { ready, selection } = this.topics;
+    const conditions: Condition[] = [];
+    const add = (source: () => Iterable<Condition> | undefined) =>
+      callHost('conditions', () => {
+        for (const condition of source() ?? []) conditions.push(condition);
+      });
+    for (const cluster of ready.values()) add(() => cluster.conditions?.(selection));
+    add(() => this.hostConditions?.());
+    return conditions;
+  }
+
+  private directionsOf({ topic: name, directions }: SupervisedTopicStatus): readonly DirectionFacts[] {
+    const topic = this.topics.byName.get(name);
+    return (topic?.wantedDirections() ?? []).map(({ from, to, source }) => {
+      const place = { topic: name, from, to };
+      const status = directions.find((one) => one.from === from && one.status.remote === to)?.status;
+      const segments = status?.segments ?? [];
+      const isStandby = segments.length === 0 && source !== undefined;
+      const measured = isStandby ? this.gauges.read(JSON.stringify(place), source, to) : segments;
+      // Without the current layout, the replicator can miss new segments.
+      const failure = status?.failure ?? source?.failure;
+      const lag = lagOfSegments(place, measured, failure === undefined, timeOfDay(this.context.clock));
+      const refusal = topic?.direction(from, to)?.failure;
+      return {
+        topic: name,
+        from,
+        to,
+        lag,
+        isPaused: status?.state === 'paused',
+        failure,
+        refusal,
+        detour: topic?.detour(from, to),
+        segments,
+        losses: status?.losses,
+      };
+    });
+  }
+}
+
+/** Keeps the place that an adapter has named, if it differs from that of the step. */
+function withWhere(obstacle: Obstacle): Obstacle {
+  const { place, where, what } = obstacle;
+  return where === placeText(place) ? obstacle : { ...obstacle, what: `${where}: ${what}` };
+}

@@ -1,0 +1,9 @@
+/**
+ * Replicates many topics between many clusters for a long time: finds the topics, starts and restarts their replicators, competes
+ * for the leadership of each cluster, and forgets the topics that are gone.
+ */
+
+export { CREATION_RIGHTS, explainCreation } from './creation-obstacles.js';
+export { createSupervisor } from './supervisor.js';
+export { nameOf, scalableOnly } from './topic-creation.js';
+export type * from './types.js';

@@ -1,0 +1,176 @@
+/** Runs the layout controller of a topic on one cluster, while this process is the leader of that cluster. */
+import { DEFAULT_CAPS } from '../../core/convergence/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { Layout } from '../../core/layout/index.js';
+import { deferred, orUndefined, sleepOrAbort } from '../../platform/index.js';
+import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import { createLayoutController, type LayoutController } from '../layout-controller.js';
+import { type Context, reportFailure } from './context.js';
+import type { Leadership } from './leadership.js';
+import { noticingRecreation } from './recreation.js';
+import { type Instance, Restarter } from './restarter.js';
+import type { Obstacle } from './types.js';
+
+/** The wanted state of a layout controller. A change of `members` does not restart it. */
+export interface LayoutPlan {
+  readonly topic: SupervisedTopic;
+  readonly leadership: Leadership;
+  /** The clusters that have the topic. */
+  readonly members: readonly string[];
+}
+
+export interface LayoutLeaderListener {
+  /** Returns true if a sealed segment of the cluster is fully replicated to the cluster `peer`. */
+  hasDrained(peer: string, segmentId: number): boolean | undefined;
+  /** The layout is that of a new topic with the same name. */
+  onRecreated(): void;
+  /** There is no plan, and nothing runs any more. */
+  onIdle(): void;
+}
+
+/** The retry delay after a failed attempt to disable the cluster's automatic merges. */
+const MERGES_RETRY_MS = 60_000;
+
+interface Running extends Instance {
+  readonly controller: LayoutController;
+}
+
+/** A repair of the layout that replicators wait for. */
+interface Repair {
+  readonly deleted: Layout | undefined;
+  readonly done: () => void;
+}
+
+export class LayoutLeader {
+  /** Why the cluster may still merge segments by itself. */
+  failure: string | undefined;
+  /** Resolves when the latest repair after a recreation has ended. Replicators of the topic must not start before that. */
+  repaired: Promise<void> | undefined;
+  private plan: LayoutPlan | undefined;
+  private readonly restarter: Restarter<Running>;
+  private readonly repairs: Repair[] = [];
+  private readonly place: { readonly cluster: string; readonly topic: string };
+
+  constructor(
+    private readonly context: Context,
+    private readonly cluster: SupervisedCluster,
+    topic: string,
+    private readonly listener: LayoutLeaderListener,
+  ) {
+    this.place = { cluster: cluster.name, topic };
+    this.restarter = new Restarter(context, {
+      step: 'control',
+      place: this.place,
+      start: (signal) => this.start(signal),
+      onIdle: () => {
+        for (const { done } of this.repairs.splice(0)) done();
+        listener.onIdle();
+      },
+    });
+  }
+
+  /** Undefined as soon as the controller is to stop, so that it gets no more requests. */
+  get controller(): LayoutController | undefined {
+    return this.plan && this.restarter.current?.controller;
+  }
+
+  get term(): number | undefined {
+    return this.plan?.leadership.term;
+  }
+
+  get obstacles(): readonly Obstacle[] {
+    return this.restarter.obstacles;
+  }
+
+  /** Resolves when no controller of an earlier plan runs. */
+  get stopped(): Promise<void> {
+    return this.restarter.stopped;
+  }
+
+  change(plan: LayoutPlan | undefined): void {
+    const before = this.plan;
+    this.plan = plan;
+    if (plan?.topic === before?.topic && plan?.leadership === before?.leadership) {
+      if (plan !== undefined) this.controller?.changeMembers(plan.members);
+    } else if (plan === undefined) this.restarter.stop();
+    else this.restarter.restart();
+  }
+
+  restart(): void {
+    if (this.plan !== undefined) this.restarter.restart();
+  }
+
+  /** Repairs the layout of a recreated topic, and restarts its controller. */
+  repair(deleted: Layout | undefined): void {
+    if (this.plan === undefined) return;
+    const { promise, resolve: done } = deferred<void>();
+    this.repairs.push({ deleted, done });
+    this.repaired = promise;
+    this.restarter.restart();
+  }
+
+  private async start(signal: AbortSignal): Promise<Running | undefined> {
+    const { context, place } = this;
+    const topic = this.plan?.topic;
+    // Repair the layout before the controller starts. A running controller could reuse the name of a deleted topic's leftover
+    // segment, and the repair would then delete live messages.
+    const repairs = this.repairs.splice(0);
+    const deleted = repairs.flatMap((repair) => repair.deleted ?? []);
+    const notify = (message: string) => context.emit({ type: 'notice', place, message });
+    await reportFailure(context, place, () => topic?.repairLayout?.(deleted, notify));
+    await this.stopAutomaticMerges(signal);
+    for (const { done } of repairs) done();
+    if (signal.aborted || this.plan === undefined) return undefined;
+    const running = this.run(this.plan, signal);
+    void this.retryMerges(signal);
+    void this.restartForRepair(this.plan.topic, signal);
+    return running;
+  }
+
+  private run({ topic, leadership, members }: LayoutPlan, replaced: AbortSignal): Running | undefined {
+    const { context, place } = this;
+    const { clock, random } = context;
+    const { channel, holds } = leadership;
+    if (topic.layoutHost === undefined) return undefined;
+    const host = noticingRecreation(topic.layoutHost(holds), () => {
+      if (!replaced.aborted) this.listener.onRecreated();
+    });
+    const controller = createLayoutController(
+      { host, channel, policy: topic.autoScale, hasDrained: this.listener.hasDrained, clock, random },
+      {
+        ...context.options.controller,
+        ...place,
+        members,
+        caps: this.cluster.caps ?? DEFAULT_CAPS,
+        term: leadership.nextControllerTerm(),
+      },
+    );
+    void this.forwardEvents(controller);
+    // Starting the controller fails only if it is stopped while waiting for the cluster, so the error can be ignored.
+    void controller.start().catch(() => undefined);
+    return { controller, stop: () => controller.stop() };
+  }
+
+  private async restartForRepair(topic: SupervisedTopic, signal: AbortSignal): Promise<void> {
+    const isNeeded = await orUndefined(async () => topic.untilRepairNeeded?.(signal).then(() => true));
+    if (isNeeded && !signal.aborted) this.restart();
+  }
+
+  private async forwardEvents(controller: LayoutController): Promise<void> {
+    for await (const event of controller) this.context.emit({ type: 'controller', ...this.place, event });
+  }
+
+  /** Automatic merges would remove boundaries that other clusters need. */
+  private async stopAutomaticMerges(signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return;
+    const reason = await (async () => this.plan?.topic.stopAutomaticMerges?.())().catch(messageOf);
+    if (!signal.aborted) this.failure = reason && `the cluster may merge segments by itself: ${reason}`;
+  }
+
+  private async retryMerges(signal: AbortSignal): Promise<void> {
+    while (this.failure !== undefined && !signal.aborted) {
+      await sleepOrAbort(this.context.clock, MERGES_RETRY_MS, signal);
+      await this.stopAutomaticMerges(signal);
+    }
+  }
+}

@@ -1,0 +1,121 @@
+/** Checks the clusters and settings that the application gives to the supervisor, and fills in the defaults. */
+import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { RateLimit } from '../../core/replication/index.js';
+import {
+  defaultSettings,
+  type GivenSettings,
+  isPattern,
+  type Rate,
+  type Selection,
+} from '../../core/selection/index.js';
+import type { SupervisedCluster } from '../../ports/index.js';
+import type { SupervisorSettings } from './types.js';
+
+type Clusters = ReadonlyMap<string, SupervisedCluster>;
+
+export function clustersByName(clusters: readonly SupervisedCluster[]): Clusters {
+  const byName = new Map<string, SupervisedCluster>();
+  for (const cluster of clusters) {
+    const { name, keepDeletedMs = 0 } = cluster;
+    if (typeof name !== 'string' || name === '') refuse(`the name of a cluster is ${show(name)}: must be a text`);
+    if (byName.has(name)) refuse(`two clusters have the name ${show(name)}: each needs its own`);
+    checkInteger(`keepDeletedMs of cluster ${name}`, keepDeletedMs);
+    byName.set(name, cluster);
+  }
+  if (byName.size < 2) refuse(`clusters has ${byName.size} entries: at least 2 are needed`);
+  return byName;
+}
+
+/** Returns the selection of topics, without policies. Throws `invalidArgument` if a setting is invalid. */
+export function selectionOf(settings: SupervisorSettings, clusters: Clusters): Selection {
+  if (!isRecord(settings.topics)) refuse(`topics is ${show(settings.topics)}: must map names or patterns to settings`);
+  const defaults = { ...defaultSettings([...clusters.keys()]), ...present('defaults', settings.defaults ?? {}) };
+  const topics = new Map(Object.entries(settings.topics).map(([entry, own]) => [entry, present(entry, own)]));
+  checkSettings('defaults', defaults, clusters);
+  for (const [entry, own] of topics) {
+    checkSettings(entry, { ...defaults, ...own }, clusters);
+    if (isPattern(entry) && ![...clusters.values()].some(({ watchTopics }) => watchTopics)) {
+      refuse(`${entry}: a pattern needs a cluster with \`watchTopics\``);
+    }
+  }
+  for (const [name, rate] of Object.entries(settings.rates ?? {})) {
+    checkCluster('rates', name, clusters);
+    checkRate(rate);
+  }
+  return { clusters, defaults, topics, policies: new Map() };
+}
+
+/** Leaves out the settings that are undefined, so that they do not hide the defaults. */
+function present(entry: string, own: Partial<GivenSettings>): Partial<GivenSettings> {
+  if (!isRecord(own)) refuse(`the settings of ${entry} are ${show(own)}: must be an object`);
+  return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
+}
+
+const FLAG = [true, false];
+const CHOICES: Partial<Record<keyof GivenSettings, readonly unknown[]>> = {
+  startAt: ['earliest', 'latest'],
+  unkeyedBatches: ['inspect', 'trust'],
+  createTopics: FLAG,
+  copyAttributes: FLAG,
+  convergeLayouts: FLAG,
+  compressParts: FLAG,
+  audit: FLAG,
+};
+
+function checkSettings(entry: string, settings: GivenSettings, clusters: Clusters): void {
+  const names = Object.keys(defaultSettings([]));
+  for (const [name, value] of Object.entries(settings)) {
+    if (!names.includes(name)) refuse(`${entry}: there is no setting ${show(name)}: use ${names.join(', ')}`);
+    const choices = CHOICES[name as keyof GivenSettings];
+    if (choices?.includes(value) === false)
+      refuse(`${entry}: ${name} is ${show(value)}: must be ${choices.join(' or ')}`);
+  }
+  const { messageTtlSeconds = 0, subscriptions, rate } = settings;
+  checkInteger(`${entry}: messageTtlSeconds`, messageTtlSeconds);
+  checkInteger(`${entry}: auditIntervalSeconds`, settings.auditIntervalSeconds, 1, 86_400);
+  checkInteger(`${entry}: auditBytesPerSecond`, settings.auditBytesPerSecond, 1);
+  checkRate(rate);
+  if (!Array.isArray(subscriptions))
+    refuse(`${entry}: subscriptions is ${show(subscriptions)}: must be a list of names`);
+  checkDirections(entry, settings, clusters);
+}
+
+function checkDirections(
+  entry: string,
+  { directions, createTopics, subscriptions }: GivenSettings,
+  clusters: Clusters,
+): void {
+  if (directions === 'policy') {
+    if ([...clusters.values()].some(({ readPolicies }) => readPolicies)) return;
+    refuse(`${entry}: directions is "policy", and no cluster has \`readPolicies\``);
+  }
+  const isPair = (pair: unknown) => Array.isArray(pair) && pair.length === 2;
+  if (!Array.isArray(directions) || !directions.every(isPair)) {
+    refuse(`${entry}: directions is ${show(directions)}: must be "policy" or a list of [from, to]`);
+  }
+  for (const [from, to] of directions) {
+    if (from === to) refuse(`${entry}: cluster ${show(from)} cannot replicate to itself`);
+    for (const name of [from, to]) {
+      const cluster = checkCluster(entry, name, clusters);
+      if (subscriptions.length > 0 && !cluster.subscriptions)
+        refuse(`${entry}: subscriptions are listed, and cluster ${name} has no \`subscriptions\``);
+      if (createTopics && !cluster.topicAdmin)
+        refuse(`${entry}: createTopics is true, and cluster ${name} has no \`topicAdmin\``);
+    }
+  }
+}
+
+export function checkCluster(entry: string, name: string, clusters: Clusters): SupervisedCluster {
+  return (
+    clusters.get(name) ?? refuse(`${entry}: there is no cluster ${show(name)}: use ${[...clusters.keys()].join(', ')}`)
+  );
+}
+
+function checkRate(rate: Rate): void {
+  if (!isRecord(rate)) refuse(`rate is ${show(rate)}: must be an object`);
+  new RateLimit(rate, 0);
+}
+
+function refuse(message: string): never {
+  throw new IsthmusError('invalidArgument', message);
+}

@@ -1,0 +1,241 @@
+/**
+ * Prepares each cluster, and then leads it, follows its policies and finds its topics. Each cluster proceeds on its own, so that
+ * one that does not answer does not delay the others.
+ */
+import type { Codecs } from '../../core/entry/index.js';
+import { followsPolicies } from '../../core/selection/index.js';
+import {
+  defaultCodecs,
+  EventStream,
+  getOrCreate,
+  sharedAbortController,
+  systemClock,
+  systemRandom,
+} from '../../platform/index.js';
+import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
+import { batchExchanges, createExchangeHandler } from '../exchange.js';
+import { SharedLimit } from '../shared-limit.js';
+import { type Context, reportFailure } from './context.js';
+import { HealthMonitor, type SupervisorFacts } from './health.js';
+import { competeFor, type Leadership } from './leadership.js';
+import { Step } from './obstacles.js';
+import { type Policies, PolicyReader } from './policies.js';
+import { checkCluster, clustersByName, selectionOf } from './settings.js';
+import { Topics } from './topics.js';
+import type {
+  Supervisor,
+  SupervisorEvent,
+  SupervisorOptions,
+  SupervisorPorts,
+  SupervisorSettings,
+  SupervisorStatus,
+  TopicControl,
+} from './types.js';
+
+/** Creates a supervisor, which does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings. */
+export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
+  return new RunningSupervisor(ports, options);
+}
+
+/** Limits the layouts that are sent to a peer in one message, because Pulsar's brokers refuse messages above 5 MB. */
+const EXCHANGE_BATCHES = { maxTopics: 10, lingerMs: 100 };
+
+class RunningSupervisor implements Supervisor {
+  readonly slowPath: SharedLimit;
+  readonly rates: ReadonlyMap<string, SharedLimit>;
+  private readonly clusters: ReadonlyMap<string, SupervisedCluster>;
+  private readonly context: Context;
+  private readonly topics: Topics;
+  private readonly monitor: HealthMonitor;
+  private readonly events = new EventStream<SupervisorEvent>();
+  private readonly stopping = sharedAbortController();
+  private readonly preparations: Step[] = [];
+  private readonly policyReaders: PolicyReader[] = [];
+  private readonly leaderships = new Map<string, Leadership>();
+  /** One promise for each ready cluster. It resolves after `stop`, when the lease has been released. */
+  private readonly competing: Promise<void>[] = [];
+  private isStarted = false;
+  private stopped: Promise<void> | undefined;
+
+  constructor({ clusters, clock = systemClock, random = systemRandom }: SupervisorPorts, options: SupervisorOptions) {
+    this.clusters = clustersByName(clusters);
+    const selection = selectionOf(options, this.clusters);
+    if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
+    this.slowPath = new SharedLimit(options.budget ?? {}, clock);
+    this.rates = new Map(clusters.map(({ name }) => [name, new SharedLimit({}, clock)]));
+    this.limitRates(options);
+    let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(options.codecs);
+    this.context = {
+      clock,
+      random,
+      options,
+      clusters: this.clusters,
+      stopping: this.stopping.signal,
+      slowPath: this.slowPath,
+      rates: this.rates,
+      codecs: () => (codecs ??= defaultCodecs()),
+      emit: (event) => {
+        this.events.emit(event);
+        this.monitor.notice(event);
+      },
+    };
+    this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster));
+    this.monitor = new HealthMonitor(this.context, this.topics, () => this.facts(), options.conditions);
+  }
+
+  start(): void {
+    if (this.isStarted) return;
+    this.isStarted = true;
+    void this.monitor.run();
+    for (const cluster of this.clusters.values()) {
+      void reportFailure(this.context, { cluster: cluster.name }, () => this.supervise(cluster));
+    }
+  }
+
+  private async supervise(cluster: SupervisedCluster): Promise<void> {
+    const { context, topics } = this;
+    const place = { cluster: cluster.name };
+    const preparation = new Step(context, 'prepare', place);
+    this.preparations.push(preparation);
+    // Yield once, so that a caller that iterates right after `start` misses no event.
+    await Promise.resolve();
+    const notify = (message: string) => context.emit({ type: 'notice', place, message });
+    const prepare = async () => (await cluster.prepare?.(context.stopping, notify)) ?? [];
+    if (!(await preparation.repeat(prepare, context.stopping)) || context.stopping.aborted) return;
+    topics.ready.set(cluster.name, cluster);
+    context.emit({ type: 'clusterReady', ...place });
+    this.competing.push(this.compete(cluster));
+    const reader = new PolicyReader(context, cluster);
+    this.policyReaders.push(reader);
+    await reader.follow(
+      () => topics.selection,
+      (policies, isFirst) => this.applyPolicies(cluster, policies, isFirst),
+    );
+  }
+
+  private compete(cluster: SupervisedCluster): Promise<void> {
+    const { name } = cluster;
+    const onChange = (leadership: Leadership | undefined) => {
+      if (leadership === undefined) this.leaderships.delete(name);
+      else this.leaderships.set(name, leadership);
+      return Promise.all(Array.from(this.topics.byName.values(), (topic) => topic.leadershipChanged(cluster)));
+    };
+    const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange };
+    return competeFor(cluster, candidate, this.context);
+  }
+
+  private channelFrom(from: string): PeerChannel {
+    const channels = new Map<string, PeerChannel | undefined>();
+    const exchange: PeerChannel['exchange'] = async (peer, requests, signal) => {
+      const channel = getOrCreate(channels, peer, () => this.clusters.get(peer)?.channel?.(from));
+      if (channel !== undefined) return channel.exchange(peer, requests, signal);
+      return { type: 'answered', results: await this.exchangeHandler(peer).exchange(from, requests) };
+    };
+    return batchExchanges({ exchange }, { ...EXCHANGE_BATCHES, clock: this.context.clock });
+  }
+
+  private applyPolicies(cluster: SupervisedCluster, policies: Policies, isFirst: boolean): void {
+    const { topics } = this;
+    topics.select({ ...topics.selection, policies: new Map([...topics.selection.policies, [cluster.name, policies]]) });
+    if (followsPolicies(topics.selection)) this.searchAll();
+    else if (isFirst) topics.search(cluster);
+    // Topics may have been created on this cluster before it was ready.
+    if (isFirst) topics.creation.findAgain();
+  }
+
+  change(settings: SupervisorSettings): void {
+    const selection = selectionOf(settings, this.clusters);
+    if (this.stopping.signal.aborted) return;
+    this.limitRates(settings);
+    this.topics.select({ ...selection, policies: this.topics.selection.policies });
+    this.searchAll();
+    for (const reader of this.policyReaders) reader.refresh();
+  }
+
+  private limitRates({ rates = {} }: SupervisorSettings): void {
+    const byCluster = new Map(Object.entries(rates));
+    for (const [name, limit] of this.rates) limit.configure(byCluster.get(name) ?? {});
+  }
+
+  private searchAll(): void {
+    for (const cluster of this.topics.ready.values()) this.topics.search(cluster);
+  }
+
+  stop(): Promise<void> {
+    this.stopped ??= this.shutDown();
+    return this.stopped;
+  }
+
+  private async shutDown(): Promise<void> {
+    const onEach = (call: (cluster: SupervisedCluster) => unknown) =>
+      Promise.all(
+        Array.from(this.clusters, ([name, cluster]) =>
+          reportFailure(this.context, { cluster: name }, () => call(cluster)),
+        ),
+      );
+    this.stopping.abort();
+    // Do not wait for unresponsive clusters. Otherwise, a service manager may kill this process before it has stored the cursors
+    // for the healthy clusters.
+    await Promise.all([onEach((cluster) => cluster.abandonIfUnreachable?.()), this.topics.stop(), ...this.competing]);
+    this.leaderships.clear();
+    await onEach((cluster) => cluster.close?.());
+    this.events.close();
+  }
+
+  status(): SupervisorStatus {
+    return this.monitor.status();
+  }
+
+  health(): ReturnType<Supervisor['health']> {
+    const { problems, lags, audits } = this.status();
+    return { problems, lags, audits };
+  }
+
+  private facts(): SupervisorFacts {
+    const { topics } = this;
+    return {
+      clusters: Array.from(this.clusters.keys(), (cluster) => ({
+        cluster,
+        isReady: topics.ready.has(cluster),
+        isLeader: this.leaderships.has(cluster),
+      })),
+      topics: Array.from(topics.byName.values(), (topic) => topic.status()),
+      obstacles: [
+        ...[...this.preparations, ...this.policyReaders].flatMap(({ obstacles }) => obstacles),
+        ...topics.obstacles(),
+      ],
+    };
+  }
+
+  topic(name: string): TopicControl | undefined {
+    return this.topics.byName.get(name);
+  }
+
+  exchangeHandler(cluster: string): ExchangeHandler {
+    checkCluster('exchangeHandler', cluster, this.clusters);
+    return createExchangeHandler((topic) => this.topic(topic)?.controller(cluster));
+  }
+
+  async prune(): Promise<void> {
+    for (const topic of [...this.topics.byName.values()]) await topic.prune();
+  }
+
+  replicators(): ReturnType<Supervisor['replicators']> {
+    const directions = [...this.topics.byName.values()].flatMap((topic) => topic.directions);
+    return directions.flatMap(({ place, replicator }) =>
+      replicator === undefined ? [] : { cluster: place.from, topic: place.topic, replicator },
+    );
+  }
+
+  controllers(): ReturnType<Supervisor['controllers']> {
+    return [...this.topics.byName.values()].flatMap((topic) => topic.controllers());
+  }
+
+  topicCreators(): ReturnType<Supervisor['topicCreators']> {
+    return this.topics.creation.creators();
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<SupervisorEvent> {
+    return this.events.read();
+  }
+}

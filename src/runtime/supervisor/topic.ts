@@ -1,0 +1,305 @@
+/**
+ * Replicates a topic between all clusters that have it. A cluster that does not answer delays only the replication from it and to
+ * it. Every change of the settings, the clusters or the leadership ends in `reconcile`, which says what must run.
+ */
+import type { Layout } from '../../core/layout/index.js';
+import { detourOf, missingDirections } from '../../core/routing/index.js';
+import type { TopicSettings } from '../../core/selection/index.js';
+import { after, getOrCreate } from '../../platform/index.js';
+import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import type { LayoutController } from '../layout-controller.js';
+import { type Context, reportFailure } from './context.js';
+import { Direction, type DirectionPlan } from './direction.js';
+import { auditOf } from './direction-audit.js';
+import { LayoutLeader } from './layout-leader.js';
+import type { Leadership } from './leadership.js';
+import { type Instance, Restarter } from './restarter.js';
+import type { Obstacle, SupervisedTopicStatus, TopicControl } from './types.js';
+
+/** The settings of a topic. `messageTtlMs` has the message TTL of each source cluster. */
+export type ResolvedSettings = TopicSettings & { readonly messageTtlMs: ReadonlyMap<string, number> };
+
+export interface TopicOwner {
+  leadership(cluster: string): Leadership | undefined;
+  /** True if a cluster lacks the topic, and the others keep no messages for it meanwhile. */
+  keepsNothingFor(cluster: string): boolean;
+  /** No cluster has the topic, and nothing of it runs any more. */
+  onIdle(): void;
+}
+
+/** A cluster that has the topic. */
+interface Member {
+  readonly cluster: SupervisedCluster;
+  /** The ports of the topic; undefined until it is open. */
+  ports?: SupervisedTopic;
+  /** Set while the topic is deleted, but kept open. Cancels the timer after which the cluster is removed. */
+  cancelRemoval?: (() => void) | undefined;
+}
+
+/**
+ * Directions, layout leaders and openers stay in their maps until they have stopped. If one is needed again before that, it is
+ * reused, so that two instances never run at the same place.
+ */
+export class ReplicatedTopic implements TopicControl {
+  private readonly members = new Map<string, Member>();
+  private readonly openers = new Map<string, Restarter<Instance>>();
+  private readonly directionsByKey = new Map<string, Direction>();
+  private readonly leaders = new Map<string, LayoutLeader>();
+
+  constructor(
+    private readonly context: Context,
+    readonly name: string,
+    private settings: ResolvedSettings,
+    private readonly owner: TopicOwner,
+  ) {}
+
+  has(cluster: string): boolean {
+    return this.members.has(cluster);
+  }
+
+  get directions(): readonly Direction[] {
+    return [...this.directionsByKey.values()];
+  }
+
+  /** Call this when a cluster has the topic. Starts replication from and to the other clusters that have it. */
+  add(cluster: SupervisedCluster): void {
+    const { name } = cluster;
+    const known = this.members.get(name);
+    if (known !== undefined) {
+      known.cancelRemoval?.();
+      known.cancelRemoval = undefined;
+      return;
+    }
+    this.members.set(name, { cluster });
+    const create = () =>
+      new Restarter<Instance>(this.context, {
+        step: 'openTopic',
+        place: { cluster: name, topic: this.name },
+        start: (signal) => this.open(name, signal),
+        onIdle: () => this.forget(this.openers, name),
+      });
+    getOrCreate(this.openers, name, create).restart();
+  }
+
+  /** Call this when the topic was deleted on a cluster. Calls `onRemoved` unless it comes back within `keepDeletedMs`. */
+  deleted(cluster: string, onRemoved: () => void): void {
+    const member = this.members.get(cluster);
+    if (member === undefined) return;
+    const remove = () => {
+      this.remove(cluster);
+      onRemoved();
+    };
+    const { keepDeletedMs = 0 } = member.cluster;
+    if (keepDeletedMs === 0) remove();
+    else member.cancelRemoval ??= after(this.context.clock, keepDeletedMs, remove);
+  }
+
+  /** Stops replication from and to a cluster, and then closes the topic there. */
+  private remove(cluster: string): void {
+    this.members.get(cluster)?.cancelRemoval?.();
+    this.members.delete(cluster);
+    this.reconcile();
+    this.openers.get(cluster)?.stop();
+  }
+
+  /** Removes all clusters. Waits for entries in flight, then releases the segments for other processes to take over. */
+  async stop(): Promise<void> {
+    for (const cluster of [...this.members.keys()]) this.remove(cluster);
+    await Promise.all(Array.from(this.openers.values(), ({ stopped }) => stopped));
+  }
+
+  change(settings: ResolvedSettings): void {
+    this.settings = settings;
+    const used = new Set(settings.directions.flat());
+    for (const cluster of [...this.members.keys()]) if (!used.has(cluster)) this.remove(cluster);
+    this.reconcile();
+  }
+
+  /** Call this when this process has won or lost a lease. Resolves when everything that needed the last one has stopped. */
+  leadershipChanged({ name, sharesSegments }: SupervisedCluster): Promise<unknown> {
+    this.reconcile();
+    const directions = sharesSegments ? [] : this.directions.filter(({ place }) => place.from === name);
+    return Promise.all([this.leaders.get(name)?.stopped, ...directions.map(({ stopped }) => stopped)]);
+  }
+
+  private async open(name: string, signal: AbortSignal): Promise<Instance | undefined> {
+    const member = this.members.get(name);
+    if (member === undefined) return undefined;
+    const onRecreated = (deleted?: Layout) => {
+      if (!signal.aborted) this.recreated(name, deleted);
+    };
+    const ports = await member.cluster.openTopic(this.name, { signal, onRecreated });
+    member.ports = ports;
+    this.reconcile();
+    return {
+      stop: async () => {
+        await Promise.all([this.leaders.get(name)?.stopped, ...this.connecting(name).map(({ stopped }) => stopped)]);
+        await member.cluster.closeTopic?.(ports);
+      },
+    };
+  }
+
+  private reconcile(): void {
+    const linked = this.settings.directions.filter((pair) => pair.every((name) => this.members.get(name)?.ports));
+    const plans = new Map<Direction, DirectionPlan>();
+    for (const [from, to] of linked) {
+      const plan = this.planOf(from, to);
+      if (plan !== undefined) plans.set(this.directionOf(from, to), plan);
+    }
+    for (const direction of this.directions) direction.change(plans.get(direction));
+
+    // Do not change the layout on a cluster if the topic is replicated neither from nor to it.
+    const members = [...new Set(linked.flat())];
+    for (const name of new Set([...members, ...this.leaders.keys()])) {
+      const member = this.members.get(name);
+      const [topic, leadership] = [member?.ports, this.owner.leadership(name)];
+      const converges = this.settings.convergeLayouts && members.includes(name);
+      if (converges && member && topic?.layoutHost && leadership) {
+        this.leaderOf(member.cluster).change({ topic, leadership, members });
+      } else this.leaders.get(name)?.change(undefined);
+    }
+  }
+
+  /** Undefined if this process cannot read from the source cluster: that cluster then runs the direction itself. */
+  private planOf(from: string, to: string): DirectionPlan | undefined {
+    const member = this.members.get(from);
+    const [source, destination] = [member?.ports, this.members.get(to)?.ports];
+    if (!source || !destination || !(source.source || source.connect)) return undefined;
+    const { startAt, compressParts: keepCodec, unkeyedBatches, rate, subscriptions, messageTtlMs } = this.settings;
+    const runsHere = member?.cluster.sharesSegments === true || this.owner.leadership(from) !== undefined;
+    const options = { startAt, keepCodec, unkeyedBatches, ttlMs: messageTtlMs.get(from) ?? 0 };
+    const audit = auditOf(this.settings, options.ttlMs, () => this.owner.leadership(from)?.holds() === true);
+    return { source, destination, runsHere, rate, subscriptions, options, audit };
+  }
+
+  private directionOf(from: string, to: string): Direction {
+    const key = keyOf(from, to);
+    const owner = {
+      directions: () => this.settings.directions,
+      repaired: () => Promise.all([from, to].map((cluster) => this.leaders.get(cluster)?.repaired)),
+      onRecreated: (cluster: string) => this.recreated(cluster, undefined),
+      onIdle: () => this.forget(this.directionsByKey, key),
+    };
+    return getOrCreate(
+      this.directionsByKey,
+      key,
+      () => new Direction(this.context, { topic: this.name, from, to }, owner),
+    );
+  }
+
+  private leaderOf(cluster: SupervisedCluster): LayoutLeader {
+    const listener = {
+      hasDrained: (peer: string, segmentId: number) => this.hasDrained(cluster.name, peer, segmentId),
+      onRecreated: () => this.recreated(cluster.name, undefined),
+      onIdle: () => this.forget(this.leaders, cluster.name),
+    };
+    return getOrCreate(this.leaders, cluster.name, () => new LayoutLeader(this.context, cluster, this.name, listener));
+  }
+
+  private forget(parts: Map<string, unknown>, key: string): void {
+    parts.delete(key);
+    if (this.openers.size + this.directionsByKey.size + this.leaders.size === 0) this.owner.onIdle();
+  }
+
+  private connecting(cluster: string): readonly Direction[] {
+    return this.directions.filter(({ place }) => place.from === cluster || place.to === cluster);
+  }
+
+  /** Handles a topic that was deleted and recreated on a cluster. Replication restarts at the new topic's first message. */
+  private recreated(cluster: string, deleted: Layout | undefined): void {
+    this.context.emit({ type: 'recreated', topic: this.name, cluster });
+    this.leaders.get(cluster)?.repair(deleted);
+    // Restart the layout controllers of the other clusters too, because they still remember the boundaries of the deleted topic.
+    for (const [name, leader] of this.leaders) if (name !== cluster) leader.restart();
+    for (const direction of this.connecting(cluster)) direction.restart();
+  }
+
+  /** True if `to` does not need a sealed segment of `from`. Undefined if this is unknown, because no replicator runs here. */
+  private hasDrained(from: string, to: string, segmentId: number): boolean | undefined {
+    const isReplicated = this.settings.directions.some(([a, b]) => a === from && b === to);
+    return !isReplicated || this.direction(from, to)?.replicator?.hasDrained(segmentId);
+  }
+
+  async prune(): Promise<void> {
+    for (const [cluster, { ports }] of [...this.members]) {
+      if (this.owner.leadership(cluster) === undefined) continue;
+      const hasDrained = (segmentId: number) =>
+        this.settings.directions.every(([, to]) => this.hasDrained(cluster, to, segmentId) === true);
+      await reportFailure(this.context, { cluster, topic: this.name }, () => ports?.prune?.(hasDrained));
+    }
+  }
+
+  /** The directions that this process should replicate, whether or not they run. `source` is undefined until the topic is open. */
+  wantedDirections(): readonly { readonly from: string; readonly to: string; readonly source?: SupervisedTopic }[] {
+    return this.settings.directions.flatMap(([from, to]) => {
+      const { cluster, ports: source } = this.members.get(from) ?? {};
+      if (cluster === undefined) return [];
+      if (source === undefined) return { from, to };
+      const runsHere = cluster.sharesSegments === true || this.owner.leadership(from) !== undefined;
+      return runsHere && (source.source || source.connect) ? { from, to, source } : [];
+    });
+  }
+
+  /** Explains why entries of a direction cross a link twice if this process replicates them. */
+  detour(from: string, to: string): string | undefined {
+    const { nearCluster } = this.context.options;
+    return nearCluster === undefined ? undefined : detourOf(nearCluster, { from, to }, this.settings.directions);
+  }
+
+  direction(from: string, to: string): Direction | undefined {
+    return this.directionsByKey.get(keyOf(from, to));
+  }
+
+  controller(cluster: string): LayoutController | undefined {
+    return this.leaders.get(cluster)?.controller;
+  }
+
+  controllers(): readonly LayoutController[] {
+    return [...this.leaders.values()].flatMap(({ controller }) => controller ?? []);
+  }
+
+  obstacles(): readonly Obstacle[] {
+    return [...this.openers.values(), ...this.directions, ...this.leaders.values()].flatMap(
+      ({ obstacles }) => obstacles,
+    );
+  }
+
+  status(): SupervisedTopicStatus {
+    const { directions } = this;
+    const clusters = [...new Set(this.settings.directions.flat())].flatMap((cluster) => {
+      const ports = this.members.get(cluster)?.ports;
+      if (ports === undefined) return [];
+      const leader = this.leaders.get(cluster);
+      const { layout } = ports;
+      const [term, controller] = [leader?.term, leader?.controller?.status()];
+      const refusal = directions.find(({ place, failure }) => place.from === cluster && failure !== undefined)?.failure;
+      const failure = refusal ?? leader?.failure ?? ports.failure;
+      return {
+        cluster,
+        ...(layout && { layout }),
+        ...(term === undefined ? {} : { term }),
+        ...(controller && { controller }),
+        ...(failure === undefined ? {} : { failure }),
+      };
+    });
+    const notKept = this.settings.directions.flatMap(([from, to]) =>
+      this.has(from) && !this.has(to) && this.owner.keepsNothingFor(to) ? { from, to } : [],
+    );
+    const missing = missingDirections(this.settings.directions);
+    return {
+      topic: this.name,
+      ...(notKept.length > 0 && { notKept }),
+      ...(missing.length > 0 && { missingDirections: missing }),
+      clusters,
+      directions: directions.flatMap(({ place, replicator }) =>
+        replicator === undefined ? [] : { from: place.from, status: replicator.status() },
+      ),
+      subscriptions: directions.flatMap(({ follower }) => follower.lines()),
+      audits: directions.flatMap(({ audit }) => audit.status ?? []),
+    };
+  }
+}
+
+function keyOf(from: string, to: string): string {
+  return JSON.stringify([from, to]);
+}

@@ -1,0 +1,190 @@
+/** Keeps the set of replicated topics: adds those that the clusters have, creates missing ones, and forgets those that are gone. */
+import { messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
+import { getOrCreate } from '../../platform/index.js';
+import type { SupervisedCluster } from '../../ports/index.js';
+import type { Context } from './context.js';
+import type { Leadership } from './leadership.js';
+import { placeText } from './obstacles.js';
+import { Retention } from './retention.js';
+import { TopicSearch } from './search.js';
+import { ReplicatedTopic, type ResolvedSettings } from './topic.js';
+import { TopicCreation } from './topic-creation.js';
+import type { Obstacle } from './types.js';
+
+export class Topics {
+  readonly byName = new Map<string, ReplicatedTopic>();
+  readonly creation: TopicCreation;
+  /** The clusters that have passed their checks. Only they have searches, and are members of topics. */
+  readonly ready = new Map<string, SupervisedCluster>();
+  private readonly searches = new Map<string, TopicSearch>();
+  private readonly retention: Retention;
+
+  constructor(
+    private readonly context: Context,
+    private current: Selection,
+    private readonly leadership: (cluster: string) => Leadership | undefined,
+  ) {
+    this.retention = new Retention(context, {
+      ready: this.ready,
+      settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
+      isReplicating: ({ topic, from, to }) =>
+        Boolean(this.byName.get(topic)?.direction(from, to)?.replicator?.status().segments.length),
+    });
+    this.creation = new TopicCreation(context, {
+      admins: new Map(
+        [...context.clusters.values()].flatMap(({ name, topicAdmin }) => (topicAdmin ? [[name, topicAdmin]] : [])),
+      ),
+      directions: (topic) => {
+        const { createTopics, directions } = settingsFor(this.current, topic);
+        return createTopics ? directions : [];
+      },
+      isNamed: (topic) => this.isNamed(topic),
+      copiesAttributes: (topic) => settingsFor(this.current, topic).copyAttributes,
+      onFound: (topic, cluster) => {
+        // The creator remembers a topic that was deleted later, so trust the list of the cluster if there is one.
+        if (!this.searches.get(cluster)?.lacks(topic)) this.add(topic, cluster);
+      },
+    });
+  }
+
+  get selection(): Selection {
+    return this.current;
+  }
+
+  /** Applies a selection to the known topics. Call `search` to find those that it adds. */
+  select(selection: Selection): void {
+    this.current = selection;
+    this.retention.refresh();
+    for (const topic of [...this.byName.values()]) {
+      topic.change(this.settingsOf(topic.name));
+      this.stopIfGone(topic);
+    }
+    this.creation.refresh();
+  }
+
+  /** Starts to find the selected topics on a cluster that is ready. Replaces the search before. */
+  search(cluster: SupervisedCluster): void {
+    const { name } = cluster;
+    const search = new TopicSearch(this.context, cluster, {
+      knownTopics: () => this.byName.keys(),
+      onFound: (topic) => this.found(topic, name),
+      onMissing: (missing) => {
+        const topic = this.byName.get(missing);
+        if (!this.isNamed(missing)) void this.retention.end((place) => place.topic === missing && place.from === name);
+        topic?.deleted(name, () => this.stopIfGone(topic));
+      },
+    });
+    this.searches.get(name)?.stop();
+    this.searches.set(name, search);
+    search.start(this.current);
+    for (const topic of namedTopics(this.current)) if (this.isCreated(topic)) this.creation.want(topic);
+    for (const topic of namedTopics(this.current)) this.retention.keep(topic, name);
+    for (const topic of this.byName.keys()) this.assume(topic);
+  }
+
+  private found(topic: string, cluster: string): void {
+    const { createTopics, directions } = settingsFor(this.current, topic);
+    this.retention.keep(topic, cluster);
+    if (!createTopics) this.add(topic, cluster);
+    else if (this.creation.has(topic) || directions.some(([from]) => from === cluster)) this.creation.want(topic);
+    this.assume(topic);
+  }
+
+  private add(name: string, clusterName: string): void {
+    const cluster = this.ready.get(clusterName);
+    if (cluster === undefined || this.context.stopping.aborted) return;
+    if (!settingsFor(this.current, name).directions.flat().includes(clusterName)) return;
+    const onIdle = () => this.forget(name);
+    const keepsNothingFor = (to: string) => !this.isKept(name) && this.searches.get(to)?.lacks(name) === true;
+    const owner = { leadership: this.leadership, keepsNothingFor, onIdle };
+    const create = () => new ReplicatedTopic(this.context, name, this.settingsOf(name), owner);
+    getOrCreate(this.byName, name, create).add(cluster);
+  }
+
+  /** Adds the clusters that cannot list their topics to a topic that another cluster has listed. */
+  private assume(name: string): void {
+    const topic = this.byName.get(name);
+    if (topic === undefined || this.isNamed(name) || this.isCreated(name) || !this.isListed(topic)) return;
+    for (const cluster of this.ready.values()) if (cluster.watchTopics === undefined) this.add(name, cluster.name);
+  }
+
+  /** Stops a topic that only assumed clusters still have. */
+  private stopIfGone(topic: ReplicatedTopic): void {
+    if (!this.isNamed(topic.name) && !this.isListed(topic)) void topic.stop();
+  }
+
+  private isListed(topic: ReplicatedTopic): boolean {
+    return [...this.ready.values()].some(({ name, watchTopics }) => watchTopics !== undefined && topic.has(name));
+  }
+
+  private forget(topic: string): void {
+    this.byName.delete(topic);
+    if (!this.isNamed(topic)) this.creation.forget(topic);
+    if (!this.context.stopping.aborted) this.context.emit({ type: 'forgotten', topic });
+  }
+
+  private isNamed(topic: string): boolean {
+    return this.current.topics.has(topic);
+  }
+
+  private isCreated(topic: string): boolean {
+    return settingsFor(this.current, topic).createTopics;
+  }
+
+  /** True if the sources keep the messages of a topic even while a destination lacks it. */
+  private isKept(topic: string): boolean {
+    return this.isNamed(topic) || this.isCreated(topic);
+  }
+
+  private settingsOf(topic: string): ResolvedSettings {
+    const { current } = this;
+    const ttls = Array.from(
+      current.clusters.keys(),
+      (name) => [name, messageTtlSeconds(current, topic, name) * 1_000] as const,
+    );
+    return { ...settingsFor(current, topic), messageTtlMs: new Map(ttls) };
+  }
+
+  obstacles(): readonly Obstacle[] {
+    const names = new Set([...namedTopics(this.current), ...this.byName.keys()]);
+    return [
+      ...[...this.searches.values()].flatMap(({ obstacles }) => obstacles),
+      ...[...names].flatMap((name) => this.missing(name)),
+      ...[...this.byName.values()].flatMap((topic) => topic.obstacles()),
+      ...this.creation.obstacles(),
+      ...this.retention.obstacles,
+    ];
+  }
+
+  /** Reports the clusters that should have a topic and lack it, unless its check or its creation reports them. */
+  private missing(name: string): readonly Obstacle[] {
+    const topic = this.byName.get(name);
+    const { directions, createTopics } = settingsFor(this.current, name);
+    const isNamed = this.isNamed(name);
+    if (createTopics && !this.creation.isDone(name)) return [];
+    const expected = isNamed ? directions.flat() : directions.filter(([from]) => topic?.has(from)).map(([, to]) => to);
+    return [...new Set(expected)].flatMap((cluster): Obstacle | [] => {
+      const search = this.searches.get(cluster);
+      if (search === undefined || topic?.has(cluster) || search.isChecking(name)) return [];
+      if ((isNamed || createTopics) && !search.lacks(name)) return [];
+      const place = { cluster, topic: name };
+      const remedy = createTopics
+        ? 'create it again, or delete it on the other clusters too'
+        : 'create it, or set createTopics to true';
+      return {
+        step: 'findTopic',
+        place,
+        severity: 'fault',
+        where: placeText(place),
+        what: 'it does not exist',
+        remedy,
+      };
+    });
+  }
+
+  async stop(): Promise<void> {
+    for (const search of this.searches.values()) search.stop();
+    const topics = Array.from(this.byName.values(), (topic) => topic.stop());
+    await Promise.all([this.creation.stop(), this.retention.end(() => true), ...topics]);
+  }
+}

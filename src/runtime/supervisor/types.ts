@@ -1,0 +1,197 @@
+/** The interface of the supervisor. */
+import type { ControllerStatus } from '../../core/convergence/index.js';
+import type { Codecs } from '../../core/entry/index.js';
+import type { Condition, DirectionAudit, Health, Problem } from '../../core/health/index.js';
+import type { Layout } from '../../core/layout/index.js';
+import type { RateLimitSettings } from '../../core/replication/index.js';
+import type { MissingDirection } from '../../core/routing/index.js';
+import type { GivenSettings, Rate } from '../../core/selection/index.js';
+import type { Clock, ExchangeHandler, Finding, Random, SupervisedCluster } from '../../ports/index.js';
+import type { LayoutController, LayoutControllerEvent, LayoutControllerOptions } from '../layout-controller.js';
+import type { ObservedReplication } from '../metrics.js';
+import type { Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';
+import type { SharedLimit } from '../shared-limit.js';
+import type { FollowedSubscription } from '../subscriptions/index.js';
+import type { TopicCreatorEvent } from '../topic-creator.js';
+
+export interface SupervisorPorts {
+  /** At least two clusters, with different names. */
+  readonly clusters: readonly SupervisedCluster[];
+  /** The clock for timers and timestamps; default: the system clock. */
+  readonly clock?: Clock;
+  /** The source of random numbers; default: `Math.random`. */
+  readonly random?: Random;
+}
+
+/** The settings that can change while the supervisor runs. */
+export interface SupervisorSettings {
+  /**
+   * The topics to replicate, by name or by a pattern in which `*` stands for any text without a slash, each with the settings
+   * that differ from `defaults`. A name overrides a pattern, and a longer pattern overrides a shorter one.
+   */
+  readonly topics: Readonly<Record<string, Partial<GivenSettings>>>;
+  readonly defaults?: Partial<GivenSettings>;
+  /** The rate limit for replication to a cluster, shared by all topics, by the name of the cluster. Default: none. */
+  readonly rates?: Readonly<Record<string, Rate>>;
+}
+
+export interface SupervisorOptions extends SupervisorSettings {
+  /** Default: `defaultCodecs()`. */
+  readonly codecs?: Codecs;
+  /**
+   * The cluster beside which this process runs. On Pulsar, each direction is replicated by the processes that are nearest to its
+   * source. Default: unknown.
+   */
+  readonly nearCluster?: string | undefined;
+  /** The limit on re-batching, shared by all topics. Default: none. */
+  readonly budget?: RateLimitSettings;
+  /** Options for every replicator. Here, `stopTimeoutMs` is 10,000 by default. */
+  readonly replicator?: Omit<
+    ReplicatorOptions,
+    'codecs' | 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'trace'
+  >;
+  /** Options for every layout controller. */
+  readonly controller?: Omit<LayoutControllerOptions, 'cluster' | 'topic' | 'members' | 'caps' | 'term'>;
+  /** Returns the replicator's option `trace` for a direction, or undefined if it is not traced. */
+  readonly trace?: (direction: DirectionPlace) => ReplicatorOptions['trace'];
+  /** Returns conditions of the host itself, for the list of problems. Called every few seconds. */
+  readonly conditions?: () => Iterable<Condition>;
+}
+
+export interface DirectionPlace {
+  readonly topic: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A cluster, a namespace or a topic on a cluster, a topic as a whole, or one direction of a topic. */
+export type Place =
+  | { readonly cluster: string; readonly namespace?: string; readonly topic?: string }
+  | { readonly topic: string }
+  | DirectionPlace;
+
+/** Why something is not replicated. The supervisor keeps trying. */
+export interface Obstacle extends Finding {
+  /** The step that has failed. */
+  readonly step:
+    | 'prepare'
+    | 'readPolicies'
+    | 'watchTopics'
+    | 'findTopic'
+    | 'createTopic'
+    | 'retain'
+    | 'openTopic'
+    | 'connect'
+    | 'control';
+  readonly place: Place;
+}
+
+export type SupervisorEvent =
+  /** The cluster has passed its checks, and is used from now on. */
+  | { readonly type: 'clusterReady'; readonly cluster: string }
+  /** A problem has joined or left the list. A change of its cause is not reported. */
+  | { readonly type: 'problem'; readonly change: 'began' | 'ended'; readonly problem: Problem }
+  /** A step has failed. It is reported again only if the reason changes. */
+  | { readonly type: 'obstacle'; readonly obstacle: Obstacle }
+  | { readonly type: 'leading'; readonly cluster: string; readonly term: number }
+  | { readonly type: 'leadershipLost' | 'cannotLead'; readonly cluster: string; readonly reason: string }
+  /** Replication in a direction begins or ends in this process, or restarts because its settings have changed. */
+  | ({ readonly type: 'direction'; readonly change: 'started' | 'restarted' | 'stopped' } & DirectionPlace)
+  | ({ readonly type: 'replicator'; readonly event: ReplicatorEvent } & DirectionPlace)
+  | {
+      readonly type: 'controller';
+      readonly topic: string;
+      readonly cluster: string;
+      readonly event: LayoutControllerEvent;
+    }
+  /** A topic was created on the cluster `to`, or cannot be created. `message` describes the event for a log. */
+  | ({ readonly type: 'creation'; readonly event: TopicCreatorEvent; readonly message: string } & DirectionPlace)
+  /** A subscription cannot be prepared for the loss of the cluster `from`. It is reported once for each reason. */
+  | ({ readonly type: 'failoverAtRisk'; readonly subscription: string; readonly reason: string } & DirectionPlace)
+  | { readonly type: 'recreated'; readonly topic: string; readonly cluster: string }
+  /** The topic is gone from all clusters, or is no longer selected. Nothing of it is left in this process. */
+  | { readonly type: 'forgotten'; readonly topic: string }
+  /** A message of an adapter for operators. */
+  | { readonly type: 'notice'; readonly place: Place; readonly message: string }
+  /** A call to an adapter has failed, and is not an obstacle to replication. */
+  | { readonly type: 'failed'; readonly place: Place; readonly error: unknown };
+
+/** The state of this process. */
+export interface SupervisorStatus extends Health {
+  readonly clusters: readonly {
+    readonly cluster: string;
+    readonly isReady: boolean;
+    /** True while this process is the leader of the cluster. */
+    readonly isLeader: boolean;
+  }[];
+  /** The selected topics that some cluster has. */
+  readonly topics: readonly SupervisedTopicStatus[];
+  readonly obstacles: readonly Obstacle[];
+}
+
+export interface SupervisedTopicStatus {
+  readonly topic: string;
+  /** The clusters that have the topic. */
+  readonly clusters: readonly {
+    readonly cluster: string;
+    readonly layout?: Layout;
+    /** The term of the lease, while this process controls the layout. */
+    readonly term?: number;
+    readonly controller?: ControllerStatus;
+    /** Why the cluster is not reachable, or its layout cannot be changed. */
+    readonly failure?: string;
+  }[];
+  /** The directions for which this process has a replicator. The replicator's status names the destination. */
+  readonly directions: readonly { readonly from: string; readonly status: ReplicatorStatus }[];
+  readonly subscriptions: readonly FollowedSubscription[];
+  /** The directions that are compared continuously. */
+  readonly audits?: readonly DirectionAudit[];
+  /** The directions whose destination lacks the topic, and whose source keeps no messages for it. Absent if there are none. */
+  readonly notKept?: readonly { readonly from: string; readonly to: string }[];
+  /** The directions that are needed for all connected clusters to get each other's messages. Absent if there are none. */
+  readonly missingDirections?: readonly MissingDirection[];
+}
+
+/** Controls one direction of a topic in this process. */
+export interface DirectionControl {
+  /** The current replicator; undefined while none runs. The supervisor starts and stops it. */
+  readonly replicator: Replicator | undefined;
+  /** Pauses one segment or, without an id, the topic. Unlike `Replicator.pause`, this outlasts a restart of the replicator. */
+  pause(segmentId?: number): void;
+  /** Undoes `pause` with the same argument. */
+  resume(segmentId?: number): void;
+  /**
+   * Stops the replicator, so that its cursors and subscriptions can be changed, and resolves when it has stopped. A new one starts
+   * at `release`, or after `timeoutMs`; default 60,000.
+   */
+  halt(timeoutMs?: number): Promise<void>;
+  release(): void;
+}
+
+export interface TopicControl {
+  /** Undefined unless both clusters have the topic, and the settings have this direction. */
+  direction(from: string, to: string): DirectionControl | undefined;
+  /** Undefined unless this process controls the layout of the topic on this cluster. */
+  controller(cluster: string): LayoutController | undefined;
+}
+
+/** Replicates many topics. Iterating over it yields the events that occur from then on. `observeReplication` accepts it. */
+export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omit<ObservedReplication, 'slowPath'>> {
+  /** Starts in the background. Nothing changes on a cluster before this call. A supervisor can be started once. */
+  start(): void;
+  /** Waits for entries in flight, stores the cursors, releases segments and leases, and closes the clusters. */
+  stop(): Promise<void>;
+  /**
+   * Replaces the settings. Only the directions whose own settings have changed are interrupted. If the settings are invalid,
+   * throws `invalidArgument` and changes nothing.
+   */
+  change(settings: SupervisorSettings): void;
+  status(): SupervisorStatus;
+  topic(name: string): TopicControl | undefined;
+  /** Answers the layout requests that other clusters send to a cluster. */
+  exchangeHandler(cluster: string): ExchangeHandler;
+  /** Calls `prune` of each topic on the clusters that this process leads. Failures are reported as events. */
+  prune(): Promise<void>;
+  /** The limit on re-batching. */
+  readonly slowPath: SharedLimit;
+}

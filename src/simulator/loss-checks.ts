@@ -1,0 +1,64 @@
+/** The invariant `reports`: whenever the source has discarded messages that the remote lacks, a report says so, and only then. */
+import { formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
+import { hasReached, isAlarming } from '../core/replication/index.js';
+import type { Direction, LossReport, ReplicatorProcess } from './direction.js';
+import type { SourceEntry } from './truth.js';
+
+export class LossChecks {
+  /** The entries that the source has acknowledged before the replicator did. */
+  private discarded: SourceEntry[] = [];
+  /** Those of them that were discarded after replication had begun. */
+  private due: SourceEntry[] = [];
+  private readonly reports: LossReport[] = [];
+  /** True once the source has discarded anything, even from an empty segment. */
+  hasDiscarded = false;
+
+  constructor(
+    private readonly link: Direction,
+    /** True if another process may have acknowledged entries that this one is replicating. */
+    private readonly mayBeReplaced: (process: ReplicatorProcess) => boolean,
+  ) {}
+
+  discard(entries: readonly SourceEntry[], hasBegun: boolean): void {
+    this.hasDiscarded = true;
+    this.discarded.push(...entries);
+    if (hasBegun) this.due.push(...entries);
+  }
+
+  /** Called when the source or remote topic was deleted and created again. */
+  recreated(): void {
+    this.due = [];
+    this.discarded = this.discarded.filter(({ isDeleted }) => !isDeleted);
+  }
+
+  reported(process: ReplicatorProcess, report: LossReport): void {
+    const { link } = this;
+    this.reports.push(report);
+    if (!isAlarming({ ...report, atMs: 0 }) || process.isOutdated || this.mayBeReplaced(process)) return;
+    const isTrue =
+      report.certainty === 'certain' ? this.discarded.some((entry) => covers(report, entry)) : this.hasDiscarded;
+    if (isTrue) return;
+    link.broken(`reports: ${process.name} reports a loss in segment ${report.segmentId} that did not happen`);
+  }
+
+  /** Returns a discarded entry that the remote lacks, and that no report covers. */
+  unreported(isMissing: (entry: SourceEntry) => boolean): string | undefined {
+    const { source } = this.link;
+    // The report of a deleted segment also stands for its successors, which the source may have deleted too.
+    const isReported = (entry: SourceEntry) =>
+      this.reports.some(
+        (report) =>
+          covers(report, entry) ||
+          (!source.logs.has(report.segmentId) &&
+            !source.logs.has(entry.segmentId) &&
+            source.descends(entry.segmentId, report.segmentId)),
+      );
+    const entry = this.due.find((one) => isMissing(one) && !isReported(one));
+    return entry && `${formatSourcePosition(entry.position)} in segment ${entry.segmentId}`;
+  }
+}
+
+function covers({ segmentId, from, to }: LossReport, entry: { segmentId: number; position: SourcePosition }): boolean {
+  const { position } = entry;
+  return segmentId === entry.segmentId && !hasReached(from, position) && (to === undefined || hasReached(to, position));
+}

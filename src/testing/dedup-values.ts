@@ -1,0 +1,51 @@
+/** Random values of the fit check and of the dedup window. */
+import fc from 'fast-check';
+import { comparePositions, type DedupSnapshot, DedupWindow, type Offer } from '../core/dedup/index.js';
+import type { Stamp } from '../core/entry/index.js';
+import { type HashRange, RING_END } from '../core/ring/index.js';
+import { arbSourcePosition } from './positions.js';
+
+/** Hashes at the usual boundaries of segments and buckets are common. */
+const arbHash = () =>
+  fc.oneof(fc.constantFrom(0, 0x3fff, 0x4000, 0x7fff, 0x8000, RING_END), fc.integer({ min: 0, max: RING_END }));
+
+export function arbHashRange(): fc.Arbitrary<HashRange> {
+  return fc.tuple(arbHash(), arbHash()).map((ends) => ({ start: Math.min(...ends), end: Math.max(...ends) }));
+}
+
+/** The lowest and the highest bucket hash of a batch, as its metadata states them. */
+export function arbStamp(): fc.Arbitrary<Stamp> {
+  return arbHashRange().map(({ start, end }) => ({ min: start, max: end }));
+}
+
+/** The fields of a send that a dedup window reads. `previous` and `completeTo` come before the position, and `lowestHash` is within its part. */
+export function arbOffer(): fc.Arbitrary<Offer> {
+  const fields = {
+    position: arbSourcePosition(),
+    previous: arbSourcePosition(),
+    completeTo: fc.option(arbSourcePosition({ parts: 'never' })),
+    lowestHash: arbHash(),
+    sourceRange: arbHashRange(),
+  };
+  return fc
+    .record(fields, { requiredKeys: ['position'] })
+    .map(({ position, previous, completeTo, lowestHash, sourceRange }) => ({
+      position,
+      previous: previous && comparePositions(previous, position) < 0 ? previous : undefined,
+      completeTo: completeTo && (comparePositions(completeTo, position) < 0 ? completeTo : undefined),
+      lowestHash: lowestHash && Math.min(lowestHash, position.part ?? RING_END),
+      sourceRange,
+    }));
+}
+
+/** The stored form of a dedup window that has accepted entries of the producers `a`, `b` and `c`, or of some of them. */
+export function arbDedupSnapshot(): fc.Arbitrary<DedupSnapshot> {
+  return fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), arbOffer()), { maxLength: 6 }).map((offers) => {
+    const window = new DedupWindow();
+    for (const [producer, offer] of offers) {
+      const answer = window.offer(producer, offer);
+      if (answer.type === 'accept') answer.commit();
+    }
+    return window.snapshot();
+  });
+}

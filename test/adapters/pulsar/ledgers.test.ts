@@ -1,0 +1,229 @@
+/** Runs a replicator with Pulsar's source on a simulated broker that ends and deletes ledgers, on a virtual clock. */
+import { type Clock, createLayout, createReplicator, type Replicator, readEntry } from 'isthmus';
+import { MemoryTopic } from 'isthmus/adapters/memory';
+import { encodeMessage } from 'isthmus/core';
+import { seededRandom } from 'isthmus/testing';
+import { describe, expect, it } from 'vitest';
+import type { TopicRequests } from '../../../src/adapters/pulsar/requests.js';
+import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
+import { joinBuffers } from '../../../src/core/entry/index.js';
+import { isAlarming, type SourceLoss } from '../../../src/core/replication/index.js';
+import { deferred, orAborted } from '../../../src/platform/index.js';
+import { Timeline } from '../../../src/simulator/timeline.js';
+import { cases } from '../../support/cases.js';
+import { LedgerBroker } from './ledger-broker.js';
+
+const TTL = 'a time to live';
+
+class World {
+  readonly broker = new LedgerBroker();
+  written = 0;
+  /** The time to live of the source, in milliseconds. */
+  ttlMs: number | undefined;
+  private readonly layout = createLayout({ segments: 1, nowMs: 1 });
+  private readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
+  private readonly timeline = new Timeline(true);
+  private running: { readonly replicator: Replicator; stop(): Promise<void> } | undefined;
+  private readonly clock: Clock = {
+    now: () => this.timeline.clock.nowMs,
+    sleep: (ms, signal) => {
+      const { promise, resolve } = deferred<void>();
+      return orAborted(promise, signal).finally(this.timeline.clock.schedule(Math.ceil(ms), resolve));
+    },
+  };
+
+  /** What can happen. The replicator gets time to react after each step. */
+  readonly steps = {
+    start: () => this.start(),
+    stop: () => void this.stop(),
+    pause: () => this.running?.replicator.pause(),
+    resume: () => this.running?.replicator.resume(),
+    write: () => this.write(3),
+    /** More than the source prefetches, so that its reader runs out of flow permits. */
+    flood: () => this.write(40),
+    marker: () => this.broker.append(this.entry(0, 1_000)),
+    roll: () => this.broker.roll(),
+    unload: () => this.broker.unload(),
+    expire: () => this.broker.discard('timeToLive'),
+    clear: () => this.broker.discard('operator'),
+    unsubscribe: () => {
+      this.broker.subscription = undefined;
+    },
+    retain: () => {
+      this.broker.retains = true;
+    },
+    shortTtl: () => {
+      this.ttlMs = 1_000;
+    },
+    longTtl: () => {
+      this.ttlMs = 3_600_000;
+    },
+  };
+
+  async play(story: string): Promise<void> {
+    for (const step of story.split(' ')) {
+      this.steps[step as keyof World['steps']]();
+      for (let turn = 0; turn < 4; turn++) await this.timeline.advance(700);
+    }
+  }
+
+  /** The number of messages that the destination lacks. */
+  get missing(): number {
+    const ids = this.destination
+      .entries(0)
+      .flatMap(({ bytes }) => readEntry(bytes, {}).map(({ sequenceId }) => sequenceId));
+    return this.written - new Set(ids).size;
+  }
+
+  get losses(): readonly SourceLoss[] {
+    return this.running?.replicator.status().losses ?? [];
+  }
+
+  private entry(id: number, markerType?: number): Uint8Array {
+    const outer = { producerName: 'p', sequenceId: BigInt(id), publishTimeMs: 1, markerType };
+    return joinBuffers(encodeMessage(new Uint8Array(100), { outer }));
+  }
+
+  private write(count: number): void {
+    for (let i = 0; i < count; i++) this.broker.append(this.entry(this.written++));
+  }
+
+  private async stop(): Promise<void> {
+    const { running } = this;
+    this.running = undefined;
+    await running?.stop();
+  }
+
+  private start(): void {
+    if (this.running !== undefined) return;
+    const { broker, clock, layout, destination } = this;
+    const requests: TopicRequests = {
+      identity: async () => undefined,
+      hasSubscription: async (name) => name === 'isthmus.b' && broker.subscription !== undefined,
+      ensureSubscription: async () => void broker.subscribe(),
+      deleteSubscription: async () => undefined,
+      backlog: async () => broker.backlog,
+    };
+    const source = pulsarSource({
+      ...{ client: broker.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: 'isthmus.b' },
+      ...{ requests, clock, bufferBytes: 2_000 },
+      discardRules: async () => (this.ttlMs === undefined ? [] : [{ cause: TTL, beforeMs: clock.now() - this.ttlMs }]),
+      layouts: {
+        load: async () => layout,
+        async *watch(signal) {
+          yield layout;
+          await orAborted(new Promise(() => undefined), signal).catch(() => undefined);
+        },
+      },
+    });
+    const ports = { source, remote: destination.remote('a'), cursors: destination.cursors('a'), clock };
+    const replicator = createReplicator(ports, {
+      codecs: {},
+      cursorDelayMs: 10,
+      backlogDelayMs: 20,
+      maxReadEntries: 4,
+    });
+    replicator.start();
+    this.running = { replicator, stop: () => replicator.stop().then(() => source.close()) };
+  }
+}
+
+const gradeOf = ({ certainty, cause }: SourceLoss) => cause ?? certainty;
+
+async function outcomeOf(story: string) {
+  const world = new World();
+  // The last restart shows that reports are stored, and are not repeated.
+  await world.play(`${story} start resume stop start`);
+  const outcome = { missing: world.missing, reports: world.losses.map(gradeOf) };
+  await world.play('stop');
+  return outcome;
+}
+
+describe('a source that deletes ledgers', () => {
+  it.each([
+    ['the last entry has expired', 'stop write expire', 'certain'],
+    ['the broker remembers the last entry of the deleted ledger', 'stop write expire unload', 'certain'],
+    ['the deleted ledger has left no trace', 'stop write clear unload write', 'possible'],
+    ['a time to live explains the deleted ledger', 'stop shortTtl write expire unload write', TTL],
+    ['the topic was loaded twice', 'stop shortTtl write expire unload unload', TTL],
+    ['the cursor was at the start of a ledger', 'roll stop shortTtl write expire roll write', TTL],
+    ['the subscription was deleted', 'stop unsubscribe write roll write', 'the subscription isthmus.b was deleted'],
+    ['replication was paused from its start', 'stop start pause shortTtl unload write expire roll write', TTL],
+  ])('three lost messages are reported once, if %s', async (_, story, grade) => {
+    expect(await outcomeOf(`start write ${story}`)).toEqual({ missing: 3, reports: [grade] });
+  });
+
+  it.each([
+    ['and nothing follows', 'expire roll', 'certain'],
+    ['and other entries follow', 'expire roll write', TTL],
+    ['and a marker follows', 'expire roll marker', TTL],
+    ['after an operator has cleared the backlog', 'clear roll write', TTL],
+  ])('entries are reported that are deleted while the reader has no room for them, %s', async (_, story, grade) => {
+    const { missing, reports } = await outcomeOf(`start write shortTtl pause write flood ${story}`);
+    // The first report is about the three entries that the paused replicator had read already.
+    expect(missing).toBeGreaterThan(3);
+    expect(reports).toEqual(['certain', grade]);
+  });
+
+  it.each([
+    ['a ledger ends while the replicator waits', 'roll write roll roll write'],
+    ['a ledger ends before the replicator stops', 'roll stop write'],
+    ['a ledger ends while the replicator is paused', 'pause roll write'],
+    ['the topic is unloaded while the replicator runs', 'unload unload write unload'],
+    ['the topic is unloaded while the replicator is paused', 'pause unload write'],
+    ['the topic is unloaded while the replicator is stopped', 'stop unload start stop write'],
+    ['only a marker expires', 'stop marker expire'],
+    ['a marker is the last entry of a ledger', 'marker roll marker unload stop write'],
+    ['expired entries are still stored', 'retain stop write expire unload write'],
+  ])('nothing is lost or reported, if %s', async (_, story) => {
+    expect(await outcomeOf(`shortTtl start write ${story}`)).toEqual({ missing: 0, reports: [] });
+  });
+
+  it.each(['expire', 'expire write'])(
+    'stored entries that a full reader was moved past are read again: %s',
+    async (story) => {
+      expect(await outcomeOf(`start write retain pause write flood ${story}`)).toEqual({
+        missing: 3,
+        reports: ['certain'],
+      });
+    },
+  );
+
+  it('a deleted ledger is no alarm, if the replicator was away for less than the time to live', async () => {
+    expect(await outcomeOf('longTtl start write stop unload write')).toEqual({ missing: 0, reports: ['possible'] });
+  });
+
+  it('entries that were deleted before the first start are not reported', async () => {
+    expect(await outcomeOf('shortTtl write roll write')).toEqual({ missing: 3, reports: [] });
+  });
+
+  it('in random stories, every loss is reported, and there is no alarm unless entries were discarded', async () => {
+    const harmless = [
+      'start',
+      'stop',
+      'pause',
+      'resume',
+      'write',
+      'write',
+      'flood',
+      'marker',
+      'roll',
+      'roll',
+      'unload',
+    ];
+    let lossy = 0;
+    for (let seed = 1; seed <= cases(80); seed++) {
+      const random = seededRandom(seed);
+      const steps = seed % 3 === 0 ? harmless : [...harmless, 'stop', 'expire', 'expire', 'clear'];
+      const story = Array.from({ length: 12 }, () => steps[Math.floor(random() * steps.length)]).join(' ');
+      const world = new World();
+      await world.play(`start ${story} start resume`);
+      const { missing, losses } = world;
+      if (missing > 0) expect(losses, story).not.toEqual([]);
+      if (!/expire|clear/.test(story)) expect([missing, losses.filter(isAlarming)], story).toEqual([0, []]);
+      if (missing > 0) lossy++;
+      await world.play('stop');
+    }
+    expect(lossy).toBeGreaterThan(0);
+  });
+});

@@ -1,0 +1,115 @@
+/** The text of `isthmus status`. */
+import { describe, expect, it } from 'vitest';
+import { statusDocument, statusOf, statusText } from '../../src/cli/status/index.js';
+import { suggester } from '../../src/cli/suggest.js';
+import { VERSION } from '../../src/cli/version.js';
+import { problemOf } from '../../src/core/health/index.js';
+import { HELD, measured, thousandTopics } from './status-fleet.js';
+import { convergedTopic, divergedTopic, nowMs, statusView } from './status-view.js';
+
+describe('with few topics', () => {
+  const topics = ['orders', 'rest'].map((name) => divergedTopic(`public/default/${name}`));
+  const where = 'topic public/default/later on cluster b';
+  const obstacles = [{ severity: 'fault', where, what: 'it does not exist', remedy: 'create it' }] as const;
+  const status = statusDocument({ ...measured(topics), obstacles });
+  const textFor = (topic: string) => statusText(statusOf(topic, status) ?? expect.unreachable(), { isDetailed: true });
+
+  it('the status says which segments lag and why, and which process does not answer', () => {
+    const [summary, , processes, orders] = statusText(status).split('\n\n');
+    expect(summary).toBe('no problems; 4 directions: 4 behind');
+    expect(processes).toBe(`\
+process isthmus-1 has been running for 2 h 3 min (isthmus ${VERSION})
+process isthmus-2 does not answer, so what it replicates is not shown`);
+    expect(orders).toBe(`\
+public/default/orders: the layouts differ on 2 ranges
+  us-west -> eu-central  lags 1 min 35 s, 22,651 entries left
+    segment 0: 18,204 entries left, lags 1 min 35 s, waits for results from the remote, replicated by isthmus-1
+    segment 3: waits for the claim: another process may have the segment
+    segment 4: 960 entries left, waits for its parents to drain, replicated by isthmus-1
+    segment 5: 1,177 entries left, waits for its parents to drain, replicated by isthmus-1
+    segment 6: 2,310 entries left, waits for the slow-path budget, replicated by isthmus-1
+  eu-central -> us-west  lags 1 min 35 s, 3,979 entries left
+    segment 1: 77 entries left, waits for the rate limit, replicated by isthmus-1
+    segment 2: 3,902 entries left, waits for an operator: held: the batch is encrypted and does not fit as it is, replicated by isthmus-1
+      to do: the entry waits until the segments fit or until it expires. To skip it: isthmus skip public/default/orders 2 --cluster eu-central --to us-west
+    segment 3: waits for the claim: another process may have the segment
+  us-west: the layout could not be changed: split of segment 2: the role may not change the layout (403)
+  us-west: maxSegments is 64 here and 32 on eu-central: give both clusters the same limit
+  eu-central: its layout may not be changed: unauthorized (403)`);
+  });
+
+  it('the status shows how many messages would be redelivered after a failover, or why this is unknown', () => {
+    const directions = { from: 'a', to: 'b' };
+    const subscriptions = [
+      { ...directions, subscription: 'billing', repeats: 1_214 },
+      { ...directions, subscription: 'audit', failure: 'a: no answer' },
+    ];
+    const view = statusView([{ ...divergedTopic('public/default/orders'), subscriptions }]);
+    expect(statusText(statusDocument(view))).toContain(`
+  subscription billing: if a was lost now, 1,214 messages would come again on b
+  subscription audit: if a was lost now, an unknown number of messages would come again on b
+    not up to date: a: no answer
+`);
+  });
+
+  it('the status of a single topic lists all segments, or explains why the topic is not replicated yet', () => {
+    expect(textFor('public/default/rest')).not.toContain('orders');
+    expect(textFor('public/default/rest')).toContain('segment 2: drained');
+    expect(textFor('public/default/later')).toContain(`\n\n${where}: it does not exist\n    to do: create it\n`);
+    expect(statusOf('public/default/none', status)).toBeUndefined();
+  });
+
+  it('a direction is up to date only by its measured lag, and one that has not started is shown too', () => {
+    const common = { topic: 't/n/x', elsewhere: [] };
+    const lags = [
+      { ...common, from: 'us-west', to: 'eu-central', state: 'upToDate', lagMs: 900, backlog: 3 },
+      { ...common, from: 'eu-central', to: 'us-west', state: 'unknown', lagMs: 0 },
+      { ...common, from: 'us-west', to: 'south', state: 'unknown', lagMs: 70_000 },
+    ] as const;
+    const audits = [{ ...lags[0], verifiedUpToMs: nowMs }];
+    expect(statusText(statusDocument({ ...measured([convergedTopic('t/n/x')]), lags, audits }))).toContain(`
+t/n/x: the layouts are equal
+  us-west -> eu-central  up to date, 3 entries left
+    verified up to: 2027-01-15T08:00:00Z
+  eu-central -> us-west  lag unknown, 0 entries left
+  us-west -> south       not started, lags at least 1 min 10 s, backlog unknown`);
+  });
+});
+
+describe('with a thousand topics', () => {
+  const status = statusDocument(thousandTopics());
+
+  it('the short status fits on one screen, with the stuck topic and its command at the top', () => {
+    const lines = statusText(status, { isShort: true, suggest: suggester('my file') }).split('\n');
+    expect(lines.length).toBeLessThan(24);
+    expect(lines.slice(0, 4)).toEqual([
+      '1 problem, 1 critical; 2,000 directions: 6 behind, 2 lag unknown, 1,992 up to date',
+      '',
+      'shop/eu/orders-777 eu-central -> us-west, segment 2: the batch is encrypted and does not fit as it is',
+      '    critical, entryHeld, for 1 min 35 s',
+    ]);
+    expect(lines[4]).toMatch(
+      /: isthmus skip shop\/eu\/orders-777 2 --cluster eu-central --to us-west --config 'my file'$/,
+    );
+    expect(lines.slice(8, 14).join('\n')).toBe(`\
+STATE        LAG         BACKLOG  LAYOUTS  VERIFIED UP TO        TOPIC
+entryHeld    1 min 35 s  26,630   differ   -                     shop/eu/orders-777
+behind       55 s        16,240   equal    -                     shop/eu/orders-900
+behind       16 s        862      equal    -                     shop/eu/orders-500
+lag unknown  -           0        equal    -                     shop/eu/orders-300
+up to date   0 s         0        equal    2027-01-15T07:59:30Z  shop/eu/orders-0`);
+    expect(lines.at(-1)).toBe("and 990 more topics. To list everything: isthmus status --all --config 'my file'");
+  });
+
+  it('the full status has a row for each topic', () => {
+    expect(statusText(status).match(/ {2}shop\/eu\/orders-\d+$/gm)).toHaveLength(1_000);
+  });
+
+  it('the short status counts the further problems of a code, so that those of other codes stay visible', () => {
+    const stalled = status.topics.map(({ topic }) =>
+      problemOf({ code: 'stalled', place: { topic }, cause: '?' }, nowMs),
+    );
+    const text = statusText({ ...status, problems: [...stalled, HELD] }, { isShort: true });
+    expect(text).toMatch(/^and 998 more problems stalled\n\nshop\/eu\/orders-777 eu-central/m);
+  });
+});

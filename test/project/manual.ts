@@ -1,0 +1,48 @@
+/** Reads the pages of the manual, for the tests that keep them true. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../..', import.meta.url));
+
+export function read(path: string): string {
+  return readFileSync(join(root, path), 'utf8');
+}
+
+export const DOCS: readonly string[] = ['docs', 'docs/design'].flatMap((folder) =>
+  readdirSync(join(root, folder))
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `${folder}/${name}`),
+);
+
+export const PAGES: readonly string[] = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...DOCS];
+
+/** A fenced block of a page. */
+export interface Block {
+  /** The page and the line, such as `README.md:12`. */
+  readonly place: string;
+  readonly text: string;
+  /** True if the comment `<!-- compile only: REASON -->` precedes the block. */
+  readonly isCompileOnly: boolean;
+  /** The block that follows after the words "It prints:". */
+  readonly output: string | undefined;
+}
+
+const FENCED = /^(?<indent> *)```(?<language>\w*)\n(?<text>.*?)^ *```$/gms;
+
+export function blocksOf(page: string, language: string): Block[] {
+  const source = read(page);
+  return [...source.matchAll(FENCED)]
+    .filter(({ groups }) => groups?.language === language)
+    .map(({ 0: whole, index, groups }) => ({
+      place: `${page}:${source.slice(0, index).split('\n').length}`,
+      text: (groups?.text ?? '').replace(new RegExp(`^${groups?.indent}`, 'gm'), ''),
+      isCompileOnly: /<!-- compile only: [^\n]+ -->\s*$/.test(source.slice(0, index)),
+      output: /^\s*It prints:\s*```\w*\n(.*?)```/s.exec(source.slice(index + whole.length))?.[1],
+    }));
+}
+
+/** The text of a page without its fenced blocks. */
+export function proseOf(page: string): string {
+  return read(page).replace(FENCED, '');
+}

@@ -1,0 +1,88 @@
+/** Checks the form of each page of the manual, and that the links, commands, settings and metrics in it exist. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parseCall } from '../../src/cli/arguments.js';
+import { parseConfig } from '../../src/cli/config/index.js';
+import { blocksOf, DOCS, PAGES, proseOf, read, root } from './manual.js';
+
+const MAX_WORDS = 2_500;
+const GENERATED = ['docs/mutants.md', 'docs/topic-creation-table.md'];
+
+/** The id of a design decision or a field report, such as R15. Only the pages that define them may use them. */
+const DECISION_ID = /\b[BCER]\d{1,2}[bc]?\b/g;
+
+const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
+
+const CLUSTERS = `clusters:
+  east: { serviceUrls: pulsar://east.example:6650, adminUrls: http://east.example:8080 }
+  west: { serviceUrls: pulsar://west.example:6650, adminUrls: http://west.example:8080 }
+`;
+
+function anchorsOf(page: string): string[] {
+  return Array.from(proseOf(page).matchAll(/^#+ (.+)$/gm), ([, title = '']) =>
+    title
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function linksOf(page: string): { readonly path: string; readonly anchor: string | undefined }[] {
+  return Array.from(
+    proseOf(page).matchAll(/(?:\]\(|src(?:set)?=")(?!https?:)([^)"#]*)(?:#([^)]+))?/g),
+    ([, path, anchor]) => ({
+      path: path ? posix.join(posix.dirname(page), path) : page,
+      anchor,
+    }),
+  );
+}
+
+describe.each(PAGES)('%s', (page) => {
+  it('the page has a title, and at most 2,500 words unless it is generated', () => {
+    expect(read(page)).toMatch(/^# \S/);
+    if (!GENERATED.includes(page)) expect(read(page).trim().split(/\s+/).length).toBeLessThanOrEqual(MAX_WORDS);
+  });
+
+  it('each link leads to a file and a heading that exist', () => {
+    const broken = linksOf(page).filter(
+      ({ path, anchor }) =>
+        !existsSync(join(root, path)) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
+    );
+    expect(broken).toEqual([]);
+  });
+
+  it('each npm script, command line and configuration is valid', () => {
+    const named = Array.from(read(page).matchAll(/\bnpm run ([\w:-]+)/g), ([, name = '']) => name);
+    expect(named.filter((name) => !(name in scripts))).toEqual([]);
+    for (const { place, text } of blocksOf(page, 'sh')) {
+      expect(text, `${place}: isthmus is on no registry`).not.toMatch(/npm install (-g )?isthmus\s/);
+      for (const [, call = ''] of text.matchAll(/^(?:npx )?isthmus ([^#|>&\n]+)/gm)) {
+        expect(() => parseCall(call.trim().split(/ +/)), `${place}: ${call}`).not.toThrow();
+      }
+    }
+    for (const { place, text } of blocksOf(page, 'yaml')) {
+      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^topics:/m.test(text)];
+      if (!hasClusters && !hasTopics) continue;
+      const whole = `${hasClusters ? '' : CLUSTERS}${text}${hasTopics ? '' : 'topics: { public/default/orders: }'}`;
+      expect(() => parseConfig(whole, 'isthmus.yaml'), place).not.toThrow();
+    }
+  });
+});
+
+it('the README links to every page', () => {
+  const linked = linksOf('README.md').map(({ path }) => path);
+  expect(DOCS.filter((page) => !linked.includes(page))).toEqual([]);
+});
+
+it('the pages for users and the comments of the source, which are published, have no ids of design decisions', () => {
+  const pages = PAGES.filter((page) => !page.startsWith('docs/design/') && page !== 'docs/mutants.md');
+  const inPages = pages.flatMap((page) => (read(page).match(DECISION_ID) ?? []).map((id) => `${page}: ${id}`));
+  const inComments = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((file) => {
+      const comments = read(`src/${file}`).match(/\/\*.*?\*\/|\/\/ [^\n]*/gs) ?? [];
+      return (comments.join('\n').match(DECISION_ID) ?? []).map((id) => `src/${file}: ${id}`);
+    });
+  expect([...inPages, ...inComments]).toEqual([]);
+});

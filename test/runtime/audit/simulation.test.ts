@@ -1,0 +1,17 @@
+/** The continuous audit in simulated worlds. `ISTHMUS_AUDIT_SEEDS=1000 npx vitest run audit/simulation` runs more of them. */
+import { expect, it } from 'vitest';
+import { cases } from '../../support/cases.js';
+import { simulateAudit } from './simulation.js';
+
+const SEEDS = Number(process.env.ISTHMUS_AUDIT_SEEDS ?? cases(48));
+
+it('the audit reports each damaged copy once and nothing else, while layouts change, entries are deleted and processes crash', {
+  timeout: 3_600_000,
+}, async () => {
+  const worlds = [];
+  for (let seed = 0; seed < SEEDS; seed++) worlds.push(await simulateAudit(seed));
+  for (const kind of ['missing', 'changed', 'extra'] as const) {
+    expect(worlds.some(({ differences }) => differences?.[kind])).toBe(true);
+  }
+  expect(worlds.some(({ notCompared }) => notCompared > 0)).toBe(true);
+});

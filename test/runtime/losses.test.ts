@@ -1,0 +1,123 @@
+/** Tests what a replicator does when the source deletes a segment or a schema, or knows the remote by another name. */
+import {
+  createLayout,
+  createReplicator,
+  type EntrySource,
+  type ReplicatorOptions,
+  type ReplicatorPorts,
+} from 'isthmus';
+import { MemoryTopic } from 'isthmus/adapters/memory';
+import { encodeMessage, formatCursor, parseCursor, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
+import { describe, expect, it } from 'vitest';
+import { type SourceLoss, withLoss } from '../../src/core/replication/index.js';
+import { until } from '../support/until.js';
+
+function stage() {
+  const topic = (cluster: string) => new MemoryTopic({ cluster, layout: createLayout({ segments: 1, nowMs: 1 }) });
+  const [a, b] = [topic('a'), topic('b')];
+  const cursors = a.cursors('b');
+  const start = (ports: Partial<ReplicatorPorts> = {}, options: Partial<ReplicatorOptions> = {}) => {
+    const all = { source: a.source('b'), remote: b.remote('a'), cursors, ...ports };
+    const replicator = createReplicator(all, { codecs: {}, cursorDelayMs: 1, ...options });
+    replicator.start();
+    return replicator;
+  };
+  const write = (
+    producerName: string,
+    sequenceId: bigint,
+    more: { schemaVersion?: Uint8Array; replicateTo?: string[] } = {},
+  ) => a.append(0, encodeMessage(Uint8Array.of(1), { outer: { producerName, sequenceId, publishTimeMs: 1, ...more } }));
+  const copies = () => b.entries(0).map(({ bytes }) => parseEntry(bytes).metadata);
+  return { a, cursors, start, write, copies };
+}
+
+describe('a segment that the source deletes before it is drained', () => {
+  it.each([
+    [
+      'with its cause, and stays in the status after a restart',
+      [{ cause: 'a quota', beforeMs: Number.POSITIVE_INFINITY }],
+      ['a quota'],
+    ],
+    ['without a cause, and its cursor is removed, if no limit explains it', [], []],
+  ])('the segment is reported once %s', async (_, rules, causes) => {
+    const { a, cursors, start, write, copies } = stage();
+    const first = start();
+    write('p', 0n);
+    await until(() => copies().length === 1);
+    await first.stop();
+    const pruned = pruneSegment(splitSegment(a.layout, 0, { nowMs: 2 }), 0);
+    const source: EntrySource = {
+      ...a.source('b'),
+      discardRules: async () => rules,
+      acknowledged: async () => undefined,
+      read: () => new Promise(() => undefined),
+      async *layouts() {
+        yield pruned;
+      },
+    };
+    for (const counted of [1, undefined]) {
+      const next = start({ source });
+      await until(() => next.status().segments.some(({ state }) => state === 'running'));
+      await until(async () => (await cursors.load()).has(0) === causes.length > 0);
+      await until(() => (next.status().losses ?? []).length === causes.length);
+      const { counters, losses = [] } = next.status();
+      expect([counters.possiblyLostAtSource, losses.map(({ cause }) => cause)]).toEqual([counted, causes]);
+      await next.stop();
+    }
+  });
+});
+
+describe('stored losses', () => {
+  const position = { ledgerId: 3n, entryId: 2n ** 63n - 1n };
+  const certain: SourceLoss = { certainty: 'certain', atMs: 0, from: position, to: position };
+
+  it('a cursor record keeps its losses and its empty range in its stored form', () => {
+    const losses = [certain, { certainty: 'possible', atMs: 1, cause: 'a quota' } as const];
+    const record = {
+      session: 1,
+      drained: false,
+      skipped: [],
+      checkpoints: new Map(),
+      emptyUpTo: position,
+      caughtUpAtMs: 7,
+      losses,
+    };
+    expect(parseCursor(JSON.parse(JSON.stringify(formatCursor(record))))).toEqual(record);
+  });
+
+  it('harmless reports do not displace a certain loss from a full list', () => {
+    let losses: readonly SourceLoss[] = [certain];
+    for (let atMs = 1; atMs <= 20; atMs++) losses = withLoss(losses, { certainty: 'possible', atMs });
+    expect(losses.map(({ atMs }) => atMs)).toEqual([0, 12, 13, 14, 15, 16, 17, 18, 19, 20]);
+  });
+});
+
+describe('a schema that is deleted, and whose version a new schema gets', () => {
+  it.each([
+    ['a new producer', 'q', 9n, 2],
+    ['a producer that starts its sequence again', 'p', 0n, 2],
+    ['the same producer', 'p', 6n, 1],
+  ])('the version is translated as often as needed for an entry of %s', async (_, producer, sequenceId, version) => {
+    const { start, write, copies } = stage();
+    let asked = 0;
+    const replicator = start({
+      schemas: { translate: async () => ({ type: 'translated', version: Uint8Array.of(++asked) }) },
+    });
+    const schemaVersion = Uint8Array.of(0);
+    write('p', 5n, { schemaVersion });
+    await until(() => copies().length === 1);
+    write(producer, sequenceId, { schemaVersion });
+    await until(() => copies().length === 2);
+    expect(copies().map((copy) => copy.schemaVersion?.[0])).toEqual([1, version]);
+    await replicator.stop();
+  });
+});
+
+it('a message is replicated if its producer lists the remote by one of the names in `remoteNames`', async () => {
+  const { start, write, copies } = stage();
+  const replicator = start({}, { remoteNames: ['us-west', 'west'] });
+  for (const name of ['us-west', 'b', 'us-east', 'west']) write(name, 0n, { replicateTo: ['a', name] });
+  await until(() => copies().at(-1)?.producerName === 'west');
+  expect(copies().map(({ producerName }) => producerName)).toEqual(['us-west', 'west']);
+  await replicator.stop();
+});

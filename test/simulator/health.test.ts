@@ -1,0 +1,12 @@
+/** The status in the simulator. `npm run simulate -- --health` runs more seeds. */
+import { expect, it } from 'vitest';
+import { simulateHealth } from '../../src/simulator/health/index.js';
+
+it('the status is never green while messages are overdue, names every loss, and raises no false alarm', {
+  timeout: 300_000,
+}, async () => {
+  const { failure, counts } = await simulateHealth({ seeds: [7, 12], steps: 12 });
+  expect(failure).toBeUndefined();
+  const expected = ['state upToDate', 'state behind', 'state unknown', 'problem messagesLost', 'problem stalled'];
+  expect(expected.filter((what) => !counts.has(what))).toEqual([]);
+});

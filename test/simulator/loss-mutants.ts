@@ -1,0 +1,63 @@
+/** Deliberate errors in the code that reports what a source has deleted. */
+import type { Mutant, TestedMutant } from './mutants.js';
+
+const LOSSY = { hosts: 'none', faults: ['evict', 'outage'] } as const;
+
+export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
+  {
+    what: 'a deleted ledger is passed without a report',
+    file: 'core/replication/segment-replicator.ts',
+    from: 'if (loss !== undefined) this.record(loss);',
+    to: '',
+    breaks: ['reports'],
+    seeds: 300,
+    options: LOSSY,
+  },
+  {
+    what: 'every deleted ledger is reported as a certain loss',
+    file: 'runtime/replicator/losses.ts',
+    from: "held === 'entries', record)",
+    to: 'true, record)',
+    breaks: ['reports'],
+    seeds: 200,
+    options: LOSSY,
+  },
+  {
+    what: 'a segment is pruned before it is drained, without a report',
+    file: 'runtime/replicator.ts',
+    from: 'if (loss !== undefined) this.context.notice(segmentId, countLoss(this.counters, loss));',
+    to: '',
+    breaks: ['reports'],
+    seeds: 300,
+    options: LOSSY,
+  },
+];
+
+const inLedgers = (what: string, file: string, from: string, to: string): TestedMutant => ({
+  what,
+  file: `adapters/pulsar/source/${file}`,
+  from,
+  to,
+  test: 'adapters/pulsar/ledgers.test.ts',
+});
+
+export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
+  inLedgers(
+    'a reader at the start of a later ledger counts as having passed nothing',
+    'segment-lock.ts',
+    'const upTo = boundAt(start);',
+    'const upTo = entryAt(start);',
+  ),
+  inLedgers(
+    'a reader that a time to live has moved is trusted',
+    'segment-lock.ts',
+    'return !isLedgerChange;',
+    'return false;',
+  ),
+  inLedgers(
+    'the cursor does not follow the subscription into a new ledger',
+    'segment-lock.ts',
+    'this.feed.passEmpty(upTo);',
+    'void upTo;',
+  ),
+];

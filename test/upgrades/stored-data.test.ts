@@ -1,0 +1,133 @@
+/** Opens what the releases have stored, and continues with it. test/fixtures/releases/README.md describes the samples. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { createLayout, createReplicator, DedupWindow, defaultCodecs, hashKey, parseCursor, readEntry } from 'isthmus';
+import type { LmdbStore, LmdbTopic } from 'isthmus/adapters/lmdb';
+import { StateTopic } from 'isthmus/adapters/pulsar';
+import { parseSourcePosition as at, encodeMessage, joinBuffers, segmentHash } from 'isthmus/core';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { RELEASES, type Release } from '../../scripts/releases.js';
+import { readCopyCall } from '../../src/adapters/http/copy-messages.js';
+import { systemClock } from '../../src/platform/index.js';
+import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { storeFolder } from '../support/lmdb.js';
+
+const CREATED_MS = 1_700_000_000_000;
+const codecs = await defaultCodecs();
+const sample = (release: Release, file: string) =>
+  readFileSync(new URL(`../fixtures/releases/${release}/${file}`, import.meta.url));
+const json = (release: Release, file: string): unknown => JSON.parse(sample(release, file).toString());
+
+function openSample(release: Release, how: string): Promise<LmdbStore> {
+  const folder = storeFolder();
+  onTestFinished(() => folder.remove());
+  writeFileSync(join(folder.path, 'data.mdb'), gunzipSync(sample(release, `lmdb-${how}.mdb.gz`)));
+  return folder.open();
+}
+
+async function append(topic: LmdbTopic, numbers: readonly number[], publishTimeMs: number): Promise<void> {
+  for (const i of numbers) {
+    const outer = { producerName: 'app', sequenceId: BigInt(i), publishTimeMs, partitionKey: `key-${i % 7}` };
+    const { segmentId } = topic.route(segmentHash(hashKey(outer.partitionKey)));
+    await topic.append(segmentId, encodeMessage(Buffer.from(String(i)), { outer }));
+  }
+}
+
+/** Replicates until the source has no backlog. Returns the numbers in the destination, grouped by key in their stored order. */
+async function replicate(a: LmdbTopic, b: LmdbTopic): Promise<readonly number[]> {
+  const replicator = createReplicator(
+    { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') },
+    { codecs },
+  );
+  replicator.start();
+  const backlogs = () => a.layout.active.map(({ segmentId }) => a.backlog(segmentId, 'b'));
+  await vi.waitFor(() => expect(backlogs()).toEqual([0, 0]), { timeout: 50_000 }).finally(() => replicator.stop());
+  const entries = [...b.layout.segments.keys()].sort().flatMap((segmentId) => [...b.entries(segmentId)]);
+  const messages = entries.flatMap(({ bytes }) => readEntry(bytes, codecs));
+  return byKey(messages.map(({ payload }) => Number(Buffer.from(payload).toString())));
+}
+
+const byKey = (numbers: readonly number[]) => numbers.toSorted((a, b) => (a % 7) - (b % 7));
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
+
+describe.each(RELEASES)('the data of release %s', { timeout: 60_000 }, (release) => {
+  it.each([
+    ['a clean stop', 'closed', 'stopped'],
+    ['a kill before the first cursor was stored', 'killed', 'no-cursor'],
+    ['a kill with an outdated cursor', 'killed', 'old-cursor'],
+    ['a kill after the destination has split', 'killed', 'split'],
+  ])('replication continues in an LMDB folder after %s, with each message once and in order', async (_, how, name) => {
+    const store = await openSample(release, how);
+    const a = await store.topic({ topic: `${name}-a`, cluster: 'a' });
+    const b = await store.topic({ topic: `${name}-b`, cluster: 'b' });
+    expect(await replicate(a, b)).toEqual(byKey(range(0, 100)));
+    await append(a, range(100, 110), CREATED_MS + 100);
+    expect(await replicate(a, b)).toEqual(byKey(range(0, 110)));
+  });
+
+  it('the dedup state of a deleted source topic does not reject the messages of its successor', async () => {
+    const store = await openSample(release, 'killed');
+    const nowMs = CREATED_MS + 1_000;
+    const a = await store.topic({ topic: 'successor', cluster: 'a', layout: createLayout({ segments: 2, nowMs }) });
+    await append(a, range(50, 80), nowMs);
+    expect(await replicate(a, await store.topic({ topic: 'no-cursor-b', cluster: 'b' }))).toEqual(byKey(range(0, 80)));
+  });
+
+  it('a dedup snapshot still recognises duplicates, partly stored batches and incomplete chunked messages', () => {
+    const window = DedupWindow.restore(json(release, 'dedup-snapshot.json'));
+    expect(window.offer('whole', { position: at('7:5') })).toEqual({ type: 'duplicate' });
+    expect(window.offer('whole', { position: at('7:6'), previous: at('7:5') }).type).toBe('accept');
+    expect(window.offer('part', { position: at('7:5') })).toEqual({ type: 'partial', partial: 100 });
+    expect(window.handedOn('chunks')).toEqual(at('7:2'));
+  });
+
+  it('the records of a state topic give the same cursors, and fence an earlier session', async () => {
+    const [topic, name] = ['persistent://public/isthmus/state', { topic: 'public/default/orders', remote: 'a>b' }];
+    const broker = new MemoryBroker();
+    broker.create(topic);
+    for (const [partitionKey, value] of json(release, 'state-topic.json') as [string, string][]) {
+      const outer = { producerName: 'old', sequenceId: 0n, publishTimeMs: 0, partitionKey };
+      broker.append(topic, joinBuffers(encodeMessage(Buffer.from(value), { outer, stamp: false })));
+    }
+    const state = new StateTopic({ client: broker.client(), topic, clock: systemClock });
+    onTestFinished(() => state.close());
+    const cursors = state.cursors(name);
+    expect(await cursors.load()).toEqual(
+      new Map([
+        [0, cursorOf(release, '7:5')],
+        [1, cursorOf(release, '8:6')],
+      ]),
+    );
+    expect(await state.unreadable()).toEqual([]);
+    expect(await state.membersOf(name)).toEqual(['old']);
+    const earlier = { ...cursorOf(release, '7:9'), session: 1 };
+    expect(await cursors.write(new Map([[0, earlier]]))).toEqual({ type: 'fenced', session: 2 });
+    if (release === '7aaa885') return;
+    expect(await state.paused(name)).toEqual(new Set([1]));
+    const billing = { atMs: CREATED_MS, ends: new Map([[4, at('9:1')]]), repeats: 3 };
+    expect(await state.loadSubscriptions(name)).toEqual(new Map([['billing', billing]]));
+  });
+});
+
+function cursorOf(release: Release, settled: string) {
+  const times = release === '7aaa885' ? {} : { createdAtMs: CREATED_MS, remoteCreatedAtMs: { 4: CREATED_MS } };
+  const checkpoints = new Map([[4, at('9:2')]]);
+  return { session: 2, settled: at(settled), drained: false, skipped: [at('7:1')], checkpoints, ...times };
+}
+
+it('a cursor that a host has stored with formatCursor of release a25858d3 is read whole', () => {
+  expect(parseCursor(json('a25858d3', 'cursor.json'))).toEqual(cursorOf('a25858d3', '7:5'));
+});
+
+it('an HTTP request with copies from release a25858d3 is read whole', () => {
+  expect(readCopyCall(sample('a25858d3', 'copy-request.bin'))).toMatchObject({
+    topic: 'orders',
+    call: {
+      type: 'store',
+      source: { segmentId: 3, createdAtMs: CREATED_MS },
+      segmentId: 4,
+      sends: [{ position: at('7:5'), previous: at('7:4'), bytes: Buffer.from('headpayload') }],
+    },
+  });
+});

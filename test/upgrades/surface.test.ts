@@ -1,0 +1,81 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { breaksOf } from '../../scripts/surface/breaks.js';
+
+const RELEASED = `
+export interface Options { readonly name: string; readonly mode?: 'fast' | 'safe'; }
+export interface Port { read(id: number): Promise<string>; }
+export type Event = { readonly type: 'sent'; readonly bytes: number } | { readonly type: 'lost' };
+export interface Handle { readonly size: number; events(): readonly Event[]; }
+export declare function start(port: Port, options?: Options): Handle;
+export declare class Window { constructor(size: number); offer(id: number): boolean; }
+`;
+
+/** Each case replaces one piece of text in the released declarations. */
+const CASES: readonly (readonly [change: string, from: string, to: string, findings: readonly string[]])[] = [
+  ['a removed export', 'export declare class', 'declare class', ['case: Window is gone']],
+  [
+    'a class that became a type',
+    'export declare class',
+    'export type { Window }; declare class',
+    ['case: Window is no longer a value'],
+  ],
+  ['a removed option', " readonly mode?: 'fast' | 'safe';", '', ['Options.mode is gone']],
+  ['a removed value of an option', "'fast' | 'safe'", "'safe'", ['Options.mode can no longer be "fast"']],
+  ['an option that became required', 'mode?:', 'mode:', ['Options.mode is now required']],
+  ['a new required method of a port', 'Port {', 'Port { close(): void;', ['Port.close is new and required']],
+  [
+    'a port that must return more',
+    'Promise<string>',
+    "Promise<'ok'>",
+    ['Port.read() result<> can no longer be string'],
+  ],
+  [
+    'an argument that became required',
+    'options?:',
+    'options:',
+    ['start() argument 2 can no longer be undefined', 'start() needs more arguments'],
+  ],
+  [
+    'a result that may be absent',
+    'size: number; e',
+    'size: number | undefined; e',
+    ['Handle.size can now be undefined'],
+  ],
+  ['a removed member of an event', '; readonly bytes: number', '', ['Event.bytes is gone']],
+  ['a removed kind of event', "'lost'", "'gone'", ['Event can no longer be {type: "lost"}']],
+  ['a method that became private', 'offer(', 'private offer(', ['Window.offer is gone']],
+  ['a method that became internal', 'offer(', '\n/** @internal */\noffer(', ['Window.offer is gone']],
+  [
+    'a constructor with another argument',
+    'constructor(size: number',
+    'constructor(size: bigint',
+    ['new Window() argument 1 can no longer be number'],
+  ],
+  ['a new export', 'export interface Port', 'export declare const MORE: 1; export interface Port', []],
+  ['a new optional method of a port', 'Port {', 'Port { close?(): void;', []],
+  ['a new value of an option', "'safe'", "'safe' | 'slow'", []],
+  ['a new kind of event', "{ readonly type: 'lost' }", "{ readonly type: 'lost' } | { readonly type: 'held' }", []],
+  ['a new member of a result', 'Handle {', 'Handle { readonly name: string;', []],
+];
+
+describe('the comparison with the surface of a release', () => {
+  let found: ReadonlyMap<string, readonly string[]>;
+
+  beforeAll(() => {
+    const folder = mkdtempSync(join(tmpdir(), 'isthmus-surface-'));
+    const today = CASES.map(([, from, to], i) => {
+      if (!RELEASED.includes(from)) throw new Error(`the declarations lack ${from}`);
+      writeFileSync(join(folder, `${i}.d.ts`), `${RELEASED.replace(from, to)}export {};`);
+      return [`case${i}`, join(folder, `${i}.d.ts`)] as const;
+    });
+    found = breaksOf(new Map(today.map(([name]) => [name, new Map([[name, RELEASED]])])), new Map(today));
+    rmSync(folder, { recursive: true });
+  }, 120_000);
+
+  it.each(CASES.map(([change, , , findings], i) => [change, findings, i] as const))('%s gives %j', (_, findings, i) => {
+    expect(found.get(`case${i}`)?.map((finding) => finding.replace(/^case\d+/, 'case'))).toEqual(findings);
+  });
+});
