@@ -1,146 +1,154 @@
-/**
- * Compares the throughput of two replicators. Builds up backlogs while the destination cluster is stopped, then has the
- * replicators copy them one at a time.
- */
-import { PulsarAdmin } from 'isthmus/adapters/pulsar';
-import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { JavaClients } from '../../scripts/pulsar/java-client.js';
+/** Compares the rates of isthmus and of Pulsar's geo-replicator. Writes equal backlogs, and has them copied one at a time. */
 import { peakMemory } from './cpu.js';
-import { type Drain, drain, type Processes } from './drain.js';
-import { ReplicatorProcess } from './replicator-process.js';
-import { rest } from './rest.js';
-import type { LoadResult } from './table.js';
-import { geoWay, isthmusWay, SCALABLE_NAMESPACE, type Stored, type Way } from './ways.js';
+import { type Drain, drain } from './drain.js';
+import type { Load, Place } from './loads.js';
+import type { ReplicatorProcess } from './replicator-process.js';
+import { MESSAGE_BYTES, type Site, type Testbed } from './testbed.js';
+import { classicTopics, type Stored, scalableTopics, type TopicGroup, type Topics } from './ways.js';
 
-export interface Load {
-  readonly name: string;
-  /** The number of messages per entry; 1 for single messages without a batch. */
-  readonly batch: number;
-  readonly mib: number;
-}
+export const PULSAR = "Pulsar's own";
 
 export interface ContestOptions {
-  readonly loads: readonly Load[];
   /** The number of measured rounds, excluding the warm-up round. */
   readonly rounds: number;
+  /** The size from which the sizes of the backlogs follow, in MiB. */
+  readonly mib: number;
   readonly profileFolder: string | undefined;
-  /** Cleanup functions, which the caller runs in reverse order. */
-  readonly closers: (() => Promise<void>)[];
+  /** The main files of other builds of the program, which compete too. */
+  readonly otherPrograms: readonly string[];
   say(text: string): void;
 }
 
-interface Backlog {
+export interface LoadResult {
   readonly load: Load;
-  /** The number of the round. Round 0 warms up all processes and does not count. */
+  /** The last one is Pulsar's replicator. */
+  readonly ways: readonly { readonly name: string; readonly drains: readonly Drain[] }[];
+}
+
+interface Way {
+  readonly name: string;
+  readonly process?: ReplicatorProcess;
+  topicsOf(group: TopicGroup): Topics;
+  /** The kinds of entries for which the processes have compiled their code. */
+  readonly warmFor: Set<'singles' | 'batches'>;
+}
+
+interface Backlog {
+  /** Round 0 warms up all processes and does not count. */
   readonly round: number;
   readonly way: Way;
-  readonly topic: string;
+  readonly topics: Topics;
   readonly written: Stored;
 }
 
-const MESSAGE_BYTES = 1_024;
+/** The size of a backlog of the warm-up round, relative to the others. */
+const WARM_UP_SHARE = 0.5;
 
-export async function contest(options: ContestOptions): Promise<readonly LoadResult[]> {
-  const { loads, closers, profileFolder, say } = options;
-  say('starting two Pulsar 5.0.1 clusters and the Java client (the first time their jars are fetched) ...');
-  const [a, b] = await startClusters(closers);
-  const adminOf = ({ adminUrl }: Broker) => new PulsarAdmin({ urls: [adminUrl] });
-  const ways = [isthmusWay(a, b, adminOf), geoWay(a, b)];
-  say('stopping b, and writing the backlogs to a');
-  await b.stop();
-  const backlogs = await writeAll(a, ways, options);
-  say('starting b again, and isthmus');
-  await b.restart();
-  const profile = profileFolder === undefined ? {} : { profileFolder };
-  const replicator = new ReplicatorProcess({
-    clusters: [a, b],
-    namespace: SCALABLE_NAMESPACE,
-    directions: `${a.name} -> ${b.name}`,
-    ...profile,
-  });
-  closers.push(() => replicator.stop());
-  await replicator.ready();
-  const processes = { 'broker a': a.pid, 'broker b': b.pid, isthmus: replicator.pid };
-  const results: LoadResult[] = [];
-  for (const { name } of loads) {
-    const drains = await drainAll(
-      backlogs.filter(({ load }) => load.name === name),
-      processes,
-      say,
-    );
-    results.push({ load: name, ways: ways.map((way) => ({ name: way.name, drains: drains.get(way) ?? [] })) });
-    say(
-      `  isthmus has used at most ${(await peakMemory(replicator.pid))?.toFixed(0) ?? 'an unknown number of'} MB of memory`,
-    );
+export class Contest {
+  private readonly ways = new Map<string, Way>();
+  private groups = 0;
+
+  constructor(
+    private readonly bed: Testbed,
+    private readonly options: ContestOptions,
+  ) {}
+
+  async measure(load: Load): Promise<LoadResult> {
+    const { bed, options } = this;
+    const to = load.roundTripMs === 0 ? bed.near : bed.far;
+    await bed.network.setRoundTrip(load.roundTripMs);
+    const ways: Way[] = [];
+    for (const place of load.places) {
+      for (const program of [undefined, ...options.otherPrograms]) ways.push(await this.isthmus(to, place, program));
+    }
+    ways.push(await this.way(to, PULSAR, async () => ({ topicsOf: classicTopics })));
+    const drains = new Map<Way, Drain[]>(ways.map((way) => [way, []]));
+    for (const backlog of await this.writeAll(load, to, ways)) {
+      const drained = await this.drain(load, to, backlog);
+      if (backlog.round > 0) drains.get(backlog.way)?.push(drained);
+    }
+    for (const { name, process } of ways) {
+      const peak = process && (await peakMemory(process.pid));
+      if (peak !== undefined) options.say(`  ${name} has used at most ${peak.toFixed(0)} MB of memory so far`);
+    }
+    return { load, ways: ways.map((way) => ({ name: way.name, drains: drains.get(way) ?? [] })) };
   }
-  return results;
-}
 
-/** Starts two clusters, and configures replication from the first to the second, beginning at a topic's earliest entry. */
-async function startClusters(closers: ContestOptions['closers']): Promise<readonly [Broker, Broker]> {
-  const settings = { replicationStartAt: 'earliest', scalableTopicAutoScaleEnabled: false };
-  const brokers = await startBrokers(2, { optimised: true, settings });
-  closers.push(() => brokers.stop());
-  const [a, b] = brokers.all;
-  if (a === undefined || b === undefined) throw new Error('expected two brokers');
-  await rest(a, 'PUT', `clusters/${b.name}`, { serviceUrl: b.adminUrl, brokerServiceUrl: b.serviceUrl });
-  await rest(a, 'POST', 'tenants/public', { adminRoles: [], allowedClusters: [a.name, b.name] });
-  for (const cluster of [a, b]) await rest(cluster, 'PUT', `namespaces/${SCALABLE_NAMESPACE}`);
-  return [a, b];
-}
+  async stop(): Promise<void> {
+    await Promise.all(Array.from(this.ways.values(), ({ process }) => process?.stop()));
+  }
 
-async function writeAll(
-  a: Broker,
-  ways: readonly Way[],
-  { loads, rounds, closers, say }: ContestOptions,
-): Promise<readonly Backlog[]> {
-  const java = await JavaClients.start();
-  closers.push(() => java.stop());
-  await java.open(a);
-  const backlogs: Backlog[] = [];
-  for (const [i, load] of loads.entries()) {
-    const fullEntries = Math.ceil((load.mib * 1024 * 1024) / (load.batch * MESSAGE_BYTES));
-    for (let round = 0; round <= rounds; round++) {
-      const entries = Math.ceil(round === 0 ? fullEntries / 4 : fullEntries);
-      for (const [j, way] of ways.entries()) {
-        const topic = `load${i}-${round}-${j}`;
-        const { batch } = load;
-        const call = { client: a.name, topic: await way.create(topic), count: entries * batch, bytes: MESSAGE_BYTES };
-        await java.call('backlog', { ...call, batch });
-        const written = await way.written(topic);
-        if (written.entries !== entries) throw new Error(`${topic} has ${written.entries} entries, not ${entries}`);
-        backlogs.push({ load, round, way, topic, written });
+  private isthmus(to: Site, place: Place, program: string | undefined): Promise<Way> {
+    const { bed, options } = this;
+    const { source, near } = bed;
+    const [beside, other] = place === 'source' ? [source, to] : [to, source];
+    return this.way(to, `${program ?? 'isthmus'}${to === near ? '' : ` beside the ${place}`}`, async () => {
+      const namespace = `public/scalable${this.ways.size}`;
+      await bed.createNamespace(namespace, [source, to]);
+      const process = bed.startProcess({
+        sites: [source, to],
+        distant: to === near ? [] : [other],
+        namespace,
+        directions: `${source.name} -> ${to.name}`,
+        settings: { nearCluster: beside.name },
+        program,
+        profileFolder: options.profileFolder,
+      });
+      await process.ready();
+      return { process, topicsOf: (group) => scalableTopics(namespace, group) };
+    });
+  }
+
+  /** Returns the replicator with this name and destination. It is started once, and serves all loads. */
+  private async way(to: Site, name: string, start: () => Promise<Pick<Way, 'process' | 'topicsOf'>>): Promise<Way> {
+    const key = `${to.name} ${name}`;
+    const way = this.ways.get(key) ?? { name, warmFor: new Set(), ...(await start()) };
+    this.ways.set(key, way);
+    return way;
+  }
+
+  /** Returns the backlogs in the order in which they are copied. Each round begins with another replicator. */
+  private async writeAll(load: Load, to: Site, ways: readonly Way[]): Promise<readonly Backlog[]> {
+    const kind = load.batch === 1 ? 'singles' : 'batches';
+    const backlogs: Backlog[] = [];
+    for (let round = 0; round <= this.options.rounds; round++) {
+      const first = round % ways.length;
+      for (const way of [...ways.slice(first), ...ways.slice(0, first)]) {
+        if (round > 0 || !way.warmFor.has(kind)) backlogs.push(await this.write(load, to, way, round));
+        way.warmFor.add(kind);
       }
     }
-    const bytes = backlogs
-      .filter((backlog) => backlog.load === load)
-      .reduce((sum, { written }) => sum + written.bytes, 0);
-    say(
-      `  ${load.name}: ${2 * (rounds + 1)} backlogs of up to ${fullEntries} entries, ${(bytes / 1e6).toFixed(0)} MB in all`,
-    );
+    return backlogs;
   }
-  await java.stop();
-  return backlogs;
-}
 
-/** Runs all rounds of one workload, alternating which replicator goes first. Returns the results without the warm-up round. */
-async function drainAll(
-  backlogs: readonly Backlog[],
-  processes: Processes,
-  say: (text: string) => void,
-): Promise<ReadonlyMap<Way, readonly Drain[]>> {
-  const drains = new Map<Way, Drain[]>();
-  const rounds = new Set(backlogs.map(({ round }) => round));
-  for (const round of rounds) {
-    const both = backlogs.filter((backlog) => backlog.round === round);
-    for (const { load, way, topic, written } of round % 2 === 0 ? both : both.toReversed()) {
-      const drained = await drain({ way, topic, written, processes });
-      const { entriesPerSecond, bytesPerSecond, seconds } = drained;
-      const rate = `${entriesPerSecond.toFixed(0)} entries/s, ${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
-      const title = round === 0 ? 'warm-up' : `round ${round}`;
-      say(`  ${load.name}, ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s`);
-      if (round > 0) drains.set(way, [...(drains.get(way) ?? []), drained]);
+  private async write(load: Load, to: Site, way: Way, round: number): Promise<Backlog> {
+    const { bed, options } = this;
+    const bytes = options.mib * 1024 * 1024 * load.size * (round === 0 ? WARM_UP_SHARE : 1);
+    const entries = Math.ceil(bytes / (load.topics * load.batch * MESSAGE_BYTES));
+    const topics = way.topicsOf({ from: bed.source, to, name: `load${this.groups++}`, count: load.topics });
+    await topics.create();
+    for (const topic of topics.names) await bed.write(bed.source, topic, entries, load.batch);
+    const written = await topics.written();
+    if (written.entries !== entries * load.topics) {
+      throw new Error(`${topics.names.join(', ')}: ${written.entries} entries, expected ${entries * load.topics}`);
     }
+    return { round, way, topics, written };
   }
-  return drains;
+
+  private async drain(load: Load, to: Site, { round, way, topics, written }: Backlog): Promise<Drain> {
+    const { source, network } = this.bed;
+    const isthmus = way.process === undefined ? {} : { isthmus: way.process.pid };
+    const processes = { source: source.broker.pid, destination: to.broker.pid, link: network.pid, ...isthmus };
+    const before = await network.carriedBytes();
+    const drained = await drain({ topics, written, processes });
+    const carried = (await network.carriedBytes()) - before;
+    if (load.roundTripMs > 0 && carried < written.bytes) {
+      throw new Error(`${way.name} has bypassed the link: it carried ${carried} of ${written.bytes} bytes`);
+    }
+    const { entriesPerSecond, bytesPerSecond, seconds } = drained;
+    const rate = `${entriesPerSecond.toFixed(0)} entries/s, ${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
+    const title = round === 0 ? 'warm-up' : `round ${round}`;
+    this.options.say(`  ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s`);
+    return drained;
+  }
 }

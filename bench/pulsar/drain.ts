@@ -5,7 +5,7 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuSeconds } from './cpu.js';
-import type { Stored, Way } from './ways.js';
+import type { Stored, Topics } from './ways.js';
 
 /** The ids of the measured processes, by name. */
 export type Processes = Readonly<Record<string, number | undefined>>;
@@ -40,41 +40,44 @@ function machineTime(): MachineTime {
   return { idle: sum(times.map(({ idle }) => idle)), all: sum(times.flatMap((one) => Object.values(one))) };
 }
 
-const LOOK_MS = 100;
+/** The time between two looks at one topic, and at several, in milliseconds. Each look costs the broker some CPU time. */
+const LOOK_MS = { one: 100, several: 250 };
 /** The measurement ends when no new entry was stored for this time, in milliseconds. */
-const QUIET_MS = 1_000;
+const QUIET_MS = 500;
 const STUCK_MS = 90_000;
 
 export interface DrainOptions {
-  readonly way: Way;
-  readonly topic: string;
+  readonly topics: Topics;
   readonly written: Stored;
   readonly processes: Processes;
 }
 
 /** Measures how fast a backlog is replicated. Rejects if the backlog is not replicated completely. */
-export async function drain({ way, topic, written, processes }: DrainOptions): Promise<Drain> {
-  await way.begin(topic);
+export async function drain({ topics, written, processes }: DrainOptions): Promise<Drain> {
+  await topics.begin();
+  const lookMs = topics.names.length === 1 ? LOOK_MS.one : LOOK_MS.several;
   const pids = Object.values(processes);
   const samples: Sample[] = [];
   let grownAtMs = performance.now();
   for (;;) {
-    const sample = await look(way, topic, pids);
+    const sample = await look(topics, pids);
     if (sample.bytes !== samples.at(-1)?.bytes) grownAtMs = sample.atMs;
     samples.push(sample);
     const quietMs = sample.atMs - grownAtMs;
-    if (quietMs >= QUIET_MS && sample.entries >= written.entries && (await way.backlog(topic)) === 0) break;
+    if (quietMs >= QUIET_MS && sample.entries >= written.entries && (await topics.backlog()) === 0) break;
     if (quietMs >= STUCK_MS) {
-      throw new Error(`${way.name}: ${topic} has stopped at ${sample.entries} of ${written.entries} entries`);
+      throw new Error(
+        `the replication of ${topics.names.join(', ')} has stopped at ${sample.entries} of ${written.entries} entries`,
+      );
     }
-    await sleep(Math.max(0, LOOK_MS - (performance.now() - sample.atMs)));
+    await sleep(Math.max(0, lookMs - (performance.now() - sample.atMs)));
   }
   return outcome(samples, written, processes);
 }
 
-async function look(way: Way, topic: string, pids: readonly (number | undefined)[]): Promise<Sample> {
+async function look(topics: Topics, pids: readonly (number | undefined)[]): Promise<Sample> {
   const begunMs = performance.now();
-  const [stored, ...cpu] = await Promise.all([way.stored(topic), ...pids.map(cpuSeconds)]);
+  const [stored, ...cpu] = await Promise.all([topics.stored(), ...pids.map(cpuSeconds)]);
   return { ...stored, atMs: (begunMs + performance.now()) / 2, cpu, machine: machineTime() };
 }
 

@@ -1,59 +1,44 @@
-/** Draws the rate of both replicators against the size of the entries, as an SVG image that is readable on light and dark pages. */
-import { type LoadResult, middle } from './table.js';
+/** Draws the rates of the replicators as bars, one group for each load, as an SVG image that is readable on light and dark pages. */
+import { type LoadResult, PULSAR } from './contest.js';
+import { rateOf } from './table.js';
 
-const [WIDTH, HEIGHT] = [640, 300];
-const [LEFT, RIGHT, TOP, BOTTOM] = [50, 120, 20, 40];
-const COLOURS = ['#2f81f7', '#d9822b'] as const;
-
-interface Point {
-  readonly bytes: number;
-  readonly megabytesPerSecond: number;
-}
+const WIDTH = 760;
+const [LEFT, RIGHT, TOP, BOTTOM] = [220, 250, 10, 40];
+/** The height of a bar with its margin, and the space between two groups. */
+const [BAR, GAP] = [15, 12];
+const GRID_STEP = 20;
+const [OURS, THEIRS, GREY] = ['#2f81f7', '#d9822b', '#888'];
 
 export function plotOf(results: readonly LoadResult[]): string {
-  const names = results[0]?.ways.map(({ name }) => name) ?? [];
-  const lines = names.map((_, i) => results.map(({ ways }) => pointOf(ways[i]?.drains ?? [])));
-  const points = lines.flat();
-  const highest = Math.ceil(Math.max(...points.map(({ megabytesPerSecond }) => megabytesPerSecond)) / 20) * 20;
-  const sizes = points.map(({ bytes }) => Math.log(bytes));
-  const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
-  const x = (bytes: number) => LEFT + ((Math.log(bytes) - least) / (most - least || 1)) * (WIDTH - LEFT - RIGHT);
-  const y = (rate: number) => HEIGHT - BOTTOM - (rate / highest) * (HEIGHT - TOP - BOTTOM);
-
-  const rates = Array.from({ length: highest / 20 + 1 }, (_, i) => i * 20);
-  const grid = rates.flatMap((rate) => [
-    `<path d="M${LEFT} ${y(rate)}H${WIDTH - RIGHT}" stroke="#888" stroke-opacity="0.3"/>`,
-    text(LEFT - 8, y(rate) + 4, String(rate), 'end'),
+  const megabytes = ({ drains }: LoadResult['ways'][number]) => (rateOf(drains) ?? 0) / 1e6;
+  const steps = Math.ceil(Math.max(...results.flatMap(({ ways }) => ways.map(megabytes))) / GRID_STEP);
+  const x = (rate: number) => LEFT + (rate / (steps * GRID_STEP)) * (WIDTH - LEFT - RIGHT);
+  const shapes: string[] = [];
+  let y = TOP;
+  for (const { load, ways } of results) {
+    shapes.push(text(LEFT - 10, y + (ways.length * BAR) / 2 + 3, load.name, 'end'));
+    for (const way of ways) {
+      const [rate, colour] = [megabytes(way), way.name === PULSAR ? THEIRS : OURS];
+      shapes.push(
+        `<rect x="${LEFT}" y="${y}" width="${(x(rate) - LEFT).toFixed(1)}" height="${BAR - 2}" fill="${colour}"/>`,
+        text(x(rate) + 6, y + BAR - 4, `${rate.toFixed(0)}, ${way.name}`, 'start', colour),
+      );
+      y += BAR;
+    }
+    y += GAP;
+  }
+  const grid = Array.from({ length: steps + 1 }, (_, i) => i * GRID_STEP).flatMap((rate) => [
+    `<path d="M${x(rate).toFixed(1)} ${TOP}V${y}" stroke="${GREY}" stroke-opacity="0.2"/>`,
+    text(x(rate), y + 14, String(rate), 'middle'),
   ]);
-  const labels = (lines[0] ?? []).map(({ bytes }) => text(x(bytes), HEIGHT - BOTTOM + 18, sizeOf(bytes), 'middle'));
-  const curves = lines.flatMap((line, i) => {
-    const colour = COLOURS[i] ?? '#888';
-    const places = line.map(({ bytes, megabytesPerSecond }) => [x(bytes), y(megabytesPerSecond)] as const);
-    return [
-      `<polyline points="${places.map((place) => place.join()).join(' ')}" fill="none" stroke="${colour}" stroke-width="2"/>`,
-      ...places.map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3" fill="${colour}"/>`),
-      text(WIDTH - RIGHT + 20, TOP + 20 * (i + 1), names[i] ?? '', 'start', colour),
-    ];
-  });
-  const title = text(LEFT, 12, 'MB/s', 'end');
-  const axis = text((LEFT + WIDTH - RIGHT) / 2, HEIGHT - 4, 'size of an entry', 'middle');
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" font-family="sans-serif" font-size="12">
-<title>MB/s of ${names.join(' and ')} for each size of an entry</title>
-${[...grid, ...labels, ...curves, title, axis].join('\n')}
+  const axis = text(x((steps * GRID_STEP) / 2), y + BOTTOM - 6, 'MB/s', 'middle');
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${y + BOTTOM}" font-family="sans-serif" font-size="12">
+<title>MB/s of isthmus and of Pulsar's own replicator, by round trip, number of topics and size of the entries</title>
+${[...grid, ...shapes, axis].join('\n')}
 </svg>
 `;
 }
 
-function pointOf(drains: LoadResult['ways'][number]['drains']): Point {
-  const bytesPerSecond = middle(drains.map((drain) => drain.bytesPerSecond)) ?? 0;
-  const [first] = drains;
-  return { bytes: first === undefined ? 1 : first.bytes / first.entries, megabytesPerSecond: bytesPerSecond / 1e6 };
-}
-
-function sizeOf(bytes: number): string {
-  return `${(bytes / 1e3).toFixed(0)} KB`;
-}
-
-function text(x: number, y: number, content: string, anchor: string, colour = '#888'): string {
+function text(x: number, y: number, content: string, anchor: string, colour = GREY): string {
   return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}" fill="${colour}">${content}</text>`;
 }

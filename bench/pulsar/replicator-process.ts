@@ -10,6 +10,7 @@ import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/index.js', import.meta.url));
+const ROUTES = new URL('../../scripts/chaos/routes.mjs', import.meta.url).href;
 const START_MS = 60_000;
 const STOP_MS = 60_000;
 
@@ -20,7 +21,13 @@ export interface ReplicatorOptions {
   /** The replication directions, for example `a -> b`. Default: all directions. */
   readonly directions?: string;
   /** The folder for a CPU profile, which V8 writes when the process ends. */
-  readonly profileFolder?: string;
+  readonly profileFolder?: string | undefined;
+  /** Maps the ports of distant clusters to those of their relays. Default: all connections are direct. */
+  readonly routes?: Readonly<Record<number, number>>;
+  /** More settings of the configuration file. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** The main file of the program. Default: the one in `dist`. */
+  readonly program?: string | undefined;
 }
 
 export class ReplicatorProcess {
@@ -30,7 +37,8 @@ export class ReplicatorProcess {
   private readonly child: ChildProcess;
   private readonly folder = mkdtempSync(join(tmpdir(), 'isthmus-bench-'));
 
-  constructor({ clusters, namespace, directions, profileFolder }: ReplicatorOptions) {
+  constructor(options: ReplicatorOptions) {
+    const { clusters, namespace, directions, profileFolder, routes, settings, program = PROGRAM } = options;
     const described = clusters.map(({ name, serviceUrl, adminUrl }) => [
       name,
       { serviceUrls: [serviceUrl], adminUrls: [adminUrl] },
@@ -41,11 +49,14 @@ export class ReplicatorProcess {
       topics: [`${namespace}/*`],
       ...(directions === undefined ? {} : { defaults: { directions } }),
       http: { port: 0 },
+      ...settings,
     };
     const file = join(this.folder, 'config.json');
     writeFileSync(file, JSON.stringify(config));
     const profile = profileFolder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
-    this.child = spawn(process.execPath, [...profile, PROGRAM, 'run', '--config', file], {
+    const routing = routes === undefined ? [] : ['--import', ROUTES];
+    this.child = spawn(process.execPath, [...profile, ...routing, program, 'run', '--config', file], {
+      env: { ...process.env, CHAOS_ROUTES: JSON.stringify(routes ?? {}) },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [this.child.stdout, this.child.stderr]) {
@@ -65,6 +76,15 @@ export class ReplicatorProcess {
         throw new Error(`the replicator ${what}:\n${this.output}`);
       }
       await sleep(100);
+    }
+  }
+
+  /** Resolves when a condition holds for the status. `what` describes the condition for the error after a time limit. */
+  async until(what: string, holds: (status: StatusDocument) => boolean): Promise<void> {
+    for (const endMs = performance.now() + START_MS; ; await sleep(250)) {
+      const status = await this.status().catch(() => undefined);
+      if (status !== undefined && holds(status)) return;
+      if (this.hasEnded || performance.now() > endMs) throw new Error(`expected that ${what}:\n${this.output}`);
     }
   }
 

@@ -3,7 +3,7 @@ import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import { rest as call } from '../../scripts/pulsar/rest.js';
 
 /** Calls the admin REST API. Rejects if the broker refuses the call. */
-export async function rest(cluster: Cluster, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown) {
+export async function rest(cluster: Cluster, method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string, body?: unknown) {
   return ((await call(cluster, method, path, body)) ?? {}) as Answer;
 }
 

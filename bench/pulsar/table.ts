@@ -1,39 +1,60 @@
-/** Formats the benchmark results: per workload, the medians of isthmus and of Pulsar's geo-replicator, and their ratio. */
+/** Formats the results of the benchmark as tables of medians. */
+import type { LoadResult } from './contest.js';
+import type { Crossing } from './crossing.js';
+import type { DelayResult, Delays } from './delays.js';
 import type { Drain } from './drain.js';
-
-export interface LoadResult {
-  readonly load: string;
-  /** The names of the two benchmarked replicators. The table shows the first one's results divided by the second one's. */
-  readonly ways: readonly { readonly name: string; readonly drains: readonly Drain[] }[];
-}
 
 type Value = number | undefined;
 
-const PROCESSES = ['broker a', 'broker b', 'isthmus'] as const;
-const HEAD = [
-  ...['load', 'backlog', '', 'entries/s', 'MB/s'],
-  ...[...PROCESSES.map((name) => `CPU s ${name}`), 'CPU s all', 'seconds', 'machine busy %'],
-];
-const WITHOUT_RATIO = ['CPU s isthmus', 'seconds', 'machine busy %'].map((name) => HEAD.indexOf(name) - 3);
+const PROCESSES = ['source', 'destination', 'isthmus', 'link'] as const;
 
-export function tableOf(results: readonly LoadResult[]): string {
+const DELAYS: Readonly<Record<keyof Delays, string>> = {
+  firstStartMs: 'from the start to the first entry, new topic',
+  restartMs: 'from the start to the first entry, restart',
+  medianMs: 'added latency, median',
+  p99Ms: 'added latency, 99th percentile',
+  takeoverMs: 'longest delay at a takeover',
+  splitMs: 'longest delay after a split',
+};
+
+export function rateTable(results: readonly LoadResult[]): string {
+  const cpu = [...PROCESSES.map((name, i) => (i === 0 ? `CPU s ${name}` : name)), 'all'];
+  const head = ['load', 'replicator', 'ratio', 'entries/s', 'MB/s', ...cpu, 'seconds', 'machine busy %'];
   const lines = results.flatMap(({ load, ways }) => {
-    const values = ways.map(({ drains }) => medians(drains));
-    const [ours, theirs] = values;
-    const ratios = ours?.map((value, i) => (WITHOUT_RATIO.includes(i) ? '' : shown(ratio(value, theirs?.[i])))) ?? [];
-    const first = ways[0]?.drains[0];
-    const backlog = first === undefined ? '' : `${first.entries} x ${size(first.bytes / first.entries)}`;
-    return [
-      ...ways.map(({ name }, i) => [
-        i === 0 ? load : '',
-        i === 0 ? backlog : '',
-        name,
-        ...(values[i] ?? []).map(shown),
-      ]),
-      ['', '', 'ratio', ...ratios],
-    ];
+    const theirs = rateOf(ways.at(-1)?.drains ?? []);
+    return ways.map(({ name, drains }, i) => [
+      i === 0 ? load.name : '',
+      name,
+      i === ways.length - 1 ? '' : shown(quotient(rateOf(drains), theirs)),
+      ...medians(drains).map(shown),
+    ]);
   });
-  return aligned([HEAD, ...lines]);
+  return aligned([head, ...lines], 2);
+}
+
+export function crossingTable({ withNearCluster, without }: Crossing): string {
+  const lines = [
+    ['three clusters, a process beside each', 'bytes on the link for each byte that has to cross'],
+    ['with nearCluster', shown(middle(withNearCluster))],
+    ['without nearCluster', shown(middle(without))],
+  ];
+  return aligned(lines, 1);
+}
+
+export function delayTable(results: readonly DelayResult[]): string {
+  const lines = Object.entries(DELAYS).map(([key, name]) => [
+    name,
+    ...results.map(({ rounds }) => shown(middle(rounds.map((round) => round[key as keyof Delays])))),
+  ]);
+  return aligned(
+    [['milliseconds at a round trip of', ...results.map(({ roundTripMs }) => `${roundTripMs} ms`)], ...lines],
+    1,
+  );
+}
+
+/** Returns the median rate, in bytes per second. */
+export function rateOf(drains: readonly Drain[]): Value {
+  return middle(drains.map(({ bytesPerSecond }) => bytesPerSecond));
 }
 
 function medians(drains: readonly Drain[]): readonly Value[] {
@@ -41,8 +62,8 @@ function medians(drains: readonly Drain[]): readonly Value[] {
   return [
     median(({ entriesPerSecond }) => entriesPerSecond),
     median(({ bytesPerSecond }) => bytesPerSecond / 1e6),
-    ...PROCESSES.map((name) => median(({ cpu }) => cpu[name])),
-    median(({ cpu }) => PROCESSES.reduce<Value>((sum, name) => plus(sum, cpu[name]), 0)),
+    ...PROCESSES.map((name) => median(({ cpu }) => (name in cpu ? cpu[name] : 0))),
+    median(({ cpu }) => Object.values(cpu).reduce(plus, 0)),
     median(({ seconds }) => seconds),
     median(({ busy }) => busy * 100),
   ];
@@ -60,7 +81,7 @@ function plus(sum: Value, value: Value): Value {
   return sum === undefined || value === undefined ? undefined : sum + value;
 }
 
-function ratio(ours: Value, theirs: Value): Value {
+function quotient(ours: Value, theirs: Value): Value {
   return ours === undefined || theirs === undefined ? undefined : ours / theirs;
 }
 
@@ -70,14 +91,9 @@ function shown(value: Value): string {
   return value >= 100 ? value.toFixed(0) : value.toFixed(2);
 }
 
-function size(bytes: number): string {
-  return bytes < 10_000 ? `${bytes.toFixed(0)} B` : `${(bytes / 1e3).toFixed(0)} KB`;
-}
-
-function aligned(lines: readonly (readonly string[])[]): string {
+/** Aligns the first `texts` columns to the left, and the others to the right. */
+function aligned(lines: readonly (readonly string[])[], texts: number): string {
   const widths = lines[0]?.map((_, i) => Math.max(...lines.map((line) => line[i]?.length ?? 0))) ?? [];
-  const texts = lines.map((line) =>
-    line.map((cell, i) => (i < 3 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0))).join('  '),
-  );
-  return texts.map((text) => text.trimEnd()).join('\n');
+  const pad = (cell: string, i: number) => (i < texts ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0));
+  return lines.map((line) => line.map(pad).join('  ').trimEnd()).join('\n');
 }

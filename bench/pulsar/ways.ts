@@ -1,93 +1,124 @@
 /**
- * A common interface for the two compared replicators: isthmus, which copies scalable topics, and Pulsar's geo-replicator, which
- * copies classic topics. Each replicates a topic from cluster a to b, from its first entry, after `begin` was called.
+ * A common interface for the topics of the two compared replicators: isthmus copies scalable topics, and Pulsar's geo-replicator
+ * copies classic topics. Each replicates a group of topics from their first entries, after `begin` was called.
  */
-import type { PulsarAdmin } from 'isthmus/adapters/pulsar';
-import type { Broker } from '../../scripts/pulsar/brokers.js';
 import { expectOk } from '../../scripts/pulsar/rest.js';
 import { rest } from './rest.js';
+import type { Site } from './testbed.js';
 
-/** The size of a topic, including the marker entries that replicators write. */
+/** The size of topics, including the marker entries that replicators write. */
 export interface Stored {
   readonly entries: number;
   readonly bytes: number;
 }
 
-export interface Way {
+export interface Topics {
+  /** The full names, as a producer needs them. */
+  readonly names: readonly string[];
+  /** Creates the topics on the source cluster. They keep all entries. */
+  create(): Promise<void>;
+  /** Returns the size of the source topics before they are replicated. */
+  written(): Promise<Stored>;
+  /** Creates the topics on the destination cluster, which starts the replication. */
+  begin(): Promise<void>;
+  stored(): Promise<Stored>;
+  /** Returns the number of entries on the source cluster that the replicator has not acknowledged; NaN if that is unknown. */
+  backlog(): Promise<number>;
+}
+
+export interface TopicGroup {
+  readonly from: Site;
+  readonly to: Site;
+  /** The name of the group, unique in a run. */
   readonly name: string;
-  /** Creates a topic that keeps all entries on the source cluster, and returns its full name. */
-  create(topic: string): Promise<string>;
-  /** Returns the size of the source topic before it is replicated. */
-  written(topic: string): Promise<Stored>;
-  /** Creates the topic on the destination cluster, which starts the replication. */
-  begin(topic: string): Promise<void>;
-  stored(topic: string): Promise<Stored>;
-  /** Returns the number of entries on the source cluster that the replicator has not acknowledged. */
-  backlog(topic: string): Promise<number | undefined>;
+  readonly count: number;
 }
 
 /** A subscription without a consumer. It retains all entries, so its backlog is the entry count of the topic. */
 const COUNT = 'count';
 
-/** The namespace in which isthmus replicates all scalable topics that exist on both clusters. */
-export const SCALABLE_NAMESPACE = 'public/scalable';
-
-/** Lets isthmus replicate a scalable topic with a single segment, which is comparable with a classic topic. */
-export function isthmusWay(a: Broker, b: Broker, adminOf: (broker: Broker) => PulsarAdmin): Way {
-  const name = (topic: string) => `${SCALABLE_NAMESPACE}/${topic}`;
-  const create = async (broker: Broker, topic: string) => {
-    expectOk(await adminOf(broker).createScalable(name(topic), 1));
-    expectOk(await adminOf(broker).putSubscription(name(topic), COUNT));
-  };
-  const stored = (broker: Broker, topic: string) => held(broker, `scalable/${name(topic)}/segments/0/stats`);
+/** Scalable topics with a single segment each, which is comparable with a classic topic. `namespace` must exist. */
+export function scalableTopics(namespace: string, { from, to, name, count }: TopicGroup): Topics {
+  const topics = Array.from({ length: count }, (_, i) => `${namespace}/${name}-${i}`);
+  const create = async (site: Site) => void (await Promise.all(topics.map((topic) => createScalable(site, topic))));
   return {
-    name: 'isthmus',
-    create: async (topic) => {
-      await create(a, topic);
-      return `topic://${name(topic)}`;
-    },
-    written: (topic) => stored(a, topic),
-    begin: (topic) => create(b, topic),
-    stored: (topic) => stored(b, topic),
-    backlog: async (topic) => {
-      const backlogs = expectOk(await adminOf(a).subscriptions(name(topic))).get(`isthmus.${b.name}`)?.backlogs;
-      return backlogs?.get(0);
-    },
+    names: topics.map((topic) => `topic://${topic}`),
+    create: () => create(from),
+    written: () => scalableSize(from, topics),
+    begin: () => create(to),
+    stored: () => scalableSize(to, topics),
+    backlog: () =>
+      sumOf(topics, async (topic) => {
+        return expectOk(await from.admin.subscriptions(topic))
+          .get(`isthmus.${to.name}`)
+          ?.backlogs.get(0);
+      }),
   };
+}
+
+/** Classic topics. Each group has its own namespace, because Pulsar enables replication for whole namespaces. */
+export function classicTopics({ from, to, name, count }: TopicGroup): Topics {
+  const namespace = `public/${name}`;
+  const topics = Array.from({ length: count }, (_, i) => `${namespace}/${name}-${i}`);
+  const paths = topics.map((topic) => `persistent/${topic}/stats`);
+  const create = async (site: Site) => {
+    await rest(site.broker, 'PUT', `namespaces/${namespace}`);
+    await Promise.all(topics.map((topic) => createClassic(site, topic)));
+  };
+  return {
+    names: topics.map((topic) => `persistent://${topic}`),
+    create: () => create(from),
+    written: () => sizeOf(from, paths),
+    begin: async () => {
+      await create(to);
+      await rest(from.broker, 'POST', `namespaces/${namespace}/replication`, [from.name, to.name]);
+    },
+    stored: () => sizeOf(to, paths),
+    backlog: () =>
+      sumOf(paths, async (path) => (await rest(from.broker, 'GET', path)).replication?.[to.name]?.replicationBacklog),
+  };
+}
+
+/** Creates a scalable topic with one segment that keeps all entries. */
+export async function createScalable(site: Site, topic: string): Promise<void> {
+  expectOk(await site.admin.createScalable(topic, 1));
+  expectOk(await site.admin.putSubscription(topic, COUNT));
+  await deactivateCount(site, `segment://${topic}/0000-ffff-0`);
+}
+
+/** Returns the size of the first segments of scalable topics. */
+export function scalableSize(site: Site, topics: readonly string[]): Promise<Stored> {
+  return sizeOf(
+    site,
+    topics.map((topic) => `scalable/${topic}/segments/0/stats`),
+  );
+}
+
+async function createClassic(site: Site, topic: string): Promise<void> {
+  await rest(site.broker, 'PUT', `persistent/${topic}`);
+  await rest(site.broker, 'PUT', `persistent/${topic}/subscription/${COUNT}`);
+  await deactivateCount(site, `persistent://${topic}`);
 }
 
 /**
- * Lets Pulsar replicate a classic topic. Each topic has its own namespace, because Pulsar enables replication for whole
- * namespaces.
+ * Opens and closes a consumer. Until then, a new subscription on a segment counts as active, unlike one on a classic topic. The
+ * broker would cache entries for it, and only isthmus would pay for that.
  */
-export function geoWay(a: Broker, b: Broker): Way {
-  const name = (topic: string) => `public/${topic}/${topic}`;
-  const stored = (broker: Broker, topic: string) => held(broker, `persistent/${name(topic)}/stats`);
-  const create = async (broker: Broker, topic: string) => {
-    await rest(broker, 'PUT', `namespaces/public/${topic}`);
-    await rest(broker, 'PUT', `persistent/${name(topic)}`);
-    await rest(broker, 'PUT', `persistent/${name(topic)}/subscription/${COUNT}`);
-  };
+async function deactivateCount({ client }: Site, topic: string): Promise<void> {
+  const events = { onEntry: () => undefined, onClosed: () => undefined };
+  const result = await client.subscribe({ topic, subscription: COUNT, durable: true }, events);
+  if (result.type !== 'subscribed') throw new Error(`no consumer on ${topic}: ${JSON.stringify(result)}`);
+  await result.consumer.close();
+}
+
+async function sizeOf({ broker }: Site, paths: readonly string[]): Promise<Stored> {
+  const all = await Promise.all(paths.map((path) => rest(broker, 'GET', path)));
   return {
-    name: "Pulsar's own",
-    create: async (topic) => {
-      await create(a, topic);
-      return `persistent://${name(topic)}`;
-    },
-    written: (topic) => stored(a, topic),
-    begin: async (topic) => {
-      await create(b, topic);
-      await rest(a, 'POST', `namespaces/public/${topic}/replication`, [a.name, b.name]);
-    },
-    stored: (topic) => stored(b, topic),
-    backlog: async (topic) => {
-      const { replication } = await rest(a, 'GET', `persistent/${name(topic)}/stats`);
-      return replication?.[b.name]?.replicationBacklog;
-    },
+    entries: all.reduce((sum, { subscriptions }) => sum + (subscriptions?.[COUNT]?.msgBacklog ?? 0), 0),
+    bytes: all.reduce((sum, { storageSize = 0 }) => sum + storageSize, 0),
   };
 }
 
-async function held(broker: Broker, path: string): Promise<Stored> {
-  const { storageSize = 0, subscriptions } = await rest(broker, 'GET', path);
-  return { entries: subscriptions?.[COUNT]?.msgBacklog ?? 0, bytes: storageSize };
+async function sumOf(names: readonly string[], of: (name: string) => Promise<number | undefined>): Promise<number> {
+  return (await Promise.all(names.map(of))).reduce<number>((sum, value) => sum + (value ?? Number.NaN), 0);
 }

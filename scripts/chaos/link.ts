@@ -15,15 +15,39 @@ export type LinkFault = { readonly type: 'cut' } | { readonly type: 'swallow' | 
 /** A relay stops reading from a socket while it has this many of its bytes. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
-export class Link {
+export interface LinkOptions {
+  /**
+   * If true, the link has two more delays of TCP: a new connection needs one round trip before it carries bytes, and bytes count
+   * against the window until their acknowledgement has come back.
+   */
+  readonly isLikeTcp?: boolean;
+}
+
+/** What both ways of a connection know about their link. */
+interface Wire {
+  readonly oneWayMs: number;
+  readonly isLikeTcp: boolean;
+  carriedBytes: number;
+}
+
+export class Link implements Wire {
+  /** The bytes that all relays have delivered, in both ways. */
+  carriedBytes = 0;
+  readonly isLikeTcp: boolean;
   private readonly servers: Server[] = [];
   private readonly streams = new Set<Stream>();
   private fault: LinkFault | undefined;
 
-  constructor(private readonly oneWayMs: number) {}
+  /** `oneWayMs` may be changed later. That also affects open connections. */
+  constructor(
+    public oneWayMs: number,
+    { isLikeTcp = false }: LinkOptions = {},
+  ) {
+    this.isLikeTcp = isLikeTcp;
+  }
 
-  /** Opens a relay to a port on loopback, and returns the port of the relay. */
-  async relayTo(port: number): Promise<number> {
+  /** Opens a relay to a port on loopback, and returns the port of the relay. By default, the system chooses that port. */
+  async relayTo(port: number, ownPort = 0): Promise<number> {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
       near.on('error', () => undefined);
       if (this.fault?.type === 'cut') return void near.resetAndDestroy();
@@ -33,7 +57,7 @@ export class Link {
       this.carry('back', far, near);
     });
     this.servers.push(server);
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await once(server.listen(ownPort, '127.0.0.1'), 'listening');
     return (server.address() as AddressInfo).port;
   }
 
@@ -55,7 +79,7 @@ export class Link {
   private carry(way: Way, from: Socket, to: Socket): void {
     const faultType = () =>
       this.fault?.type !== 'cut' && this.fault?.ways.includes(way) ? this.fault.type : undefined;
-    const stream = new Stream(from, to, this.oneWayMs, faultType);
+    const stream = new Stream(from, to, this, faultType);
     this.streams.add(stream);
     to.once('close', () => {
       if (!stream.hasGap) this.streams.delete(stream);
@@ -67,15 +91,19 @@ export class Link {
 class Stream {
   hasGap = false;
   private readonly queue: { readonly dueMs: number; readonly item: Buffer | 'end' | 'reset' }[] = [];
-  private queuedBytes = 0;
+  /** The bytes that count against the window. */
+  private windowBytes = 0;
   private timer: NodeJS.Timeout | undefined;
+  /** When the handshake of the connection has ended. */
+  private readonly openAtMs: number;
 
   constructor(
     private readonly from: Socket,
     private readonly to: Socket,
-    private readonly delayMs: number,
+    private readonly wire: Wire,
     private readonly faultType: () => 'swallow' | 'hold' | undefined,
   ) {
+    this.openAtMs = wire.isLikeTcp ? performance.now() + 2 * wire.oneWayMs : 0;
     from.on('data', (bytes: Buffer) => this.add(bytes));
     from.on('end', () => this.add('end'));
     from.on('close', (hadError) => hadError && this.add('reset'));
@@ -94,9 +122,9 @@ class Stream {
   }
 
   private add(item: Buffer | 'end' | 'reset'): void {
-    this.queue.push({ dueMs: performance.now() + this.delayMs, item });
-    if (typeof item !== 'string') this.queuedBytes += item.length;
-    if (this.queuedBytes > WINDOW_BYTES) this.from.pause();
+    this.queue.push({ dueMs: Math.max(performance.now(), this.openAtMs) + this.wire.oneWayMs, item });
+    if (typeof item !== 'string') this.windowBytes += item.length;
+    if (this.windowBytes > WINDOW_BYTES) this.from.pause();
     if (this.timer === undefined) this.deliver();
   }
 
@@ -112,12 +140,25 @@ class Stream {
       }
       this.queue.shift();
       const { item } = next;
-      if (typeof item !== 'string') this.queuedBytes -= item.length;
-      if (this.queuedBytes <= WINDOW_BYTES) this.from.resume();
+      if (typeof item !== 'string') this.acknowledge(item.length);
       if (this.faultType() === 'swallow') this.hasGap = true;
       else if (item === 'end') this.to.end();
       else if (item === 'reset') this.to.destroySoon();
-      else this.to.write(item);
+      else this.write(item);
     }
+  }
+
+  private write(bytes: Buffer): void {
+    this.wire.carriedBytes += bytes.length;
+    this.to.write(bytes);
+  }
+
+  private acknowledge(bytes: number): void {
+    const release = () => {
+      this.windowBytes -= bytes;
+      if (this.windowBytes <= WINDOW_BYTES) this.from.resume();
+    };
+    if (this.wire.isLikeTcp) setTimeout(release, this.wire.oneWayMs);
+    else release();
   }
 }

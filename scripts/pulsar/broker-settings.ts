@@ -19,6 +19,8 @@ export interface BrokerOptions {
    * in half the time, but is slower.
    */
   readonly optimised?: boolean;
+  /** More listeners, by name: the port on this machine that a standalone broker tells the clients of each. */
+  readonly listeners?: Readonly<Record<string, number>>;
   /** Other settings of the broker, by their names in its configuration file. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
 }
@@ -66,8 +68,14 @@ export function formatSettings(
     webSocketServiceEnabled: false,
     // Do not let the broker delete idle topics, because most tests need theirs.
     brokerDeleteInactiveTopicsEnabled: shortChecks,
+    ...(options.listeners === undefined ? {} : listenerSettings({ internal: ports.service, ...options.listeners })),
     ...brokerSettings(cluster, ports, options, secrets),
   });
+}
+
+function listenerSettings(ports: Readonly<Record<string, number>>): Settings {
+  const listeners = Object.entries(ports).map(([name, port]) => `${name}:pulsar://127.0.0.1:${port}`);
+  return { internalListenerName: 'internal', advertisedListeners: listeners.join() };
 }
 
 /** The settings that every broker on this machine needs, and those that the options ask for. */
