@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Link } from '../../scripts/chaos/link.js';
+import { Link, type LinkOptions } from '../../scripts/chaos/link.js';
 
 const until = (check: () => void) => vi.waitFor(check, { timeout: 20_000 });
 
@@ -21,10 +21,10 @@ function watch(socket: Socket) {
   return end;
 }
 
-async function connected() {
+async function connected(options: LinkOptions = {}) {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const link = new Link(1);
+  const link = new Link(1, options);
   onTestFinished(() => {
     link.close();
     server.close();
@@ -49,6 +49,14 @@ it('a link delivers more bytes than its window in order, and then the close', as
   near.socket.end(text);
   await until(() => expect(far.isClosed).toBe(true));
   expect(far.received === text).toBe(true);
+});
+
+it('a link like TCP delivers more bytes than its window in order, and counts them', async () => {
+  const { link, near, far } = await connected({ isLikeTcp: true });
+  const text = randomBytes(3_000_000).toString('hex');
+  near.socket.end(text);
+  await until(() => expect(far.isClosed).toBe(true));
+  expect([far.received === text, link.carriedBytes]).toEqual([true, text.length]);
 });
 
 it('a link that holds one way delivers its bytes when it is healed, also after their sender has gone', async () => {
