@@ -1,9 +1,11 @@
 /** Compares the rates of isthmus and of Pulsar's geo-replicator. Writes equal backlogs, and has them copied one at a time. */
+
+import { MESSAGE_BYTES, writeBacklog } from './backlog.js';
 import { peakMemory } from './cpu.js';
 import { type Drain, drain } from './drain.js';
 import type { Load, Place } from './loads.js';
 import type { ReplicatorProcess } from './replicator-process.js';
-import { MESSAGE_BYTES, type Site, type Testbed } from './testbed.js';
+import type { Site, Testbed } from './testbed.js';
 import { classicTopics, type Stored, scalableTopics, type TopicGroup, type Topics } from './ways.js';
 
 export const PULSAR = "Pulsar's own";
@@ -127,7 +129,7 @@ export class Contest {
     const entries = Math.ceil(bytes / (load.topics * load.batch * MESSAGE_BYTES));
     const topics = way.topicsOf({ from: bed.source, to, name: `load${this.groups++}`, count: load.topics });
     await topics.create();
-    for (const topic of topics.names) await bed.write(bed.source, topic, entries, load.batch);
+    for (const topic of topics.names) await writeBacklog(bed.source.client, topic, entries, load.batch);
     const written = await topics.written();
     if (written.entries !== entries * load.topics) {
       throw new Error(`${topics.names.join(', ')}: ${written.entries} entries, expected ${entries * load.topics}`);

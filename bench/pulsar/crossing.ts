@@ -4,8 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StatusDocument } from '../../src/cli/status/index.js';
+import { writeBacklog } from './backlog.js';
+import type { ReplicatorProcess } from './replicator-process.js';
 import type { Site, Testbed } from './testbed.js';
-import { createScalable, type Stored, scalableSize } from './ways.js';
+import { createScalable, firstSegment, type Stored, scalableSize } from './ways.js';
 
 /** The bytes on the link for each byte that has to cross, in each round. */
 export interface Crossing {
@@ -19,6 +21,8 @@ const ENTRIES = 500;
 const BATCH = 25;
 /** A round ends when the link has carried less than one entry in this time, in milliseconds. */
 const QUIET_MS = 500;
+/** The time that the processes get to hand over segments, in milliseconds. */
+const HAND_OVER_MS = 5_000;
 const LIMIT_MS = 90_000;
 
 export async function measureCrossing(bed: Testbed, rounds: number): Promise<Crossing> {
@@ -32,14 +36,18 @@ async function measure(bed: Testbed, rounds: number, knowsPlace: boolean): Promi
   const topic = `${namespace}/topic`;
   await bed.createNamespace(namespace, sites);
   await Promise.all(sites.map((site) => createScalable(site, topic)));
-  const processes = sites.map((site) => {
-    const settings = { name: `beside-${site.name}`, ...(knowsPlace && { nearCluster: site.name }) };
-    return bed.startProcess({ sites, distant: sites.filter((other) => other !== site), namespace, settings });
-  });
   const directions = sites.length * (sites.length - 1);
-  for (const one of processes) await one.until('all directions run', (status) => running(status) === directions);
+  const processes: ReplicatorProcess[] = [];
+  // The first process takes all directions. If all started together, the nearest would usually win the race for each.
+  for (const site of sites) {
+    const settings = { name: `beside-${site.name}`, ...(knowsPlace && { nearCluster: site.name }) };
+    const started = bed.startProcess({ sites, distant: sites.filter((other) => other !== site), namespace, settings });
+    processes.push(started);
+    await started.until('all directions run', (status) => running(status) === directions);
+  }
+  await sleep(HAND_OVER_MS);
   const ratios: number[] = [];
-  // The first round does not count, because the processes may still hand over segments.
+  // The first round does not count, because the processes open their producers in it.
   for (let round = 0; round <= rounds; round++) ratios.push(await oneRound(bed, sites, topic));
   await Promise.all(processes.map((one) => one.stop()));
   return ratios.slice(1);
@@ -56,7 +64,7 @@ async function oneRound(bed: Testbed, sites: readonly Site[], topic: string): Pr
     return all.reduce((sum, one) => ({ entries: sum.entries + one.entries, bytes: sum.bytes + one.bytes }));
   };
   const [before, carriedBefore] = [await size(), await bed.network.carriedBytes()];
-  for (const site of sites) await bed.write(site, `topic://${topic}`, ENTRIES, BATCH);
+  for (const site of sites) await writeBacklog(site.client, firstSegment(topic), ENTRIES, BATCH);
   const expected = sites.length * sites.length * ENTRIES;
   const endMs = performance.now() + LIMIT_MS;
   for (let last = carriedBefore; ; ) {

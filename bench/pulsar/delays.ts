@@ -89,6 +89,8 @@ async function oneRound(bed: Testbed, namespace: string, topic: string, roundTri
 
   const successor = start(bed, namespace, 'two');
   await successor.until('the second process knows the topic', ({ topics }) => topics.length > 0);
+  // The status also has the topics of the other process, so give this one time to ask for the segment.
+  await sleep((WATCHED_ROUND_TRIPS * roundTripMs) / 2);
   const takeoverMs = await longestAfter(() => second.stop());
   const splitMs = await longestAfter(() => traffic.split());
   await traffic.stop();

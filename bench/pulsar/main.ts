@@ -20,7 +20,7 @@ const say = (text: string) => console.log(text);
 async function run(options: Options): Promise<void> {
   const { loads, hasCrossing, delayRoundTripsMs, rounds, plot } = options;
   const begin = (part: string) => say(`${part} (${process.uptime().toFixed(0)} s after the start)`);
-  say('starting three Pulsar 5.0.1 clusters and the Java client (the first time their jars are fetched) ...');
+  say('starting three Pulsar 5.0.1 clusters (the first time their jars are fetched) ...');
   const bed = await Testbed.start(closers);
   const tables: string[] = [];
   try {

@@ -1,13 +1,10 @@
 /** The clusters of the benchmark, the link between them, and the processes that it starts on them. */
 import { createPulsarClient, PulsarAdmin, type PulsarClient } from 'isthmus/adapters/pulsar';
 import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { JavaClients } from '../../scripts/pulsar/java-client.js';
 import { freePorts } from '../../scripts/pulsar/ports.js';
 import { Network } from './network.js';
 import { type ReplicatorOptions, ReplicatorProcess } from './replicator-process.js';
 import { rest } from './rest.js';
-
-export const MESSAGE_BYTES = 1_024;
 
 /** The listener through which the replicator of the brokers reaches the far cluster. It names the port of the relay. */
 const LISTENER = 'link';
@@ -39,7 +36,6 @@ export class Testbed {
     /** The destination that the source reaches directly. */
     readonly near: Site,
     readonly network: Network,
-    private readonly java: JavaClients,
     private readonly closers: Closers,
   ) {}
 
@@ -58,15 +54,7 @@ export class Testbed {
     const sites = [await siteOf(a, network), await siteOf(b, network, listener), await siteOf(c, network)] as const;
     closers.push(...sites.map((site) => () => site.client.close()));
     await registerDestinations(...sites);
-    const java = await JavaClients.start();
-    closers.push(() => java.stop());
-    for (const broker of brokers.all) await java.open(broker);
-    return new Testbed(...sites, network, java, closers);
-  }
-
-  /** Writes entries of `batch` messages each with Pulsar's own client. `topic` begins with `topic://` or `persistent://`. */
-  async write(site: Site, topic: string, entries: number, batch: number): Promise<void> {
-    await this.java.call('backlog', { client: site.name, topic, count: entries * batch, bytes: MESSAGE_BYTES, batch });
+    return new Testbed(...sites, network, closers);
   }
 
   /** Creates a namespace for scalable topics. */

@@ -1,9 +1,16 @@
 /** Sends single messages to a scalable topic at a steady rate, and notes when each arrives on another cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readEntry, writeEntry } from 'isthmus';
-import { type Producer, PulsarLayouts, segmentTopic } from 'isthmus/adapters/pulsar';
+import {
+  type OpenProducerResult,
+  type Producer,
+  PulsarLayouts,
+  SERVER_ERROR,
+  segmentTopic,
+} from 'isthmus/adapters/pulsar';
 import { expectOk } from '../../scripts/pulsar/rest.js';
-import { MESSAGE_BYTES, type Site } from './testbed.js';
+import { MESSAGE_BYTES } from './backlog.js';
+import type { Site } from './testbed.js';
 
 const INTERVAL_MS = 10;
 const LIMIT_MS = 90_000;
@@ -17,6 +24,7 @@ export class Traffic {
   /** By the number of a message: when the source confirmed it, and when a consumer on the destination received it. */
   private readonly storedAtMs = new Map<number, number>();
   private readonly arrivedAtMs = new Map<number, number>();
+  private readonly refused = new Set<number>();
   private producer: Producer | undefined;
   private readonly timer = setInterval(() => this.send(), INTERVAL_MS).unref();
   private readonly closing = new AbortController();
@@ -48,6 +56,11 @@ export class Traffic {
   async delaysOf(first: number, end: number): Promise<readonly number[]> {
     const delays: number[] = [];
     for (let message = first; message < end; message++) {
+      await this.until(
+        `the source answers message ${message}`,
+        () => this.storedAtMs.has(message) || this.refused.has(message),
+      );
+      if (this.refused.has(message)) continue;
       delays.push((await this.arrivalOf(message)) - (this.storedAtMs.get(message) ?? Number.NaN));
     }
     return delays;
@@ -63,19 +76,28 @@ export class Traffic {
   async openProducer(): Promise<void> {
     const [segment] = expectOk(await this.from.admin.scalableLayout(this.topic)).active;
     if (segment === undefined) throw new Error(`${this.topic} has no active segment`);
-    const fail = (cause: object) => {
-      this.failure = new Error(`the producer on ${this.topic} has failed`, { cause });
-    };
-    const opened = await this.from.client.openProducer(
+    const opened: OpenProducerResult = await this.from.client.openProducer(
       { topic: segmentTopic(this.topic, segment) },
       {
         onReceipt: ({ sequenceId }) => void this.storedAtMs.set(Number(sequenceId), performance.now()),
-        onSendError: fail,
-        onClosed: fail,
+        onSendError: () => void this.replaceProducer(opened),
+        onClosed: () => void this.replaceProducer(opened),
       },
     );
-    if (opened.type !== 'opened') throw new Error(`no producer on ${this.topic}: ${JSON.stringify(opened)}`);
-    this.producer = opened.producer;
+    if (opened.type === 'opened') this.producer = opened.producer;
+    else if (opened.type === 'refused' && opened.code === SERVER_ERROR.topicTerminated) await this.openProducer();
+    else throw new Error(`no producer on ${this.topic}: ${JSON.stringify(opened)}`);
+  }
+
+  /** The segment was sealed, because the layouts converge. The messages without a receipt are left out of the measurement. */
+  private async replaceProducer(failed: OpenProducerResult): Promise<void> {
+    if (failed.type !== 'opened' || failed.producer !== this.producer) return;
+    this.producer = undefined;
+    await failed.producer.close();
+    for (let message = 0; message < this.sent; message++) if (!this.storedAtMs.has(message)) this.refused.add(message);
+    await this.openProducer().catch((error: unknown) => {
+      this.failure = error;
+    });
   }
 
   /** Splits the only segment of the source. Sending pauses until the broker has done that. */
@@ -95,7 +117,7 @@ export class Traffic {
   private async closeProducer(): Promise<void> {
     const { producer } = this;
     this.producer = undefined;
-    await this.until('the source stores all messages', () => this.storedAtMs.size === this.sent);
+    await this.until('the source stores all messages', () => this.storedAtMs.size + this.refused.size === this.sent);
     await producer?.close();
   }
 

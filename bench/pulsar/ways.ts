@@ -13,7 +13,7 @@ export interface Stored {
 }
 
 export interface Topics {
-  /** The full names, as a producer needs them. */
+  /** The names of the Pulsar topics that store the entries. */
   readonly names: readonly string[];
   /** Creates the topics on the source cluster. They keep all entries. */
   create(): Promise<void>;
@@ -42,7 +42,7 @@ export function scalableTopics(namespace: string, { from, to, name, count }: Top
   const topics = Array.from({ length: count }, (_, i) => `${namespace}/${name}-${i}`);
   const create = async (site: Site) => void (await Promise.all(topics.map((topic) => createScalable(site, topic))));
   return {
-    names: topics.map((topic) => `topic://${topic}`),
+    names: topics.map(firstSegment),
     create: () => create(from),
     written: () => scalableSize(from, topics),
     begin: () => create(to),
@@ -83,7 +83,11 @@ export function classicTopics({ from, to, name, count }: TopicGroup): Topics {
 export async function createScalable(site: Site, topic: string): Promise<void> {
   expectOk(await site.admin.createScalable(topic, 1));
   expectOk(await site.admin.putSubscription(topic, COUNT));
-  await deactivateCount(site, `segment://${topic}/0000-ffff-0`);
+  await deactivateCount(site, firstSegment(topic));
+}
+
+export function firstSegment(topic: string): string {
+  return `segment://${topic}/0000-ffff-0`;
 }
 
 /** Returns the size of the first segments of scalable topics. */
