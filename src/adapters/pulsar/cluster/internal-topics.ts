@@ -3,23 +3,43 @@ import { sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { Finding, Notify } from '../../../ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
 import { prepareState } from '../state/index.js';
+import { checkAnswers } from './checks.js';
 import type { PulsarConnection } from './connection.js';
 import { checkUrlsByState } from './identity.js';
 
 const LOCK_TRIES = 5;
 const LOCK_RETRY_MS = 1_000;
 
-export async function createInternalTopics(
+/** Checks a cluster and creates what it lacks. Changes nothing on a cluster that fails the first check. */
+export async function prepareCluster(
   connection: PulsarConnection,
   signal: AbortSignal,
   notify: Notify,
 ): Promise<readonly Finding[]> {
-  const { admin, stateTopic } = connection;
+  // Usually an earlier start has prepared everything. A dry run shows that while the check runs, which saves round trips.
+  const isPrepared = hasState(connection);
+  const findings = await checkAnswers(connection);
+  if (signal.aborted || findings.length > 0) return findings;
+  if (await isPrepared) connection.brokerName().catch(() => undefined);
+  else await createState(connection, notify);
+  const [lock, urls] = await Promise.all([createLock(connection, signal), checkUrlsByState(connection)]);
+  const faults = lock.length > 0 ? lock : urls;
+  // Wait for the name now, so that directions can start later while this cluster is down.
+  if (faults.length === 0) await connection.brokerName();
+  return faults;
+}
+
+function hasState({ admin, stateTopic }: PulsarConnection): Promise<boolean> {
+  return prepareState(admin, { topic: stateTopic, checkOnly: true }).then(
+    ({ steps, problems }) => steps.length + problems.length === 0,
+    () => false,
+  );
+}
+
+async function createState({ admin, stateTopic }: PulsarConnection, notify: Notify): Promise<void> {
   const { steps, problems } = await prepareState(admin, { topic: stateTopic });
   for (const step of steps) notify(`prepared the state namespace: ${step}`);
   for (const problem of problems) notify(problem);
-  const [lock, urls] = await Promise.all([createLock(connection, signal), checkUrlsByState(connection)]);
-  return lock.length > 0 ? lock : urls;
 }
 
 async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {

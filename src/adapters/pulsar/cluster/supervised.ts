@@ -8,10 +8,10 @@ import { leaderships } from '../leader.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/cluster.js';
-import { checkAccess, checkAnswers, checkTopicOn } from './checks.js';
+import { checkAccess, checkTopicOn } from './checks.js';
 import { stateConditions } from './conditions.js';
 import { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
-import { createInternalTopics } from './internal-topics.js';
+import { prepareCluster } from './internal-topics.js';
 import { readPolicies } from './policies.js';
 import { retain } from './retain.js';
 import { PulsarTopic } from './topic.js';
@@ -42,14 +42,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,
-    async prepare(signal, notify) {
-      const findings = await checkAnswers(connection);
-      if (signal.aborted || findings.length > 0) return findings;
-      const faults = await createInternalTopics(connection, signal, notify);
-      // Ask for the name now, so that directions can start later while this cluster is down.
-      if (faults.length === 0) await connection.brokerName();
-      return faults;
-    },
+    prepare: (signal, notify) => prepareCluster(connection, signal, notify),
     readPolicies: (selection) => readPolicies(selection, connection),
     conditions: (selection) => stateConditions(name, state, selection),
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
