@@ -28,8 +28,8 @@ export const LOADS: readonly Load[] = [
   load(0, 1, 25, 2),
   load(0, 1, 97, 2.4),
   load(80, 1, 1, 0.45, 'destination'),
-  load(80, 1, 25, 1),
+  load(80, 1, 25, 1.5),
   load(80, 8, 25, 2),
   load(160, 1, 1, 0.25),
-  load(160, 8, 25, 2),
+  load(160, 8, 25, 2.4),
 ];
