@@ -9,9 +9,10 @@ import { isLegacy, type Layout, type Segment } from '../core/layout/index.js';
 import {
   areParentsDrained,
   countLoss,
-  firstNewSegmentId,
+  FirstNewSegment,
   hasOmissions,
   isAlarming,
+  isDeleted,
   isReplaced,
   newCounters,
   recordOf,
@@ -80,8 +81,7 @@ class TopicReplicator implements Replicator {
   private readonly host: OwnershipHost;
   private readonly ownership: Ownership;
   private readonly backlogs: BacklogPolls;
-  /** See `CursorRecord.firstNewSegmentId`. It is kept here too, because the records of pruned segments are removed. */
-  private firstNewSegmentId: number | undefined;
+  private readonly firstNew = new FirstNewSegment();
   private isStarted = false;
   /** The ids of the paused segments. Contains undefined while the whole topic is paused. */
   private readonly paused = new Set<number | undefined>();
@@ -321,7 +321,7 @@ class TopicReplicator implements Replicator {
         if (this.stopIfRecreated(source.cluster, this.sourceLayout, layout)) return;
         this.failures.delete('the source layout');
         this.sourceLayout = layout;
-        this.firstNewSegmentId = firstNewSegmentId(this.records, layout, this.firstNewSegmentId);
+        this.firstNew.of(this.records, layout);
         this.pacing.wake();
         for (const segment of layout.segments.values()) {
           if (!this.segments.has(segment.segmentId)) this.ownership.takeUp(segment);
@@ -341,7 +341,7 @@ class TopicReplicator implements Replicator {
   ): CursorRecord {
     if (this.sourceLayout === undefined) return record;
     const { source, remote } = this.ports;
-    const firstNew = firstNewSegmentId(records, this.sourceLayout, this.firstNewSegmentId);
+    const firstNew = this.firstNew.of(records, this.sourceLayout);
     if (remote.supports.dedup !== 'readBack') {
       const canLoseUnseen = source.claim !== undefined || source.discardRules !== undefined;
       return canLoseUnseen ? { ...record, firstNewSegmentId: firstNew } : record;
@@ -409,8 +409,8 @@ class TopicReplicator implements Replicator {
   /** Removes the stored cursors of segments that the source has deleted. */
   private async forgetPruned(layout: Layout): Promise<void> {
     this.ownership.giveUp?.((id) => this.ownership.unclaimed.has(id) && !layout.segments.has(id));
-    const gone = [...this.records.keys()].filter(
-      (id) => !layout.segments.has(id) && this.records.get(id)?.drained === true,
+    const gone = [...this.records].flatMap(([id, record]) =>
+      record.drained && isDeleted(id, record, layout) ? id : [],
     );
     if (gone.length === 0) return;
     const claims = gone.map(claimIdOf).filter((id) => this.records.delete(id));

@@ -2,9 +2,8 @@
  * Each process that replicates a segment has a session number. The store of cursors refuses writes with a lower number than the
  * stored one. So a process that was replaced by a later one cannot change the cursors any more.
  */
+import { MAX_SESSION_STEP, sessionRecord, TOPIC_ID } from '../core/replication/index.js';
 import type { CursorRecord, CursorStore, CursorWrite, Random } from '../ports/index.js';
-
-const MAX_SKIPPED = 2 ** 20;
 
 /**
  * Returns a session number that is higher than all stored ones by a random amount. So two processes that start together get
@@ -13,15 +12,12 @@ const MAX_SKIPPED = 2 ** 20;
 export function nextSession(records: Iterable<CursorRecord>, random: Random): number {
   let latest = 0;
   for (const { session } of records) latest = Math.max(latest, session);
-  return latest + 1 + Math.floor(random.next() * MAX_SKIPPED);
+  return latest + 1 + Math.floor(random.next() * MAX_SESSION_STEP);
 }
-
-/** A reserved segment id, under which the cursor store keeps the session number of the process that owns the whole topic. */
-const TOPIC = Number.MAX_SAFE_INTEGER;
 
 /** Returns the key of an extra record in the cursor store, which holds the session number of the segment's latest owner. */
 export function claimIdOf(segmentId: number): number {
-  return TOPIC - 1 - segmentId;
+  return TOPIC_ID - 1 - segmentId;
 }
 
 /** Returns the session of a process that has taken over a segment from the process with `session`; undefined if there is none. */
@@ -31,8 +27,13 @@ export async function laterSessionOf(
   session: number,
 ): Promise<number | undefined> {
   const records = await store.load();
-  const latest = Math.max(...[segmentId, claimIdOf(segmentId), TOPIC].map((id) => records.get(id)?.session ?? 0));
+  const latest = Math.max(records.get(segmentId)?.session ?? 0, claimedSessionOf(records, segmentId));
   return latest > session ? latest : undefined;
+}
+
+/** Returns the session of the latest claim of a segment, or of a later reset or takeover of the whole topic. */
+export function claimedSessionOf(records: ReadonlyMap<number, CursorRecord>, segmentId: number): number {
+  return Math.max(records.get(claimIdOf(segmentId))?.session ?? 0, records.get(TOPIC_ID)?.session ?? 0);
 }
 
 export interface Claim {
@@ -80,23 +81,19 @@ export class OwnedCursors implements CursorStore {
   async own(random: Random): Promise<number> {
     const session = nextSession((await this.store.load()).values(), random);
     // If a newer process has already taken over the topic, the cursor store rejects this and all later writes of this process.
-    await this.store.write(new Map([[TOPIC, sessionRecord(session)]]));
+    await this.store.write(new Map([[TOPIC_ID, sessionRecord(session)]]));
     return session;
   }
 
   async load(): Promise<ReadonlyMap<number, CursorRecord>> {
     const records = new Map(await this.store.load());
-    records.delete(TOPIC);
+    records.delete(TOPIC_ID);
     return records;
   }
 
   write(changes: ReadonlyMap<number, CursorRecord | undefined>): Promise<CursorWrite> {
     const sessions = [...changes.values()].flatMap((record) => record?.session ?? []);
     if (sessions.length === 0) return this.store.write(changes);
-    return this.store.write(new Map([...changes, [TOPIC, sessionRecord(Math.max(...sessions))]]));
+    return this.store.write(new Map([...changes, [TOPIC_ID, sessionRecord(Math.max(...sessions))]]));
   }
-}
-
-function sessionRecord(session: number): CursorRecord {
-  return { session, drained: false, skipped: [], checkpoints: new Map() };
 }

@@ -16,7 +16,8 @@ export function cursorPort(link: Direction, process: ReplicatorProcess): CursorS
     write: (written) => {
       if (!process.begins('writeCursors')) return never();
       for (const [segmentId, record] of written) {
-        if (record !== undefined) link.checks.writing(process, segmentId, record);
+        if (record === undefined) link.checks.removing(process, segmentId);
+        else link.checks.writing(process, segmentId, record);
       }
       return process.call('writeCursors', () => {
         if (link.fails('writeFailsBefore')) throw new Outage('the store of cursors did not answer');

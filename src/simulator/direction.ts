@@ -23,7 +23,9 @@ export type OnceFault =
   | 'writeFailsBefore'
   | 'writeFailsAfter'
   | 'acknowledgementLost'
-  | 'loadFails';
+  | 'loadFails'
+  /** An update of the source's layout reaches the process when later changes have long happened. */
+  | 'layoutLate';
 
 export interface ReplicatorProcess extends Process {
   readonly name: string;
@@ -46,6 +48,7 @@ export type LossReport = Omit<SourceLoss, 'atMs'> & { readonly segmentId: number
 export interface DirectionChecks {
   sending(process: ReplicatorProcess, connection: Connection, send: Send): void;
   writing(process: ReplicatorProcess, segmentId: number, record: CursorRecord): void;
+  removing(process: ReplicatorProcess, segmentId: number): void;
   acknowledging(segmentId: number, position: SourcePosition): void;
   stopped(process: ReplicatorProcess, notice: NoticeOf<'stoppedBy'>): void;
   givenUp(process: ReplicatorProcess, notice: NoticeOf<'chunksGivenUp'>): void;

@@ -161,6 +161,14 @@ export class LinkChecks implements DirectionChecks {
     if (link.supports.dedup === 'readBack') this.checkCheckpoints(process, segmentId, settled, checkpoints);
   }
 
+  removing(process: ReplicatorProcess, segmentId: number): void {
+    const { link } = this;
+    const segment = link.source.layout.segments.get(segmentId);
+    const record = link.source.toward(link.remote.cluster).records.get(segmentId);
+    if (process.isOutdated || segment === undefined || record === undefined || !isRecordOf(segment, record)) return;
+    link.broken(`cursor: ${process.name} removes the cursor of segment ${segmentId}, which the source still has`);
+  }
+
   /** Checks that a checkpoint is before all copies that may have to be read back. */
   private checkCheckpoints(
     process: ReplicatorProcess,

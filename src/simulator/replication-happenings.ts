@@ -102,6 +102,7 @@ const ONCE_FAULTS: readonly OnceFault[] = [
   'writeFailsAfter',
   'acknowledgementLost',
   'loadFails',
+  'layoutLate',
 ];
 
 const REFUSALS = ['unavailable', 'throttled', 'unauthorized', 'unsupported'] as const;

@@ -1,5 +1,6 @@
 /** Simulates the source topic for a process that replicates it. */
 import type { SourcePosition } from '../core/entry/index.js';
+import type { Layout } from '../core/layout/index.js';
 import { firstEntries } from '../core/replication/index.js';
 import type { EntryRead, EntrySource, SegmentClaim } from '../ports/index.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
@@ -9,6 +10,21 @@ import type { SegmentLog } from './log.js';
 import { never, Outage } from './process.js';
 
 const DISCARDING = { cause: 'the source discards backlogs', beforeMs: Number.POSITIVE_INFINITY };
+
+const LATE_LAYOUT_MS = 1_000;
+
+/** Delays an update if the fault `layoutLate` is pending. Meanwhile, the process reads the cursors of segments that it does not know. */
+async function* sometimesLate(
+  link: Direction,
+  process: ReplicatorProcess,
+  layouts: AsyncIterable<Layout>,
+  signal: AbortSignal,
+): AsyncGenerator<Layout> {
+  for await (const layout of layouts) {
+    if (!process.isOutdated && link.fails('layoutLate')) await process.clock.sleep(LATE_LAYOUT_MS, signal);
+    yield layout;
+  }
+}
 
 export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySource {
   const { source, remote } = link;
@@ -21,7 +37,13 @@ export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySo
   };
   return {
     cluster: source.cluster,
-    layouts: (signal) => followLayout(process, source, () => known.seen().layout, signal),
+    layouts: (signal) =>
+      sometimesLate(
+        link,
+        process,
+        followLayout(process, source, () => known.seen().layout, signal),
+        signal,
+      ),
     ...(link.isShared ? { claim: (segmentId, signal) => claim(link, process, segmentId, signal) } : {}),
     lastPosition: (segmentId) => process.call('lastPosition', () => logOf(segmentId).lastPosition),
     acknowledged: (segmentId) => process.call('acknowledged', () => shownPosition(acknowledged.get(segmentId))),

@@ -3,6 +3,7 @@ import { createLayout, createReplicator, defaultCodecs, type Layout, type Replic
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { afterEach, expect, it } from 'vitest';
+import { resetChanges } from '../../src/core/replication/index.js';
 import type { EntrySource, SegmentClaim } from '../../src/ports/index.js';
 import { claimIdOf, storeClaim } from '../../src/runtime/session.js';
 import { HandClock } from '../support/hand-clock.js';
@@ -221,6 +222,49 @@ it('a segment that was removed from the source disappears from the status of eve
   a.change((layout) => pruneSegment(layout, 0));
   await until(() => [first, second].every((one) => one.status().segments.every(({ segmentId }) => segmentId !== 0)));
   expect(stored(b)).toEqual([1]);
+});
+
+it('a process that gets an outdated layout keeps the cursors of segments that it does not know yet', async () => {
+  const world = pair();
+  const [a, b, claims] = world;
+  const cursors = a.cursors('b');
+  const outdated = a.layout;
+  processOf('first', world);
+  await until(() => claims.holder(0) === 'first');
+  a.change(split(0));
+  produce(a, 1, 1);
+  a.change(split(1));
+  await until(async () => (await cursors.load()).get(1)?.drained === true && claims.holder(1) === undefined);
+  async function* layouts(signal: AbortSignal) {
+    yield outdated;
+    yield* a.source('b').layouts(signal);
+  }
+  const second = processOf('second', world, { ...a.source('b'), layouts });
+  await until(() => second.status().segments.length === 5);
+  expect((await cursors.load()).get(1)).toMatchObject({ drained: true });
+  expect([claims.holder(1), second.status().losses, stored(b)]).toEqual([undefined, undefined, [1]]);
+});
+
+it('a process that was not halted for a reset claims its segments again, and no process reports a loss', async () => {
+  const world = pair();
+  const [a, b, claims] = world;
+  const cursors = a.cursors('b');
+  const isDrained = async () => (await cursors.load()).get(1)?.drained === true && claims.holder(1) === undefined;
+  const first = processOf('first', world);
+  await until(() => claims.holder(0) === 'first');
+  a.change(split(0));
+  produce(a, 1, 1);
+  a.change(split(1));
+  await until(isDrained);
+  const second = processOf('second', world);
+  await until(() => second.status().segments.length === 5);
+  const reset = resetChanges(await cursors.load());
+  const session = Math.max(...Array.from(reset.values(), (record) => record?.session ?? 0));
+  await cursors.write(reset);
+  await until(async () => (await isDrained()) && ((await cursors.load()).get(2)?.session ?? 0) > session);
+  produce(a, 2, 2);
+  await until(() => stored(b).length === 2);
+  expect([first.status().losses, second.status().losses, stored(b)]).toEqual([undefined, undefined, [1, 2]]);
 });
 
 it('a process releases its claim of a fully replicated segment only after the source has reported a backlog of 0', async () => {

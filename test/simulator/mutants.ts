@@ -87,7 +87,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'replicators that start together choose the same session (R15, read-back)',
     file: 'runtime/session.ts',
-    from: ' + Math.floor(random.next() * MAX_SKIPPED)',
+    from: ' + Math.floor(random.next() * MAX_SESSION_STEP)',
     to: '',
     breaks: ['progress', 'cursor', 'duplicates', 'checkpoint'],
     seeds: 400,

@@ -27,6 +27,19 @@ export function recordOf(segment: Segment, records: ReadonlyMap<number, CursorRe
   return { ...rest, drained: false, checkpoints: new Map() };
 }
 
+/**
+ * True if the source has deleted the segment of a cursor. A layout can be older than the cursor, so a segment that it does not
+ * know yet counts as deleted only if it is older than all its segments: it then belongs to a deleted topic of the same name.
+ */
+export function isDeleted(
+  segmentId: number,
+  { createdAtMs = 0 }: CursorRecord,
+  { segments, nextSegmentId }: Pick<Layout, 'segments' | 'nextSegmentId'>,
+): boolean {
+  if (segmentId < nextSegmentId) return !segments.has(segmentId);
+  return [...segments.values()].every((segment) => createdAtMs < createdAtMsOf(segment));
+}
+
 /** Reads a remote segment's checkpoint from a cursor record. Ignores it if the remote topic has been recreated since. */
 export function checkpointOf(remote: Segment, record: Checkpoints | undefined): SourcePosition | undefined {
   const createdAtMs = record?.remoteCreatedAtMs?.[remote.segmentId] ?? createdAtMsOf(remote);

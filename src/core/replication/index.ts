@@ -7,7 +7,16 @@ export {
   type ReplicatorCounters,
   UNSENDABLE,
 } from './counters.js';
-export { type Checkpoints, checkpointOf, hasReached, isReplaced, newRecord, recordAfter, recordOf } from './cursor.js';
+export {
+  type Checkpoints,
+  checkpointOf,
+  hasReached,
+  isDeleted,
+  isReplaced,
+  newRecord,
+  recordAfter,
+  recordOf,
+} from './cursor.js';
 export * from './cursor-json.js';
 export * from './cursor-record.js';
 export * from './failures.js';
@@ -22,7 +31,8 @@ export * from './pin-places.js';
 export { type Plan, type PlanInput, type PlannedSend, planSends } from './plan-sends.js';
 export * from './rate-limit.js';
 export type * from './remote-values.js';
-export { firstNewSegmentId, resumedRecord } from './resume.js';
+export * from './reset.js';
+export { FirstNewSegment, resumedRecord } from './resume.js';
 export * from './segment-events.js';
 export * from './segment-replicator.js';
 export * from './stop-reasons.js';

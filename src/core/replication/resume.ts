@@ -5,28 +5,38 @@
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import { recordOf } from './cursor.js';
 import type { CursorRecord } from './cursor-record.js';
+import { resetSessionOf } from './reset.js';
 
 /**
- * Returns the lowest id of a source segment that was created after the cursors began. Older segments may have been replicated
- * before the cursors were removed, for example by a reset. `known` is an earlier result of this function.
- *
- * A process that has missed a reset still writes the value from before it, so the highest value of this topic counts. The other
- * records may belong to a deleted topic. They count only if there is no such value.
+ * Tracks the lowest id of a source segment that was created after the cursors began. Older segments may have been replicated
+ * before the cursors were removed, for example by a reset. The value is remembered, because pruned segments lose their cursors.
  */
-export function firstNewSegmentId(
-  records: ReadonlyMap<number, CursorRecord>,
-  layout: Pick<Layout, 'nextSegmentId' | 'segments'>,
-  known: number | undefined,
-): number {
-  let highest = known;
-  for (const segment of layout.segments.values()) {
-    const id = isLegacy(segment) ? undefined : recordOf(segment, records)?.firstNewSegmentId;
-    if (id !== undefined) highest = Math.max(highest ?? id, id);
+export class FirstNewSegment {
+  private known: number | undefined;
+  private resetSession = 0;
+
+  /**
+   * Returns the id. Values from before the latest reset do not count. Of the others, the highest one of this topic counts. The
+   * remaining records may belong to a deleted topic. They count only if there is no such value.
+   */
+  of(stored: ReadonlyMap<number, CursorRecord>, layout: Pick<Layout, 'nextSegmentId' | 'segments'>): number {
+    if (resetSessionOf(stored) > this.resetSession) {
+      this.resetSession = resetSessionOf(stored);
+      this.known = undefined;
+    }
+    const records = new Map([...stored].filter(([, { session }]) => session >= this.resetSession));
+    for (const segment of layout.segments.values()) {
+      const id = isLegacy(segment) ? undefined : recordOf(segment, records)?.firstNewSegmentId;
+      if (id !== undefined) this.known = Math.max(this.known ?? id, id);
+    }
+    if (this.known === undefined) {
+      let lowest = layout.nextSegmentId;
+      for (const { firstNewSegmentId: id = lowest } of records.values()) lowest = Math.min(lowest, id);
+      this.known = lowest;
+    }
+    this.known = Math.min(this.known, layout.nextSegmentId);
+    return this.known;
   }
-  if (highest !== undefined) return Math.min(highest, layout.nextSegmentId);
-  let lowest = layout.nextSegmentId;
-  for (const { firstNewSegmentId: id = lowest } of records.values()) lowest = Math.min(lowest, id);
-  return lowest;
 }
 
 export interface Resumption {

@@ -1,10 +1,10 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
 import type { Segment } from '../../core/layout/index.js';
-import { recordOf } from '../../core/replication/index.js';
+import { recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { type ClaimHost, shareSegment } from '../claims.js';
-import { claimIdOf } from '../session.js';
+import { claimedSessionOf, claimIdOf } from '../session.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 /** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */
@@ -35,14 +35,17 @@ export class SharedOwnership implements Ownership {
   async load(startsAtEnd: boolean, signal: AbortSignal): Promise<void> {
     const { host } = this;
     await this.reload(signal);
-    if (!startsAtEnd || host.records.size > 0) return;
+    if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID)) return;
     await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
   }
 
   /** A failure shows in the status, because it keeps waiting segments from starting. */
   private async reload(signal: AbortSignal): Promise<void> {
     const records = await this.host.retry('the cursors', signal, () => this.cursors.load());
-    for (const [id, record] of records) this.host.records.set(id, record);
+    const known = this.host.records;
+    const reset = resetSessionOf(records);
+    if (reset > resetSessionOf(known)) for (const [id, { session }] of known) if (session < reset) known.delete(id);
+    for (const [id, record] of records) known.set(id, record);
   }
 
   takeUp(segment: Segment): void {
@@ -129,7 +132,7 @@ export class SharedOwnership implements Ownership {
     for (;;) {
       await host.pacing.interval(this.drainDelayMs, signal);
       await this.reload(signal);
-      for (const [id, driver] of host.drivers) driver.claimedBy(host.records.get(claimIdOf(id))?.session ?? 0);
+      for (const [id, driver] of host.drivers) driver.claimedBy(claimedSessionOf(host.records, id));
       this.reviewFinished();
       host.startReady();
     }

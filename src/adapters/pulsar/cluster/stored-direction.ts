@@ -1,4 +1,6 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
+import { resetChanges } from '../../../core/replication/index.js';
+import type { CursorRecord } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { storeOf, subscriptionsOf } from '../direction-names.js';
 import { PulsarLayouts } from '../layout/index.js';
@@ -18,6 +20,10 @@ export interface StoredDirectionOptions {
   readonly subscriptionPrefix: string;
   /** The clusters that may be contacted. Other clusters are not changed. */
   readonly clusters: ReadonlyMap<string, End>;
+}
+
+function removals(records: ReadonlyMap<number, CursorRecord>): ReadonlyMap<number, CursorRecord | undefined> {
+  return new Map(Array.from(records.keys(), (segmentId) => [segmentId, undefined]));
 }
 
 /** No process may replicate the direction while it is reset or removed. Both are safe to repeat after a failure. */
@@ -55,16 +61,16 @@ export class StoredDirection {
   /** Forgets what was sent. Without `start`, the subscription on the source keeps its position. */
   async reset(start?: 'earliest' | 'latest'): Promise<void> {
     const { source } = this;
-    if (start === undefined || source === undefined) return this.forget([]);
+    if (start === undefined || source === undefined) return this.forget([], resetChanges);
     // A broker may delete the entries of a segment as soon as no subscription needs them.
     if (start === 'earliest') await this.subscribeAtStart(source, this.keeper);
-    await this.forget([this.subscription]);
+    await this.forget([this.subscription], resetChanges);
     await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
     await this.unsubscribe(source.admin, this.keeper);
   }
 
   async remove(): Promise<void> {
-    await this.forget([this.subscription, this.keeper]);
+    await this.forget([this.subscription, this.keeper], removals);
     if (this.destination === undefined) return;
     const { state } = this.destination;
     const { store } = this;
@@ -79,7 +85,7 @@ export class StoredDirection {
   }
 
   /** Deletes the pin, the given subscriptions of the source, and the cursors. */
-  private async forget(subscriptions: readonly string[]): Promise<void> {
+  private async forget(subscriptions: readonly string[], changesOf: typeof removals): Promise<void> {
     const { source, destination, store } = this;
     if (destination !== undefined) await this.unsubscribe(destination.admin, this.pin);
     if (source !== undefined) for (const name of subscriptions) await this.unsubscribe(source.admin, name);
@@ -87,7 +93,8 @@ export class StoredDirection {
     // The cursors go last: after a failure, the next call needs them to find this direction.
     await destination.state.deleteUnreadable(store);
     const cursors = destination.state.cursors(store);
-    await cursors.write(new Map(Array.from((await cursors.load()).keys(), (segmentId) => [segmentId, undefined])));
+    const { type } = await cursors.write(changesOf(await cursors.load()));
+    if (type === 'fenced') throw new Error('another reset of this direction runs at the same time. Run it again');
   }
 
   private async unsubscribe(admin: PulsarAdmin, subscription: string): Promise<void> {
