@@ -1,9 +1,8 @@
 /** Tests how the HTTPS sender batches records, buffers unsent records, and rejects invalid events. */
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { queueOf } from '../../../src/https-sender/machine/record.js';
 import { refusal } from '../../support/expect.js';
+import { survivors } from '../../support/survivors.js';
 import { answering, bodyOf, chunks, counters, isChunk, payloads, sizes, stallLogs, started } from './stories.js';
 import { failure } from './target.js';
 import { manyRecords, READY, recordOf, World } from './world.js';
@@ -89,8 +88,6 @@ describe('records that wait', () => {
   });
 
   it('a buffer read from the source topic can be garbage-collected once the waiting send queues have copied their records', async () => {
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     const world = started([], {}, dead);
     const slab = new WeakRef(new ArrayBuffer(1_000_000));
     const payload = () => new Uint8Array(slab.deref() ?? new ArrayBuffer(0), 0, 10).fill(0x31);
@@ -98,9 +95,7 @@ describe('records that wait', () => {
     world.run(10_000);
     expect(counters(world).remoteHeldBytes).toBe(10);
     world.records.clear();
-    await new Promise((resolve) => setTimeout(resolve));
-    collect();
-    expect(slab.deref()).toBeUndefined();
+    expect(await survivors([slab])).toBe(0);
   });
 
   it('if the memory budget is full, unsent records are dropped and reread from the source topic, which is logged at most once a minute', () => {

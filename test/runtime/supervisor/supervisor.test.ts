@@ -1,6 +1,4 @@
 /** Single decisions of the supervisor. How they work together under faults is tested in test/simulator/supervision.test.ts. */
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import {
   createLayout,
   createSupervisor,
@@ -17,6 +15,7 @@ import type { Context } from '../../../src/runtime/supervisor/context.js';
 import { competeFor, type Leadership } from '../../../src/runtime/supervisor/leadership.js';
 import { createOn, ISTHMUS, scalable, topic as topicName } from '../../core/topic-creation/turns.js';
 import { MemoryTopicAdmins } from '../../support/memory-topic-admins.js';
+import { survivors } from '../../support/survivors.js';
 import { supervise, TestCluster } from './stage.js';
 
 const ONE_WAY = { directions: [['a', 'b']] } as const;
@@ -265,8 +264,6 @@ describe('topics that come and go', () => {
   });
 
   it('the garbage collector frees the replicators, controllers and ports of deleted topics', async () => {
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     const [a, b] = pair();
     const names = Array.from({ length: 20 }, (_, i) => `x${i}`);
     const options = { topics: { '*': {} }, budget: { slots: 1 }, rates: { b: { messagesPerSecond: 1_000 } } };
@@ -283,8 +280,7 @@ describe('topics that come and go', () => {
     const parts = weakly();
     for (const cluster of [a, b]) cluster.delete(...names);
     await advance(61_000);
-    collect();
-    expect([parts.length, parts.filter((part) => part.deref() !== undefined).length]).toEqual([140, 0]);
+    expect([parts.length, await survivors(parts)]).toEqual([140, 0]);
     await supervisor.stop();
   });
 });
