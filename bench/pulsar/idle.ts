@@ -3,48 +3,42 @@
  * that exist on two real clusters. Prints how long it takes until all are replicated in both directions, and then the CPU time
  * and memory of the program while nothing happens. The second argument is a folder for a CPU profile.
  */
-import { execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeEntry } from 'isthmus';
 import { createPulsarClient, PulsarAdmin } from 'isthmus/adapters/pulsar';
 import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
 import { expectOk } from '../../scripts/pulsar/rest.js';
-import { cpuSeconds } from './cpu.js';
+import { MEASURED_MS, NAMESPACE, residentMb, SETTLE_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
 import { ReplicatorProcess } from './replicator-process.js';
 import { rest } from './rest.js';
 
-const NAMESPACE = 'public/idle';
 /** Number of topics that are created at the same time. */
 const CREATORS = 8;
-const START_LIMIT_MS = 300_000;
-/** The warm-up time and the measurement time. Each spans the longest polling interval of an idle topic. */
-const SETTLE_MS = 330_000;
-const MEASURED_MS = 300_000;
+const ARRIVAL_LIMIT_MS = 300_000;
 const LATENCY_MESSAGES = 1_000;
 
 const [count = '1000', profileFolder] = process.argv.slice(2);
-const topics = Number(count);
-if (!Number.isSafeInteger(topics) || topics < 1)
-  throw new Error(`${count}: the number of topics must be an integer from 1`);
+const topics = topicCount(count);
+const percent = (share: number) => `${share.toFixed(1)} %`;
 
 const brokers = await startBrokers(2, { optimised: true, settings: { scalableTopicAutoScaleEnabled: false } });
 try {
   const [a, b] = brokers.all as [Broker, Broker];
   console.log(`creating ${topics} topics on both clusters ...`);
   await Promise.all([a, b].map(createTopics));
-  const before = await usage([a.pid, b.pid], MEASURED_MS / 10);
+  const before = (await usage([a.pid, b.pid], MEASURED_MS / 10)).map(percent);
   const profile = profileFolder === undefined ? {} : { profileFolder };
   const begunMs = performance.now();
   const program = new ReplicatorProcess({ clusters: [a, b], namespace: NAMESPACE, ...profile });
   try {
-    await untilAllRun(program);
+    await untilAllRun(program, topics);
     const startedMs = performance.now() - begunMs;
     await sleep(SETTLE_MS);
-    const during = await usage([program.pid, a.pid, b.pid], MEASURED_MS);
+    const during = (await usage([program.pid, a.pid, b.pid], MEASURED_MS)).map(percent);
     console.log(`${topics} topics at rest, in both directions between two clusters:`);
     console.log(`  all run after ${(startedMs / 1_000).toFixed(1)} s`);
-    console.log(`  CPU time: ${during[0]} of one core; memory: ${residentMb(program.pid)} MB`);
+    console.log(`  CPU time: ${during[0]} of one core; memory: ${residentMb(program.pid).toFixed(0)} MB`);
     console.log(
       `  CPU time of the brokers: ${during[1]} and ${during[2]}, without isthmus ${before[0]} and ${before[1]}`,
     );
@@ -68,35 +62,6 @@ async function createTopics(broker: Broker): Promise<void> {
   await Promise.all(Array.from({ length: CREATORS }, create));
 }
 
-/** Waits until every topic is replicated in both directions. */
-async function untilAllRun(program: ReplicatorProcess): Promise<void> {
-  const endMs = performance.now() + START_LIMIT_MS;
-  for (;;) {
-    const status = await program.status().catch(() => undefined);
-    const segments = (status?.topics ?? []).flatMap(({ directions }) => directions.flatMap((one) => one.segments));
-    const running = segments.filter(({ state }) => state === 'running').length;
-    if (running === 2 * topics) return;
-    if (performance.now() > endMs) {
-      throw new Error(
-        `only ${running} of ${2 * topics} segments run after ${START_LIMIT_MS / 1_000} s:\n${program.log}`,
-      );
-    }
-    await sleep(3_000);
-  }
-}
-
-/** Measures the CPU usage of each process, relative to one core. */
-async function usage(pids: readonly (number | undefined)[], ms: number): Promise<readonly string[]> {
-  const begun = await Promise.all(pids.map(cpuSeconds));
-  await sleep(ms);
-  const ended = await Promise.all(pids.map(cpuSeconds));
-  return ended.map((seconds, i) => {
-    const from = begun[i];
-    if (seconds === undefined || from === undefined) return 'unknown';
-    return `${(((seconds - from) / ms) * 100_000).toFixed(1)} %`;
-  });
-}
-
 /** Measures each message's delay between delivery on the source and on the destination. Returns sorted milliseconds. */
 async function addedLatencies(source: Broker, destination: Broker): Promise<readonly number[]> {
   const topic = `segment://${NAMESPACE}/topic0/0000-ffff-0`;
@@ -118,16 +83,11 @@ async function addedLatencies(source: Broker, destination: Broker): Promise<read
   const waits: number[] = [];
   for (let i = 0; i < LATENCY_MESSAGES; i++) {
     opened.producer.send(BigInt(i), 1, entry);
-    const signal = AbortSignal.timeout(START_LIMIT_MS);
+    const signal = AbortSignal.timeout(ARRIVAL_LIMIT_MS);
     const [[here], [there]] = await Promise.all([once(arrivals, '0', { signal }), once(arrivals, '1', { signal })]);
     waits.push(there - here);
     await sleep(10);
   }
   await Promise.all(clients.map((client) => client.close()));
   return waits.sort((one, other) => one - other);
-}
-
-function residentMb(pid: number | undefined): string {
-  const kib = Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }));
-  return (kib / 1_000).toFixed(0);
 }

@@ -99,6 +99,12 @@ export class MemoryBroker {
     if (!cursors.has(subscription)) cursors.set(subscription, 0);
   }
 
+  /** The names of the durable subscriptions of a topic, and of its readers. */
+  subscriptions(topic: string): string[] {
+    const { cursors, consumers } = this.log(topic);
+    return [...new Set([...cursors.keys(), ...Array.from(consumers, ({ subscription }) => subscription)])];
+  }
+
   has(topic: string, subscription: string): boolean {
     return this.log(topic).cursors.has(subscription);
   }
