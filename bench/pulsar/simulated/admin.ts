@@ -3,6 +3,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatLayout } from '../../../src/core/layout/record.js';
 import type { SimulatedCluster } from './wire.js';
 
+/** The brokers have no limits. */
+const BROKER_SETTINGS = {
+  ttlDurationDefaultInSeconds: 0,
+  subscriptionExpirationTimeMinutes: 0,
+  maxProducersPerTopic: 0,
+  maxConsumersPerTopic: 0,
+};
+
 export function segmentOf(topic: string): string {
   return `segment://${topic}/0000-ffff-0`;
 }
@@ -22,7 +30,7 @@ function answerOf(cluster: SimulatedCluster, method: string, [kind, ...path]: re
   const [topic, [part, name]] = [path.slice(0, 3).join('/'), path.slice(3)];
   if (kind === 'scalable') return answerAbout(cluster, method, topic, part, name);
   if (kind === 'broker-stats') return report(cluster);
-  if (kind === 'brokers') return {};
+  if (kind === 'brokers') return BROKER_SETTINGS;
   if (kind === 'namespaces') return path[2] === undefined ? {} : path[2] === 'topics' ? [] : null;
   if (kind !== 'persistent') return undefined;
   if (method === 'PUT') broker.create(`persistent://${topic}`);

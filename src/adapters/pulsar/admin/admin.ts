@@ -42,6 +42,11 @@ export class PulsarAdmin {
     this.http = new AdminHttp(options);
   }
 
+  /** @internal True while requests wait for their turn. */
+  get isBusy(): boolean {
+    return this.http.isBusy;
+  }
+
   // Admin REST requests for scalable topics. Topic names are `tenant/namespace/name`, with or without `topic://`.
 
   /** Creates a topic with 1..1,024 segments of equal width. The broker has no limit, and a large number would harm it. */

@@ -32,13 +32,17 @@ export class AdminHttp {
     return this.redirects.reachable;
   }
 
+  get isBusy(): boolean {
+    return this.turns.size >= MAX_CALLS;
+  }
+
   async call(call: AdminCall): Promise<AdminResult<string>> {
     const answer = await this.send(call);
     return answer.type === 'answered' ? resultOf(answer) : { type: 'unavailable', reason: answer.reason };
   }
 
   send(call: AdminCall): Promise<AdminAnswer> {
-    const mayMerge = this.turns.size >= MAX_CALLS && call.method === 'GET' && call.signal === undefined;
+    const mayMerge = this.isBusy && call.method === 'GET' && call.signal === undefined;
     const key = mayMerge ? `${call.as} ${call.path}` : undefined;
     const equal = key === undefined ? undefined : this.queued.get(key);
     if (equal !== undefined) return equal;

@@ -1,6 +1,6 @@
 /** A Pulsar cluster as the supervisor uses it. */
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
-import { deferred, orAborted } from '../../../platform/index.js';
+import { deferred, orAborted, systemClock } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import { TerminatedWatch } from '../admin/terminated-watch.js';
@@ -8,6 +8,7 @@ import { leaderships } from '../leader.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/cluster.js';
+import { Admission } from './admission.js';
 import { checkAccess, checkAnswers, checkTopicOn } from './checks.js';
 import { stateConditions } from './conditions.js';
 import { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
@@ -35,6 +36,7 @@ const KEEP_DELETED_MS = 10 * 60_000;
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const terminated = new TerminatedWatch(admin);
+  const admission = new Admission(systemClock, () => admin.isBusy);
   return {
     name,
     caps,
@@ -54,7 +56,10 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     conditions: (selection) => stateConditions(name, state, selection),
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
-    openTopic: (topic, { onRecreated }) => new PulsarTopic(connection, topic, caps, onRecreated, terminated),
+    async openTopic(topic, { signal, onRecreated }) {
+      await admission.admit(signal);
+      return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
+    },
     retain: (topic, to, startAt) => retain(connection, topic, to, startAt),
     closeTopic: (topic) => (topic instanceof PulsarTopic ? topic.close() : undefined),
     subscriptions: (topic) => pulsarSubscriptions({ cluster: name, client, admin, state, topic, subscriptionPrefix }),

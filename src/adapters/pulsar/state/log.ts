@@ -140,6 +140,7 @@ class LogSession<Verdict> {
   private producer: Producer | undefined;
   private sequenceId = -1n;
   private reader: Consumer | undefined;
+  private received = 0;
 
   constructor(
     private readonly options: StateLogOptions,
@@ -203,7 +204,7 @@ class LogSession<Verdict> {
 
   private receive({ bytes }: ReceivedEntry): void {
     if (!this.isOpen) return;
-    this.reader?.flow(1);
+    if (++this.received % (PERMITS / 2) === 0) this.reader?.flow(PERMITS / 2);
     try {
       const { metadata, payload } = parseEntry(bytes);
       const { partitionKey, producerName, sequenceId } = metadata;
