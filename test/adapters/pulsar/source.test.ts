@@ -477,6 +477,16 @@ describe('pulsarSource: claims', () => {
     await expect(source.read(0, undefined, PLENTY)).rejects.toThrow(/segment 0 is not claimed by this process/);
   });
 
+  it('a limit on consumers is reported, although the broker uses the error code of a segment that another process has', async () => {
+    const topic = new Topic();
+    const message = 'Topic reached max consumers limit';
+    topic.broker.refusals.push({ type: 'refused', code: 5, message });
+    const refusals: (string | undefined)[] = [];
+    const claim = await topic.source({ onRefused: (_, reason) => refusals.push(reason) }).claim(0, signal);
+    expect(refusals).toEqual([`${message} (error 5)`, undefined]);
+    await claim.release();
+  });
+
   it('when a process stops trying to claim a segment, the error reported for its last refused attempt is cleared', async () => {
     const topic = new Topic();
     topic.broker.refusals.push({ type: 'refused', code: 4, message: 'not allowed' });

@@ -6,7 +6,8 @@
 import { backoffMs } from '../../../core/backoff.js';
 import { after, callHost, deferred, Notifier } from '../../../platform/index.js';
 import type { Clock, SegmentClaim } from '../../../ports/index.js';
-import { type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { type Refusal, reasonOf } from '../protocol/index.js';
+import { isTaken } from '../remote/failures.js';
 import type { Members } from '../state/index.js';
 import { SegmentLock } from './segment-lock.js';
 
@@ -66,9 +67,7 @@ export class Claims {
         const isInShare = await this.waitForRoom(segmentId, signal);
         signal.throwIfAborted();
         const result = await this.options.lockSegment(segmentId);
-        const isTaken =
-          !(result instanceof SegmentLock) && 'code' in result && result.code === SERVER_ERROR.consumerBusy;
-        report(result instanceof SegmentLock || isTaken ? undefined : reasonOf(result));
+        report(result instanceof SegmentLock || isTaken(result) ? undefined : reasonOf(result));
         if (result instanceof SegmentLock) {
           if (!signal.aborted && (!isInShare || this.hasRoom(segmentId))) return this.got(segmentId, result);
           await result.close();
