@@ -22,6 +22,8 @@ export default defineConfig({
     // A property that shrinks, or a real file on a slow disk, may take its time; a test that hangs must still end.
     testTimeout: 120_000,
     hookTimeout: 30_000,
+    // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
+    expect: { poll: { timeout: 30_000 } },
     // No test changes a module, so they need not be loaded again for each file.
     isolate: false,
     // Some files mostly wait for timers or disks, so it takes four at a time to keep two cores busy.

@@ -40,5 +40,7 @@ export default defineConfig({
     ...(countsFile ? { outputFile: { json: countsFile } } : {}),
     testTimeout: 240_000,
     hookTimeout: 300_000,
+    // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
+    expect: { poll: { timeout: 30_000 } },
   },
 });

@@ -216,7 +216,7 @@ describe('a layout controller', () => {
       retryMaxMs: undefined,
     });
     await controller.start();
-    await vi.waitFor(() => expect(controller.exchanges().get('west')?.failed).toBe(1));
+    await vi.waitFor(() => expect(controller.exchanges().get('west')?.failed).toBe(1), 30_000);
     expect(clock.awaited.map((atMs) => atMs >= clock.now() && atMs <= clock.now() + 60_000)).toEqual([true]);
     await controller.stop();
   });

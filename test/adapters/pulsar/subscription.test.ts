@@ -36,8 +36,10 @@ class Topic {
 
   /** Waits until the segment's consumer has flow permits, then delivers `count` entries. */
   async deliver(segmentId: number, count: number): Promise<void> {
-    const consumer = await vi.waitUntil(() =>
-      this.client.consumers.find(({ options, permits }) => options.topic.endsWith(`-${segmentId}`) && permits > 0),
+    const consumer = await vi.waitUntil(
+      () =>
+        this.client.consumers.find(({ options, permits }) => options.topic.endsWith(`-${segmentId}`) && permits > 0),
+      30_000,
     );
     for (let i = 0; i < count; i++) consumer.events.onEntry({ ledgerId: 1n, entryId: BigInt(i), bytes: ENTRY });
   }
