@@ -109,10 +109,11 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
     const { session, isTrusted } = await storeClaim(segment.segmentId, cursors, random);
     const records = await cursors.load();
     const stored = recordOf(host.latest(segment), records);
-    const record = { ...(stored ?? (await firstRecord(segment, records, host))), session };
+    const loaded = stored ?? (await firstRecord(segment, records, host));
+    const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
     // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
     if (record.drained) await cursors.write(new Map([[segment.segmentId, record]]));
-    return host.resume(host.latest(segment), record, records, isTrusted);
+    return record;
   });
 }
 

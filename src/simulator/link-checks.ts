@@ -1,6 +1,7 @@
 /** The invariants of the replication to one remote: they check what processes send, store, acknowledge and report. */
 import { comparePositions, isSameEntry } from '../core/dedup/index.js';
 import { formatSourcePosition, parseEntry, type SourcePosition } from '../core/entry/index.js';
+import { hasReached } from '../core/replication/index.js';
 import type { CursorRecord, Send } from '../ports/index.js';
 import { Connection } from './connection.js';
 import type { Direction, DirectionChecks, ReplicatorProcess } from './direction.js';
@@ -18,6 +19,8 @@ export interface Incidents {
   hasLostPin: boolean;
   /** True if an operator has removed stored checkpoints, which can cause duplicates on the remote. */
   hasLostCheckpoints: boolean;
+  /** True if an operator has removed all cursors while processes were running. */
+  hasReset: boolean;
   /** True if an older process has written a cursor after a newer one had started. */
   hasOldWritten: boolean;
   /** True if a process's claim on a segment was revoked. That process may keep replicating the segment until it notices. */
@@ -33,6 +36,8 @@ export class LinkChecks implements DirectionChecks {
   private readonly naming: Naming;
   private readonly readBacks: ReadBackChecks;
   private checkedTo = new Map<number, number>();
+  /** By source segment: the highest position of the cursors that resets have removed. */
+  private readonly resetAt = new Map<number, SourcePosition>();
   private neededSinceMs: number | undefined;
 
   constructor(
@@ -48,8 +53,18 @@ export class LinkChecks implements DirectionChecks {
   /** Called when the source or remote topic was deleted and created again. */
   recreated(): void {
     this.checkedTo = new Map();
+    this.resetAt.clear();
     this.naming.recreated();
     this.readBacks.recreated();
+  }
+
+  /** Called before an operator removes all cursors. */
+  resetting(records: ReadonlyMap<number, CursorRecord>): void {
+    for (const [segmentId, { settled }] of records) {
+      if (settled !== undefined && !hasReached(this.resetAt.get(segmentId), settled)) this.resetAt.set(segmentId, settled);
+    }
+    this.incidents.hasLostCheckpoints = true;
+    this.incidents.hasReset = true;
   }
 
   opened(log: SegmentLog, sourceSegmentId: number): void {
@@ -111,7 +126,7 @@ export class LinkChecks implements DirectionChecks {
     // Skip pruned segments, because their cursors were deleted.
     if (!link.source.logs.has(segmentId)) return;
     const stored = link.source.toward(link.remote.cluster).records.get(segmentId);
-    if (stored?.settled !== undefined && comparePositions(position, stored.settled) <= 0) return;
+    if (hasReached(stored?.settled, position) || hasReached(this.resetAt.get(segmentId), position)) return;
     // A replicator may acknowledge an entry beyond its stored cursor only if the source has already evicted that entry.
     const entry = this.truth
       .inSegment(link.source.cluster, segmentId)
@@ -126,7 +141,7 @@ export class LinkChecks implements DirectionChecks {
     const { link, incidents } = this;
     link.count(`stopped ${notice.reason}`);
     // Fencing the newest replicator process is a bug, unless an older process wrote a cursor late or a claim was revoked.
-    const isAllowed = !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim;
+    const isAllowed = !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim || incidents.hasReset;
     const isFenced = notice.reason === 'fenced' && !isAllowed;
     // Stopping with `pinLost` is legitimate only if a fault moved the pin, or if the process still replicates a deleted topic.
     const isPinKept = notice.reason === 'pinLost' && !incidents.hasLostPin && !process.isOutdated;

@@ -1,5 +1,5 @@
 /** Faults of the connections, the source and the remote while one topic is replicated to one remote. */
-import { recordOf } from '../core/replication/index.js';
+import { recordOf, resetChanges } from '../core/replication/index.js';
 import type { StoredEntry } from '../ports/index.js';
 import type { SimulatedDirection } from './link.js';
 import type { SegmentLog } from './log.js';
@@ -108,6 +108,19 @@ export function forgetAcknowledgements(link: SimulatedDirection, pick: number): 
     else acknowledged.set(segmentId, before.position);
     link.count('acksForgotten');
   }
+}
+
+/** Simulates an operator's reset that no process learns of in advance, because none has answered. */
+export function missReset(link: SimulatedDirection): void {
+  if (!link.isShared) return;
+  const { records } = link.source.toward(link.remote.cluster);
+  link.checks.resetting(records);
+  link.losses.reset();
+  for (const [segmentId, record] of resetChanges(records)) {
+    if (record === undefined) records.delete(segmentId);
+    else records.set(segmentId, record);
+  }
+  link.disturb('resetMissed');
 }
 
 /** Lets the remote move a pin to the end of its segment. Brokers do this because of a TTL or a quota. */

@@ -48,6 +48,7 @@ export class SimulatedDirection implements Direction {
     isDisturbed: false,
     hasLostPin: false,
     hasLostCheckpoints: false,
+    hasReset: false,
     hasOldWritten: false,
     hasLostClaim: false,
     clocks: [{ sinceMs: 0, aheadMs: 0 }],

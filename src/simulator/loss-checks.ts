@@ -31,6 +31,11 @@ export class LossChecks {
     this.discarded = this.discarded.filter(({ isDeleted }) => !isDeleted);
   }
 
+  /** Called at a reset. Replication then begins again at the oldest entry that is left, so earlier losses need no report. */
+  reset(): void {
+    this.due = [];
+  }
+
   reported(process: ReplicatorProcess, report: LossReport): void {
     const { link } = this;
     this.reports.push(report);

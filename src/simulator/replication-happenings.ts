@@ -5,7 +5,7 @@ import type { OnceFault } from './direction.js';
 import { dropBacklog } from './drop-backlog.js';
 import { hasLedgers } from './ledgers.js';
 import type { SimulatedDirection } from './link.js';
-import { cut, evict, exceedQuota, forgetAcknowledgements, losePin, sealInFlight, stall, tear } from './link-faults.js';
+import { cut, evict, exceedQuota, forgetAcknowledgements, losePin, missReset, sealInFlight, stall, tear } from './link-faults.js';
 import type { EntryKind } from './producers.js';
 import type { ReplicationWorld } from './replication-world.js';
 
@@ -140,6 +140,7 @@ export const FAULTS = {
   clock: kind(1, ({ link, pick }) => link.jump(clockStep(pick))),
   forgetAcks: kind(1, ({ link, pick }) => forgetAcknowledgements(link, pick)),
   losePin: kind(1, ({ link, pick }) => losePin(link, pick)),
+  missReset: kind(2, ({ link }) => missReset(link)),
   startTwo: kind(1, ({ link }) => link.startTwo()),
   loseClaim: kind(4, ({ link, pick }) => link.endClaim(pick, 'lost')),
   askClaim: kind(2, ({ link, pick }) => link.endClaim(pick, 'asked')),

@@ -19,6 +19,8 @@ export class SharedOwnership implements Ownership {
    * several round trips, and a topic can keep hundreds of them.
    */
   private readonly finished = new Map<number, Segment>();
+  /** The segments that this process has drained and released. Their drivers stay, for the status. */
+  private readonly released = new Set<number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -96,14 +98,32 @@ export class SharedOwnership implements Ownership {
     for (const id of candidates) host.run(id, review(id));
   }
 
+  /** Competes again for the segments that this process has drained, if a reset has removed their cursors. */
+  private reviewReleased(): void {
+    const { host } = this;
+    for (const id of this.released) {
+      if (host.records.has(id)) continue;
+      this.released.delete(id);
+      const segment = host.sourceLayout()?.segments.get(id);
+      if (segment === undefined) continue;
+      host.end(id);
+      this.takeUp(segment);
+    }
+  }
+
   private compete(segment: Segment): void {
     const { segmentId } = segment;
     const competing = new AbortController();
     if (this.host.signal.aborted) competing.abort();
     this.competing.set(segmentId, competing);
-    const shared = shareSegment(segment, this.claimHost(), competing.signal).catch((error: unknown) => {
-      if (!competing.signal.aborted) throw error;
-    });
+    const shared = shareSegment(segment, this.claimHost(), competing.signal).then(
+      () => {
+        if (this.host.drivers.get(segmentId)?.isDrained) this.released.add(segmentId);
+      },
+      (error: unknown) => {
+        if (!competing.signal.aborted) throw error;
+      },
+    );
     this.host.run(segmentId, shared);
   }
 
@@ -134,6 +154,7 @@ export class SharedOwnership implements Ownership {
       await this.reload(signal);
       for (const [id, driver] of host.drivers) driver.claimedBy(claimedSessionOf(host.records, id));
       this.reviewFinished();
+      this.reviewReleased();
       host.startReady();
     }
   }
