@@ -48,10 +48,15 @@ export class LossChecks {
 
   /** Returns a discarded entry that the remote lacks, and that no report covers. */
   unreported(isMissing: (entry: SourceEntry) => boolean): string | undefined {
-    const { source } = this.link;
+    const { source, remote } = this.link;
+    // A process can die after it has stored the loss of a deleted segment. The status of the next one shows it, without an event.
+    const stored = [...source.toward(remote.cluster).records].flatMap(([segmentId, { losses = [] }]) =>
+      source.logs.has(segmentId) ? [] : losses.map((loss) => ({ ...loss, segmentId })),
+    );
+    const reports = [...this.reports, ...stored];
     // The report of a deleted segment also stands for its successors, which the source may have deleted too.
     const isReported = (entry: SourceEntry) =>
-      this.reports.some(
+      reports.some(
         (report) =>
           covers(report, entry) ||
           (!source.logs.has(report.segmentId) &&

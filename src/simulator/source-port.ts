@@ -46,7 +46,8 @@ export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySo
       ),
     ...(link.isShared ? { claim: (segmentId, signal) => claim(link, process, segmentId, signal) } : {}),
     lastPosition: (segmentId) => process.call('lastPosition', () => logOf(segmentId).lastPosition),
-    acknowledged: (segmentId) => process.call('acknowledged', () => shownPosition(acknowledged.get(segmentId))),
+    acknowledged: (segmentId) =>
+      process.call('acknowledged', () => shownPosition(acknowledged.get(logOf(segmentId).segmentId))),
     ...(hasLedgers(link.world.schedule) && {
       discardRules: () => process.call('discardRules', () => (link.losses.hasDiscarded ? [DISCARDING] : [])),
     }),
