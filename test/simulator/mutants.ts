@@ -87,7 +87,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'replicators that start together choose the same session (R15, read-back)',
     file: 'runtime/session.ts',
-    from: ' + Math.floor(random.next() * MAX_SKIPPED)',
+    from: ' + Math.floor(random.next() * MAX_SESSION_STEP)',
     to: '',
     breaks: ['progress', 'cursor', 'duplicates', 'checkpoint'],
     seeds: 400,
@@ -451,6 +451,24 @@ export const MUTANTS: readonly Mutant[] = [
     breaks: ['garbage'],
     seeds: 50,
     options: READ_BACK,
+  },
+  {
+    what: 'a process with an outdated layout removes the cursor of a newer segment',
+    file: 'core/replication/cursor.ts',
+    from: 'if (segmentId < nextSegmentId) return !segments.has(segmentId);',
+    to: 'if (nextSegmentId > 0) return !segments.has(segmentId);',
+    breaks: ['cursor'],
+    seeds: 400,
+    options: { hosts: 'none', faults: ['once'] },
+  },
+  {
+    what: 'a process that has missed a reset takes a replicated segment for a new one',
+    file: 'core/replication/resume.ts',
+    from: 'if (resetSessionOf(stored) > this.resetSession) {',
+    to: 'if (resetSessionOf(stored) < 0) {',
+    breaks: ['reports'],
+    seeds: 400,
+    options: { hosts: 'none', faults: ['missReset'] },
   },
   {
     what: 'a new source segment searches remote segments to which it has never sent (R16, bounded read-back)',

@@ -1,10 +1,10 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
 import type { Segment } from '../../core/layout/index.js';
-import { recordOf } from '../../core/replication/index.js';
+import { recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { type ClaimHost, shareSegment } from '../claims.js';
-import { claimIdOf } from '../session.js';
+import { claimedSessionOf, claimIdOf } from '../session.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 /** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */
@@ -19,6 +19,8 @@ export class SharedOwnership implements Ownership {
    * several round trips, and a topic can keep hundreds of them.
    */
   private readonly finished = new Map<number, Segment>();
+  /** The segments that this process has drained and released. Their drivers stay, for the status. */
+  private readonly released = new Set<number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -35,14 +37,17 @@ export class SharedOwnership implements Ownership {
   async load(startsAtEnd: boolean, signal: AbortSignal): Promise<void> {
     const { host } = this;
     await this.reload(signal);
-    if (!startsAtEnd || host.records.size > 0) return;
+    if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID)) return;
     await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
   }
 
   /** A failure shows in the status, because it keeps waiting segments from starting. */
   private async reload(signal: AbortSignal): Promise<void> {
     const records = await this.host.retry('the cursors', signal, () => this.cursors.load());
-    for (const [id, record] of records) this.host.records.set(id, record);
+    const known = this.host.records;
+    const reset = resetSessionOf(records);
+    if (reset > resetSessionOf(known)) for (const [id, { session }] of known) if (session < reset) known.delete(id);
+    for (const [id, record] of records) known.set(id, record);
   }
 
   takeUp(segment: Segment): void {
@@ -93,14 +98,32 @@ export class SharedOwnership implements Ownership {
     for (const id of candidates) host.run(id, review(id));
   }
 
+  /** Competes again for the segments that this process has drained, if a reset has removed their cursors. */
+  private reviewReleased(): void {
+    const { host } = this;
+    for (const id of this.released) {
+      if (host.records.has(id)) continue;
+      this.released.delete(id);
+      const segment = host.sourceLayout()?.segments.get(id);
+      if (segment === undefined) continue;
+      host.end(id);
+      this.takeUp(segment);
+    }
+  }
+
   private compete(segment: Segment): void {
     const { segmentId } = segment;
     const competing = new AbortController();
     if (this.host.signal.aborted) competing.abort();
     this.competing.set(segmentId, competing);
-    const shared = shareSegment(segment, this.claimHost(), competing.signal).catch((error: unknown) => {
-      if (!competing.signal.aborted) throw error;
-    });
+    const shared = shareSegment(segment, this.claimHost(), competing.signal).then(
+      () => {
+        if (this.host.drivers.get(segmentId)?.isDrained) this.released.add(segmentId);
+      },
+      (error: unknown) => {
+        if (!competing.signal.aborted) throw error;
+      },
+    );
     this.host.run(segmentId, shared);
   }
 
@@ -129,8 +152,9 @@ export class SharedOwnership implements Ownership {
     for (;;) {
       await host.pacing.interval(this.drainDelayMs, signal);
       await this.reload(signal);
-      for (const [id, driver] of host.drivers) driver.claimedBy(host.records.get(claimIdOf(id))?.session ?? 0);
+      for (const [id, driver] of host.drivers) driver.claimedBy(claimedSessionOf(host.records, id));
       this.reviewFinished();
+      this.reviewReleased();
       host.startReady();
     }
   }
