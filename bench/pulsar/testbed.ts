@@ -9,6 +9,13 @@ import { rest } from './rest.js';
 /** The listener through which the replicator of the brokers reaches the far cluster. It names the port of the relay. */
 const LISTENER = 'link';
 
+const SETTINGS = {
+  replicationStartAt: 'earliest',
+  scalableTopicAutoScaleEnabled: false,
+  // By default, each bookie keeps 10 GB of journals that it no longer needs.
+  journalMaxBackups: 0,
+};
+
 export interface Site {
   readonly name: string;
   readonly broker: Broker;
@@ -43,10 +50,9 @@ export class Testbed {
     const network = new Network();
     closers.push(() => network.stop());
     const { listener } = await freePorts('listener');
-    const settings = { replicationStartAt: 'earliest', scalableTopicAutoScaleEnabled: false };
     const brokers = await startBrokers(3, (i) => ({
       optimised: true,
-      settings,
+      settings: SETTINGS,
       ...(i === 1 && { listeners: { [LISTENER]: listener } }),
     }));
     closers.push(() => brokers.stop());
