@@ -9,6 +9,8 @@ const BROKER_SETTINGS = {
   subscriptionExpirationTimeMinutes: 0,
   maxProducersPerTopic: 0,
   maxConsumersPerTopic: 0,
+  maxPublishRatePerTopicInMessages: 0,
+  maxPublishRatePerTopicInBytes: 0,
 };
 
 export function segmentOf(topic: string): string {

@@ -39,6 +39,8 @@ export class BrokerSocket {
   private willWrite = false;
   private hasEnded = false;
   private cancelTick = () => {};
+  /** When the first ping since the last received byte was sent. */
+  private pingedAtMs: number | undefined;
   private readonly onClosing = () => this.end('closedHere', 'the client was closed');
 
   constructor(
@@ -95,18 +97,28 @@ export class BrokerSocket {
     });
   }
 
-  /** Starts to send pings. The connection ends if the broker sends nothing for two intervals. */
+  /**
+   * Starts to send pings. The connection ends if the broker sends nothing for two intervals, and has had one interval to answer a
+   * ping. Without the second rule, a process that was too busy to send its pings would close all its healthy connections.
+   */
   keepAlive(): void {
     const { clock, keepAliveMs } = this.settings;
-    const silentMs = clock.now() - this.lastHeardMs;
-    if (silentMs >= 2 * keepAliveMs) {
+    if (this.patienceMs <= 0) {
       // Process received bytes before checking the keep-alive timeout. Otherwise, a process that was suspended would close a
       // healthy connection when it resumes.
       setImmediate(() => this.endIfSilent());
       return;
     }
     this.send({ ping: {} });
-    this.cancelTick = after(clock, Math.min(keepAliveMs, 2 * keepAliveMs - silentMs), () => this.keepAlive());
+    this.pingedAtMs ??= clock.now();
+    this.cancelTick = after(clock, Math.min(keepAliveMs, this.patienceMs), () => this.keepAlive());
+  }
+
+  /** The time that the broker has left to send something. */
+  private get patienceMs(): number {
+    const { clock, keepAliveMs } = this.settings;
+    const nowMs = clock.now();
+    return Math.max(this.lastHeardMs + 2 * keepAliveMs, (this.pingedAtMs ?? nowMs) + keepAliveMs) - nowMs;
   }
 
   /** Ends the connection immediately. Unwritten bytes are lost. */
@@ -121,13 +133,13 @@ export class BrokerSocket {
 
   private endIfSilent(): void {
     if (this.hasEnded) return;
-    const { clock, keepAliveMs } = this.settings;
-    if (clock.now() - this.lastHeardMs < 2 * keepAliveMs) this.keepAlive();
-    else this.end('silent', `no byte was received for ${2 * keepAliveMs} ms`);
+    if (this.patienceMs > 0) this.keepAlive();
+    else this.end('silent', `no byte was received for ${2 * this.settings.keepAliveMs} ms`);
   }
 
   private receive(chunk: Uint8Array): void {
     this.lastHeardMs = this.settings.clock.now();
+    this.pingedAtMs = undefined;
     const fault = this.decoder.push(chunk);
     if (fault !== undefined) this.end('protocol', fault);
   }
