@@ -162,6 +162,23 @@ describe('a connection to a broker', () => {
     expect(closed).toEqual([]);
   });
 
+  it('a process that was too busy to send a ping gives the broker one interval to answer the next one', async () => {
+    const clock = new HandClock();
+    const broker = await scriptedBroker();
+    const { closed } = await open(clientOf(broker.url, { clock, keepAliveMs: 1000 }));
+    await until(() => broker.peers[0]?.pings === 1);
+    // The answer to the broker's own ping shows that the client has read its pong.
+    broker.peers[0]?.send({ pong: {} }, { ping: {} });
+    await until(() => broker.peers[0]?.pongs === 1);
+    clock.advance(60_000);
+    await until(() => broker.peers[0]?.pings === 2);
+    clock.advance(999);
+    await settle();
+    expect(closed).toEqual([]);
+    clock.advance(1);
+    await until(() => closed.length === 1);
+  });
+
   it('a connection answers the pings of the broker', async () => {
     const broker = await scriptedBroker();
     await open(clientOf(broker.url));
