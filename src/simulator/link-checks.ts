@@ -61,7 +61,8 @@ export class LinkChecks implements DirectionChecks {
   /** Called before an operator removes all cursors. */
   resetting(records: ReadonlyMap<number, CursorRecord>): void {
     for (const [segmentId, { settled }] of records) {
-      if (settled !== undefined && !hasReached(this.resetAt.get(segmentId), settled)) this.resetAt.set(segmentId, settled);
+      if (settled !== undefined && !hasReached(this.resetAt.get(segmentId), settled))
+        this.resetAt.set(segmentId, settled);
     }
     this.incidents.hasLostCheckpoints = true;
     this.incidents.hasReset = true;
@@ -141,7 +142,8 @@ export class LinkChecks implements DirectionChecks {
     const { link, incidents } = this;
     link.count(`stopped ${notice.reason}`);
     // Fencing the newest replicator process is a bug, unless an older process wrote a cursor late or a claim was revoked.
-    const isAllowed = !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim || incidents.hasReset;
+    const isAllowed =
+      !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim || incidents.hasReset;
     const isFenced = notice.reason === 'fenced' && !isAllowed;
     // Stopping with `pinLost` is legitimate only if a fault moved the pin, or if the process still replicates a deleted topic.
     const isPinKept = notice.reason === 'pinLost' && !incidents.hasLostPin && !process.isOutdated;

@@ -5,7 +5,17 @@ import type { OnceFault } from './direction.js';
 import { dropBacklog } from './drop-backlog.js';
 import { hasLedgers } from './ledgers.js';
 import type { SimulatedDirection } from './link.js';
-import { cut, evict, exceedQuota, forgetAcknowledgements, losePin, missReset, sealInFlight, stall, tear } from './link-faults.js';
+import {
+  cut,
+  evict,
+  exceedQuota,
+  forgetAcknowledgements,
+  losePin,
+  missReset,
+  sealInFlight,
+  stall,
+  tear,
+} from './link-faults.js';
 import type { EntryKind } from './producers.js';
 import type { ReplicationWorld } from './replication-world.js';
 
