@@ -107,6 +107,11 @@ it('an incomplete topic is reported, but neither changed nor replicated until an
   const topic = `${namespace}/half`;
   await halfMade(stage.b.broker, topic);
   const replicator = await replicate('half');
+  // Give the process the time to subscribe to the topic, which would make the broker complete it.
+  await sleep(8_000);
+  expect(await stage.b.admin.readTopic(topic, '/segments/0/stats', () => undefined)).toMatchObject({
+    type: 'notFound',
+  });
   await scalable(2)(stage.a.broker, topic);
   const where = `topic ${topic} on cluster b`;
   const status = await replicator.until('the incomplete topic is reported', ({ obstacles }) =>

@@ -1,6 +1,8 @@
 /** Subscribes on a source topic before its replication starts, and explains what may have deleted entries there. */
+import { isLegacy, type Layout } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import type { PulsarAdmin } from '../admin/index.js';
 import { subscriptionsOf } from '../direction-names.js';
 import { PulsarLayouts } from '../layout/index.js';
 import { SegmentTopics } from '../remote/segment-topics.js';
@@ -22,6 +24,8 @@ export async function retain(
   const requests = topicRequests(admin, topic);
   const layout = await admin.scalableLayout(topic);
   if (layout.type === 'notFound') return false;
+  // A subscription would make the broker complete the topic, but an incomplete topic is left to the operator.
+  if (layout.type === 'ok' && (await lacksSegment(admin, topic, layout.value))) return false;
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
   const onMissing = () => cluster.missingAtMs.set(`${name} ${subscription}`, Date.now());
@@ -31,6 +35,13 @@ export async function retain(
   } finally {
     await layouts.close();
   }
+}
+
+async function lacksSegment(admin: PulsarAdmin, topic: string, { active }: Layout): Promise<boolean> {
+  const asked = active
+    .filter((segment) => !isLegacy(segment))
+    .map(({ segmentId }) => admin.readTopic(topic, `/segments/${segmentId}/stats`, () => undefined));
+  return (await Promise.all(asked)).some(({ type }) => type === 'notFound');
 }
 
 /** Returns the rules of the topic's namespace, and one more if `retain` had to create the subscription. */
