@@ -16,7 +16,7 @@ export function topicCount(text: string): number {
   throw new Error(`${text}: the number of topics must be an integer from 1`);
 }
 
-/** Waits until every topic is replicated in both directions. The status is large, so more topics are asked about less often. */
+/** Waits until every topic is replicated in both directions. The status of many topics is large, so it is read less often. */
 export async function untilAllRun(program: ReplicatorProcess, topics: number): Promise<void> {
   const endMs = performance.now() + START_LIMIT_MS;
   for (;;) {
@@ -33,7 +33,7 @@ export async function untilAllRun(program: ReplicatorProcess, topics: number): P
   }
 }
 
-/** Measures the CPU usage of each process, in percent of one core. It is NaN if the machine does not tell. */
+/** Measures the CPU usage of each process, in percent of one core. It is NaN if it is unknown. */
 export async function usage(pids: readonly (number | undefined)[], ms: number): Promise<readonly number[]> {
   const begun = await Promise.all(pids.map(cpuSeconds));
   await sleep(ms);
