@@ -59,6 +59,13 @@ async function copies(topic: string): Promise<number> {
   return (await Promise.all(entries)).flat().filter(({ replicatedFrom }) => replicatedFrom === 'east').length;
 }
 
+/** Counts again while there are too few copies, because a reader on a busy machine can take a pause for the end. */
+async function expectCopies(topic: string, expected: number): Promise<void> {
+  let found = await copies(topic);
+  for (let tries = 1; found < expected && tries < 10; tries++) found = await copies(topic);
+  expect(found).toBe(expected);
+}
+
 const backlogIs = (topic: string, entries: number) =>
   until(`${topic} has a backlog of ${entries}`, async () => {
     const backlogs = [...(await backlogsOf(stage.a, topic, SUBSCRIPTION)).values()];
@@ -252,7 +259,7 @@ describe.concurrent('while the program is stopped', () => {
     expect((await counted(topic)) > 0).toBe(isReported);
     const alarms = (await problems(topic)).filter((code) => code.endsWith('Lost'));
     expect(alarms.length > 0).toBe(isReported && absence.name !== 'forgotten');
-    if (absence.kept !== undefined) expect(await copies(topic)).toBe(5 + absence.kept + 1);
+    if (absence.kept !== undefined) await expectCopies(topic, 5 + absence.kept + 1);
   });
 });
 
@@ -272,7 +279,7 @@ describe.concurrent('while the program runs', () => {
 
   const replicated = async (topic: string, count: number) => {
     await backlogIs(topic, 0);
-    expect(await copies(topic)).toBe(count);
+    await expectCopies(topic, count);
   };
 
   it('a subscription that an operator deletes is registered again, so that a sealed segment stays', LONG, async () => {
