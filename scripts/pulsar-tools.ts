@@ -3,7 +3,7 @@
  * 1: Java and Maven exist, but Pulsar's jars cannot be downloaded.
  */
 import { spawnSync } from 'node:child_process';
-import { javaTools, proxyPath } from './pulsar/java.js';
+import { javaTools, javaTools4, proxyPath } from './pulsar/java.js';
 
 const named = process.env.PULSAR_A !== undefined && process.env.PULSAR_B !== undefined;
 const maven = spawnSync('mvn', ['--version'], { stdio: 'ignore' });
@@ -13,6 +13,7 @@ if (!named && maven.error !== undefined) {
 }
 try {
   await proxyPath(await javaTools());
+  await javaTools4();
 } catch (error) {
   const text = error instanceof Error ? error.message : String(error);
   const isMissing = / is missing/.test(text);

@@ -2,6 +2,8 @@
 import type { Certificate } from './secrets.js';
 
 export interface BrokerOptions {
+  /** The major version of Pulsar; default 5. Only standalone brokers can have version 4. */
+  readonly version?: 4 | 5;
   /** If true, the broker checks more often for expired messages, retention, quotas, idle topics and automatic layout changes. */
   readonly shortChecks?: boolean;
   /** If true, the broker detects a silent connection after 5 to 10 s instead of 30 to 60 s. */

@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrokerOptions, type BrokerPorts, type BrokerSecrets, formatSettings } from './broker-settings.js';
-import { type JavaTools, javaTools } from './java.js';
+import { type JavaTools, javaTools, javaTools4 } from './java.js';
 import { allStarted, answers, JavaServer, type Launch, type Server, START_MS } from './java-server.js';
 import { freePorts } from './ports.js';
 import { type Certificate, makeCertificate, makeClientCertificate, makeToken, type TokenOptions } from './secrets.js';
@@ -100,7 +100,6 @@ export async function startNamed(
   names: readonly string[],
   optionsOf: (index: number) => BrokerOptions,
 ): Promise<Brokers> {
-  const tools = await brokerTools();
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-brokers-'));
   const all: ClusterServer[] = [];
   const stop = async () => {
@@ -108,7 +107,12 @@ export async function startNamed(
     rmSync(folder, { recursive: true, force: true });
   };
   try {
-    for (const [i, name] of names.entries()) all.push(await prepareStandalone(tools, name, folder, optionsOf(i)));
+    for (const [i, name] of names.entries()) {
+      const options = optionsOf(i);
+      // Few brokers of version 4 are started, so an archive of their classes would cost more time than it saves.
+      const tools = await (options.version === 4 ? javaTools4() : brokerTools());
+      all.push(await prepareStandalone(tools, name, folder, options));
+    }
     await allStarted(all.map((broker) => broker.start()));
     return { all, stop };
   } catch (error) {

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
 import type { Cluster } from './brokers.js';
-import { CLIENT_STACK, javaTools } from './java.js';
+import { CLIENT_STACK, javaTools, javaTools4 } from './java.js';
 
 export type Compression = 'none' | 'lz4' | 'zlib' | 'zstd' | 'snappy';
 
@@ -207,10 +207,12 @@ export class JavaClients {
     if (this.#log.length > 2_000) this.#log.shift();
   }
 
-  static async start(): Promise<JavaClients> {
-    const { java, clientPath, options } = await javaTools();
+  /** Version 4 has only the commands of `ClassicClients`. */
+  static async start(version: 4 | 5 = 5): Promise<JavaClients> {
+    const { java, clientPath, options } = await (version === 4 ? javaTools4() : javaTools());
+    const main = ['isthmus.pulsar.Main', ...(version === 4 ? ['classic'] : [])];
     const memory = ['-Xmx1g', CLIENT_STACK, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
-    return new JavaClients(spawn(java, [...memory, ...options, '-cp', clientPath, 'isthmus.pulsar.Main']));
+    return new JavaClients(spawn(java, [...memory, ...options, '-cp', clientPath, ...main]));
   }
 
   logTail(lines = 40): string {

@@ -5,14 +5,13 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { findJava, MIN_JAVA } from './java-home.js';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/isthmus-pulsar', import.meta.url));
-const PROXY_CACHE = `${CACHE}-proxy`;
 
 /**
  * The stack size of the Java clients' threads. The consumers of Pulsar 5.0.1 can recurse once for each message of a backlog. With
@@ -74,23 +73,39 @@ export async function javaTools(onDownload: (files: number) => void = () => unde
 const SHARED_WITH_PROXY = /^(pulsar-opentelemetry|opentelemetry|prometheus-metrics|slog|log4j-slf4j2|jackson-core)-/;
 
 /** Returns the class path of the Pulsar proxy. Downloads its jars the first time. */
-export async function proxyPath({ java }: JavaTools): Promise<string> {
-  const [lib, stampFile] = [join(PROXY_CACHE, 'lib'), join(PROXY_CACHE, 'stamp')];
-  const stamp = hashOf(['proxy/pom.xml']);
-  mkdirSync(PROXY_CACHE, { recursive: true });
-  await underLock(join(PROXY_CACHE, 'lock'), async () => {
+export async function proxyPath(tools: JavaTools): Promise<string> {
+  const lib = await jarsOf(tools, 'proxy');
+  const shared = readdirSync(join(CACHE, 'lib')).filter((name) => SHARED_WITH_PROXY.test(name));
+  return [...shared.map((name) => join(CACHE, 'lib', name)), join(lib, '*')].join(delimiter);
+}
+
+/** Like `javaTools`, with the broker and the client of Pulsar 4.0. */
+export async function javaTools4(): Promise<JavaTools> {
+  const tools = await javaTools();
+  const lib = await jarsOf(tools, 'v4');
+  const brokerPath = join(lib, '*');
+  return {
+    java: tools.java,
+    brokerPath,
+    clientPath: [join(CACHE, 'classes'), brokerPath].join(delimiter),
+    brokerArchive: join(lib, basename(tools.brokerArchive)),
+    options: [...tools.options, ...['java.io', 'java.util.zip'].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`)],
+  };
+}
+
+/** Returns the folder with the jars that the pom.xml in a folder beside this file names. Downloads them the first time. */
+async function jarsOf({ java }: JavaTools, folder: string): Promise<string> {
+  const [cache, pom] = [`${CACHE}-${folder}`, `${folder}/pom.xml`];
+  const [lib, stampFile, stamp] = [join(cache, 'lib'), join(cache, 'stamp'), hashOf([pom])];
+  mkdirSync(cache, { recursive: true });
+  await underLock(join(cache, 'lock'), async () => {
     if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return;
     rmSync(lib, { recursive: true, force: true });
     const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-    await runMaven(dirname(dirname(java)), 'proxy/pom.xml', [
-      `-DoutputDirectory=${lib}`,
-      '-DincludeScope=runtime',
-      goal,
-    ]);
+    await runMaven(dirname(dirname(java)), pom, [`-DoutputDirectory=${lib}`, '-DincludeScope=runtime', goal]);
     writeFileSync(stampFile, stamp);
   });
-  const shared = readdirSync(join(CACHE, 'lib')).filter((name) => SHARED_WITH_PROXY.test(name));
-  return [...shared.map((name) => join(CACHE, 'lib', name)), join(lib, '*')].join(delimiter);
+  return lib;
 }
 
 async function build(javaHome: string, onDownload: (files: number) => void): Promise<void> {

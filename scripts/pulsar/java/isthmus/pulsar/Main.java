@@ -19,7 +19,7 @@ import java.util.concurrent.CompletionException;
  * {@code {"id": 1, "do": "send", ...}}, and answers each by its id on standard output with
  * {@code {"id": 1, "result": {...}}} or {@code {"id": 1, "error": "...", "type": "..."}}. Commands run at the same time,
  * so that a consumer can read while a producer sends. A caller that needs an order waits for the answer. The program
- * ends with its input.
+ * ends with its input. With the argument {@code classic}, it has only the commands that work with the jars of Pulsar 4.0.
  */
 public final class Main {
     static final ObjectMapper JSON = new ObjectMapper();
@@ -32,8 +32,12 @@ public final class Main {
     private final PrintStream answers;
     private final Map<String, Command> commands = new TreeMap<>();
 
-    private Main(PrintStream answers) {
+    private Main(PrintStream answers, boolean isClassic) {
         this.answers = answers;
+        if (isClassic) {
+            new Classic().register(commands);
+            return;
+        }
         Clients clients = new Clients();
         Producers producers = new Producers(clients);
         Tallies tallies = new Tallies();
@@ -49,7 +53,7 @@ public final class Main {
         PrintStream answers = new PrintStream(new FileOutputStream(FileDescriptor.out), false, StandardCharsets.UTF_8);
         // Output of libraries must not mix with the answers.
         System.setOut(System.err);
-        new Main(answers).serve();
+        new Main(answers, args.length > 0).serve();
         // Threads of the clients would keep the process alive, and closing the clients waits for brokers that may be down.
         System.exit(0);
     }

@@ -1,0 +1,139 @@
+package isthmus.pulsar;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.apache.pulsar.client.api.AuthenticationFactory;
+import org.apache.pulsar.client.api.BatcherBuilder;
+import org.apache.pulsar.client.api.ClientBuilder;
+import org.apache.pulsar.client.api.CompressionType;
+import org.apache.pulsar.client.api.Consumer;
+import org.apache.pulsar.client.api.HashingScheme;
+import org.apache.pulsar.client.api.Message;
+import org.apache.pulsar.client.api.Producer;
+import org.apache.pulsar.client.api.PulsarClient;
+import org.apache.pulsar.client.api.SubscriptionInitialPosition;
+import org.apache.pulsar.client.api.SubscriptionType;
+import org.apache.pulsar.common.naming.TopicName;
+
+/**
+ * Applications on classic topics. This class uses only what the client of Pulsar 4.0 has, and runs with its jars. The value of a
+ * message is its number, followed by padding. Each command has its own client, because a broker closes the whole connection of a
+ * fenced producer.
+ */
+final class Classic {
+    /** The names of the commands that should end. */
+    private final Set<String> ended = ConcurrentHashMap.newKeySet();
+
+    record Received(long number, String key, int partition, int consumer) {}
+
+    void register(Map<String, Main.Command> commands) {
+        commands.put("produce", this::produce);
+        commands.put("consume", this::consume);
+        commands.put("end", args -> ended.add(args.text("name")));
+    }
+
+    private static PulsarClient clientOf(Args args) throws Exception {
+        ClientBuilder builder = PulsarClient.builder().serviceUrl(args.text("serviceUrl"));
+        if (args.has("token")) {
+            builder.authentication(AuthenticationFactory.token(args.text("token")));
+        }
+        return builder.operationTimeout((int) args.number("timeoutMs", 30_000), TimeUnit.MILLISECONDS).build();
+    }
+
+    private Object produce(Args args) throws Exception {
+        String batching = args.text("batching", "mixed");
+        long first = args.number("first", 0);
+        long end = first + args.number("count", Integer.MAX_VALUE);
+        long keys = args.number("keys", 60);
+        double rate = args.number("ratePerSecond", Integer.MAX_VALUE);
+        String padding = " " + "x".repeat((int) args.number("paddingBytes", 20));
+        List<Long> stored = Collections.synchronizedList(new ArrayList<>());
+        long[] storedAtMs = new long[2];
+        try (PulsarClient client = clientOf(args)) {
+            Producer<byte[]> producer = client.newProducer()
+                    .topic(args.text("topic"))
+                    .hashingScheme(HashingScheme.valueOf(args.text("hash", "JavaStringHash")))
+                    .compressionType(CompressionType.valueOf(args.text("compression", "none").toUpperCase()))
+                    .enableBatching(!batching.equals("none"))
+                    .batcherBuilder(batching.equals("byKey") ? BatcherBuilder.KEY_BASED : BatcherBuilder.DEFAULT)
+                    .batchingMaxPublishDelay(args.number("batchDelayMs", 50), TimeUnit.MILLISECONDS)
+                    .batchingMaxMessages((int) args.number("batchMessages", 1_000))
+                    .sendTimeout((int) args.number("timeoutMs", 30_000), TimeUnit.MILLISECONDS)
+                    .blockIfQueueFull(true)
+                    .create();
+            long begunAtNs = System.nanoTime();
+            long next = first;
+            for (; next < end && !ended.contains(args.text("name")); next++) {
+                long number = next;
+                TimeUnit.NANOSECONDS.sleep(begunAtNs + (long) ((number - first) * 1e9 / rate) - System.nanoTime());
+                producer.newMessage()
+                        .key(args.text("keyPrefix", "key-") + number * 7_919 % keys)
+                        .value((number + padding).getBytes(StandardCharsets.UTF_8))
+                        .sendAsync()
+                        .thenRun(() -> {
+                            stored.add(number);
+                            storedAtMs[1] = System.currentTimeMillis();
+                            storedAtMs[0] = storedAtMs[0] == 0 ? storedAtMs[1] : storedAtMs[0];
+                        });
+            }
+            // A fenced producer never finishes its sends.
+            CompletableFuture<Void> flushed = producer.flushAsync().exceptionally(failure -> null);
+            (next < end ? flushed.completeOnTimeout(null, 200, TimeUnit.MILLISECONDS) : flushed).join();
+            client.shutdown();
+            return Map.of("next", next, "stored", List.copyOf(stored), "firstAtMs", storedAtMs[0], "lastAtMs", storedAtMs[1]);
+        }
+    }
+
+    /** With `leavesEach`, every such message stays unacknowledged, and is not returned. */
+    private Object consume(Args args) throws Exception {
+        long leavesEach = args.number("leavesEach", 0);
+        List<Received> received = new ArrayList<>();
+        try (PulsarClient client = clientOf(args)) {
+            List<Consumer<byte[]>> consumers = new ArrayList<>();
+            for (int i = 0; i < args.number("consumers", 1); i++) {
+                // All consumers join before the first one gets messages, so that no key changes its consumer.
+                consumers.add(client.newConsumer()
+                        .topic(args.text("topic"))
+                        .subscriptionName(args.text("subscription"))
+                        .subscriptionType(SubscriptionType.valueOf(args.text("type")))
+                        .subscriptionInitialPosition(SubscriptionInitialPosition.Earliest)
+                        .enableBatchIndexAcknowledgment(true)
+                        .startPaused(true)
+                        .subscribe());
+            }
+            consumers.forEach(Consumer::resume);
+            long count = args.number("count", Long.MAX_VALUE);
+            long lastAtMs = System.currentTimeMillis();
+            for (int turn = 0; received.size() < count && !ended.contains(args.text("name")); turn++) {
+                int index = turn % consumers.size();
+                Message<byte[]> message = consumers.get(index).receive(1, TimeUnit.MILLISECONDS);
+                if (message == null) {
+                    if (System.currentTimeMillis() - lastAtMs > args.number("quietMs", Long.MAX_VALUE)) {
+                        break;
+                    }
+                    continue;
+                }
+                lastAtMs = System.currentTimeMillis();
+                long number = Long.parseLong(new String(message.getValue(), StandardCharsets.UTF_8).split(" ")[0]);
+                if (leavesEach > 0 && number % leavesEach == 0) {
+                    continue;
+                }
+                received.add(new Received(number, message.getKey(), TopicName.getPartitionIndex(message.getTopicName()), index));
+                if (args.flag("acknowledge", true)) {
+                    consumers.get(index).acknowledge(message);
+                }
+            }
+            for (Consumer<byte[]> consumer : consumers) {
+                consumer.close();
+            }
+        }
+        return received;
+    }
+}
