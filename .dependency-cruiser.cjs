@@ -13,7 +13,7 @@ const CORE = {
   'core/comparison': ['core/ring', 'core/entry', 'core/layout', 'core/routing', 'core/replication'],
   'core/subscriptions': ['core/entry', 'core/dedup', 'core/replication', 'core/comparison'],
   'core/topic-creation': [],
-  'core/selection': [],
+  'core/selection': ['core/ring'],
   'core/health': ['core/replication', 'core/convergence'],
 };
 

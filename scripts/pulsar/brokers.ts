@@ -70,6 +70,12 @@ export async function openClusters(count: number, options: BrokerOptions = {}): 
   };
 }
 
+/** Returns a cluster of Pulsar 4.0 with the name `old`: the one that PULSAR_OLD names, or a new one. */
+export async function openOldCluster(): Promise<Clusters> {
+  const running = runningCluster('old');
+  return running ? { all: [running], stop: async () => undefined } : startNamed(['old'], () => ({ version: 4 }));
+}
+
 /**
  * Starts several brokers at the same time. Each gets the same options, or those that a function returns for its index. Resolves
  * when all are ready. If one fails, stops all and rejects with the end of its log.

@@ -46,6 +46,8 @@ export function parseCall(args: readonly string[], variables: Variables = proces
   if (!isAbout) for (const flag of flags) checkFlag(flag, command);
   const accepted = isAbout ? ['version', 'json'].filter(has).map((flag) => `--${flag}`) : [...args];
   const { values } = parseArgs({ args: accepted, options: OPTIONS, allowPositionals: true });
+  if (values.undo && values.terminate)
+    throw new UsageError('isthmus cutover: give either --undo or --terminate', command);
   const subject = isAbout ? [name ?? ''].filter(isCommand) : given;
   const file = values.config ?? (variables[CONFIG_VARIABLE] || undefined);
   const config = file ?? DEFAULT_CONFIG;

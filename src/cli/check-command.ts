@@ -1,18 +1,27 @@
 /** The command `check`. */
 import { check } from './check.js';
 import { problemsOf, summaryOf } from './check-findings.js';
+import { moveText } from './check-moves.js';
 import { narrowed } from './check-narrowed.js';
 import { type Invocation, withClusters } from './invocation.js';
 
 export async function checkCommand(invocation: Invocation): Promise<number> {
   const { call, print } = invocation;
-  const { findings, patterns } = narrowed(await withClusters(invocation, check), call);
+  const { findings, patterns, moves = [] } = narrowed(await withClusters(invocation, check), call);
   const isReady = findings.every(({ severity }) => severity !== 'fault');
   if (call.json) {
-    print.log(JSON.stringify({ isReady, patterns, problems: problemsOf(findings, Date.now()) }));
+    print.log(
+      JSON.stringify({
+        isReady,
+        patterns,
+        ...(moves.length > 0 && { moves }),
+        problems: problemsOf(findings, Date.now()),
+      }),
+    );
     return isReady ? 0 : 1;
   }
   for (const { pattern, topics } of patterns) print.log(`${pattern} selects ${topics} topic${topics === 1 ? '' : 's'}`);
+  for (const move of moves) print.log(moveText(move));
   for (const { severity, code, where, what, remedy, command } of summaryOf(findings)) {
     const help = `${remedy}${command ? `: ${call.suggest(command)}` : ''}\n  code: ${code}`;
     if (severity === 'fault') print.error(`fault: ${where}: ${what}\n  remedy: ${help}`);

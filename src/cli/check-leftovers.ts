@@ -1,4 +1,5 @@
 /** Finds what the state topic of a cluster still has of topics that are no longer replicated, and records that cannot be read. */
+import { directionOf, isConfiguredMove } from '../adapters/pulsar/cluster/index.js';
 import type { UnreadableRecord } from '../adapters/pulsar/index.js';
 import { messageOf, NewerVersionError, show } from '../core/errors.js';
 import { type PlacedFinding, placed } from './check-findings.js';
@@ -13,15 +14,17 @@ export async function leftovers(
   const topics = await admin.persistentTopics(stateNamespace);
   if (topics.type !== 'ok' || !topics.value.includes(stateTopic)) return [];
   try {
-    const unused = (await state.storeNames()).flatMap(({ topic, remote }): PlacedFinding | [] => {
-      const from = remote.split('>')[0] ?? '';
-      if (settingsFor(config, topic).directions.some((pair) => pair[0] === from && pair[1] === to)) return [];
+    const unused = (await state.storeNames()).flatMap((store): PlacedFinding | [] => {
+      const direction = directionOf(store, to);
+      const { topic, from, as } = direction;
+      const isReplicated = settingsFor(config, topic).directions.some((pair) => pair[0] === from && pair[1] === to);
+      if (as === undefined ? isReplicated : isConfiguredMove(config, direction)) return [];
       return {
         severity: 'advice',
         code: 'topicRemoved',
         place: { topic, from, to },
         where: `topic ${topic} from ${from} to ${to}`,
-        what: 'it is not replicated any more, but its subscriptions remain, and the clusters keep messages for them',
+        what: `it is not ${as === undefined ? 'replicated' : `moved to ${as}`} any more, but its subscriptions remain, and the clusters keep messages for them`,
         remedy: 'select it in the configuration again, or remove them',
         command: ['end', topic],
       };

@@ -9,7 +9,11 @@ import { namedAmong, otherTopics } from './targets.js';
 export function narrowed(result: CheckResult, call: Call): CheckResult {
   const { topic: name, all } = call;
   if (name === undefined || all) return result;
-  const known = [...result.selected, ...result.findings.flatMap(({ place }) => place.topic ?? [])];
+  const known = [
+    ...result.selected,
+    ...(result.moves ?? []).map(({ topic }) => topic),
+    ...result.findings.flatMap(({ place }) => place.topic ?? []),
+  ];
   const selected = namedAmong(call, known);
   const [topics, namespaces] = [new Set(selected), new Set(selected.map(namespaceOf))];
   const findings = result.findings.filter(({ place: { topic, namespace } }) =>
@@ -17,7 +21,7 @@ export function narrowed(result: CheckResult, call: Call): CheckResult {
   );
   // A cluster that cannot be used may have the topic.
   if (selected.length > 0 || findings.some(({ severity }) => severity === 'fault')) {
-    return { findings, patterns: [], selected };
+    return { findings, patterns: [], selected, moves: result.moves?.filter(({ topic }) => topics.has(topic)) ?? [] };
   }
   const none: PlacedFinding = {
     severity: 'fault',

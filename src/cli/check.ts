@@ -15,10 +15,12 @@ import {
   readPolicies,
   unknownName,
 } from '../adapters/pulsar/cluster/index.js';
+import { replicates } from '../core/selection/index.js';
 import { ConcurrencyLimit } from '../platform/index.js';
 import type { Finding } from '../ports/index.js';
 import { type PlacedFinding, placed } from './check-findings.js';
 import { leftovers } from './check-leftovers.js';
+import { checkMoves, type PlannedMove } from './check-moves.js';
 import { placementFindings } from './check-placement.js';
 import { checkNamespace, checkStatePolicies, topicsOn } from './check-policies.js';
 import {
@@ -41,6 +43,8 @@ export interface CheckResult {
   readonly patterns: readonly PatternCount[];
   /** The topics that `run` would replicate. */
   readonly selected: readonly string[];
+  /** The moves that `run` would carry out. */
+  readonly moves?: readonly PlannedMove[];
 }
 
 /** All namespaces have the same brokers, so a few are enough to reach them. */
@@ -52,7 +56,7 @@ const isFault = ({ severity }: Finding) => severity === 'fault';
 
 export async function check(given: Config, clusters: ReadonlyMap<string, Cluster>): Promise<CheckResult> {
   const findings = await each(clusters.values(), async (cluster) =>
-    placed('clusterUnusable', { cluster: cluster.name }, await checkCluster(cluster)),
+    placed('clusterUnusable', { cluster: cluster.name }, await checkCluster(cluster, replicates(given, cluster.name))),
   );
   const isUsable = (name: string) => !findings.some((one) => isFault(one) && one.place.cluster === name);
   const usable = new Map([...clusters].filter(([name]) => isUsable(name)));
@@ -73,7 +77,9 @@ export async function check(given: Config, clusters: ReadonlyMap<string, Cluster
   const unreached = await each(usable.values(), (cluster) => checkReach(found, cluster));
   const isListed = isSelectionKnown && !unreached.some(isFault);
   const namespaces = new Set([...policies.values()].flatMap((all) => [...all.keys()]));
+  const moved = await checkMoves(config, usable);
   const rest = [
+    moved.findings,
     await each(found.selected, (topic) => checkTopic(found, topic, isListed)),
     await creationRights(config, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
@@ -89,8 +95,9 @@ export async function check(given: Config, clusters: ReadonlyMap<string, Cluster
   ];
   return {
     findings: [findings, unreached, ...rest].flat(),
-    patterns: isListed ? patternCounts(found) : [],
+    patterns: [...(isListed ? patternCounts(found) : []), ...moved.patterns],
     selected: found.selected,
+    moves: moved.moves,
   };
 }
 

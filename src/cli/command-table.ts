@@ -62,7 +62,9 @@ export const OPTIONS = {
   repair: { type: 'boolean', default: false, help: 'send missing messages again' },
   schema: { type: 'boolean', default: false, help: 'print the JSON Schema of the configuration, and write no file' },
   to: { type: 'string', value: 'NAME', help: 'only what is replicated to this cluster' },
+  terminate: { type: 'boolean', default: false, help: 'close the source for good at the end. This cannot be undone' },
   trace: { type: 'string', value: 'TOPIC', help: 'print each step of the replication of a topic' },
+  undo: { type: 'boolean', default: false, help: 'let producers and consumers continue on the source again' },
   version: { type: 'boolean', short: 'v', default: false, help: 'print the version' },
   watch: { type: 'boolean', default: false, help: 'print the status every two seconds' },
   yes: { type: 'boolean', short: 'y', default: false, help: 'do not ask before data is destroyed' },
@@ -72,7 +74,7 @@ export type OptionName = keyof typeof OPTIONS;
 
 type Argument = 'TOPIC' | 'SEGMENT' | 'SUBSCRIPTION' | 'COMMAND';
 
-export const GROUPS = ['Set up and observe', 'Intervene', 'Move consumers'] as const;
+export const GROUPS = ['Set up and observe', 'Intervene', 'Move applications'] as const;
 
 export interface Command {
   readonly group: (typeof GROUPS)[number];
@@ -189,7 +191,7 @@ const TABLE = {
     examples: ['end shop/eu/orders', 'end --all --dry-run'],
   },
   switch: {
-    group: 'Move consumers',
+    group: 'Move applications',
     takes: ['TOPIC', '[SUBSCRIPTION]'],
     options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes'],
     meanings: {
@@ -201,6 +203,15 @@ const TABLE = {
     summary: 'let consumers continue on another cluster where they stopped',
     details: 'Stop them first. Without SUBSCRIPTION, it moves all subscriptions that the configuration lists.',
     examples: ['switch shop/eu/orders billing --from east --to west', 'switch --all --lost east --to west'],
+  },
+  cutover: {
+    group: 'Move applications',
+    takes: ['TOPIC'],
+    options: ['dry-run', 'undo', 'terminate', 'force', 'yes'],
+    meanings: { force: { help: 'continue although the topics differ, or messages would stay behind' } },
+    summary: 'end a move: hand subscriptions and producers over to its destination',
+    details: 'It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
+    examples: ['cutover shop/eu/orders --dry-run', 'cutover shop/eu/orders', 'cutover shop/eu/orders --terminate'],
   },
 } as const satisfies Record<string, Command>;
 

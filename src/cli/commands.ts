@@ -30,6 +30,7 @@ const HANDLERS: Record<CommandName, (invocation: Invocation) => number | Promise
   reset: onClusters(operate),
   end: onClusters(operate),
   switch: onClusters(switchCommand),
+  cutover: onClusters(operate),
 };
 
 /** Runs a command and returns its exit code. `stopped` resolves when the user ends the program. */

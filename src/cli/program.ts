@@ -121,9 +121,13 @@ export class Program {
     if (waiting.length > 0) yield { code: 'restartNeeded', place, cause };
   }
 
-  /** True if at least two clusters can be used. With fewer, nothing can be replicated. */
+  /** True if at least two clusters can be used. With fewer, nothing can be replicated. A move can do with one. */
   get isReady(): boolean {
-    return this.ready.length > 1;
+    const isReady = (cluster: string) => this.ready.some(({ name }) => name === cluster);
+    return (
+      this.ready.length > 1 ||
+      [...(this.config.moves?.values() ?? [])].some(({ from, to }) => isReady(from) && isReady(to))
+    );
   }
 
   async statusOfAll(): Promise<StatusDocument> {
@@ -175,7 +179,7 @@ export class Program {
 }
 
 /** Leaves out the directions with a cluster that was added to the file after the start. New clusters require a restart. */
-function settingsOf({ clusters, topics, defaults }: Config): SupervisorSettings {
+function settingsOf({ clusters, topics, defaults, moves = new Map() }: Config): SupervisorSettings {
   const runnable = ({ directions, ...own }: Partial<GivenSettings>): Partial<GivenSettings> => {
     if (directions === undefined) return own;
     if (directions === 'policy') return { ...own, directions };
@@ -184,6 +188,7 @@ function settingsOf({ clusters, topics, defaults }: Config): SupervisorSettings 
   return {
     defaults: runnable(defaults),
     topics: Object.fromEntries(Array.from(topics, ([entry, own]) => [entry, runnable(own)])),
+    moves: Object.fromEntries([...moves].filter(([, { from, to }]) => clusters.has(from) && clusters.has(to))),
     rates: Object.fromEntries(Array.from(clusters, ([name, { rate }]) => [name, rate])),
   };
 }

@@ -81,7 +81,7 @@ async function sharedTopics(config: Config, source: Cluster, destination: Cluste
     // The records of the other direction are on the source, so the topics of the destination are listed too.
     topicsOn(destination, config).catch(messageOf),
   ]);
-  const known = started.flatMap(({ topic, from }) => (from === source.name ? topic : []));
+  const known = started.flatMap(({ topic, from, as }) => (from === source.name && as === undefined ? topic : []));
   if (typeof present === 'string') {
     return {
       known,

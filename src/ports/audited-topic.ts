@@ -2,6 +2,7 @@ import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout, Segment } from '../core/layout/index.js';
 import type { Send, SendResult, StoredEntry } from '../core/replication/index.js';
 import type { SegmentHash } from '../core/ring/index.js';
+import type { MoveOptions } from '../core/routing/index.js';
 import type { CursorStore } from './cursor-store.js';
 import type { SchemaTranslator } from './schema-translator.js';
 
@@ -47,6 +48,8 @@ export interface AuditPorts {
   readonly store: AuditStore;
   /** The names under which a producer may list the destination. Default: only the name of its cluster. */
   readonly toNames?: readonly string[] | undefined;
+  /** Present if the direction is a move, as in the options of its replicator. */
+  readonly move?: MoveOptions | undefined;
 }
 
 /** Writes missing messages to the destination. */

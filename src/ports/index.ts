@@ -20,6 +20,7 @@ export type * from './broker-storage.js';
 export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';
+export type * from './cutover.js';
 export type * from './entry-source.js';
 export type * from './finding.js';
 export type * from './layout-store.js';

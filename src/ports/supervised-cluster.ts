@@ -5,9 +5,10 @@
 import type { Caps, LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
+import type { Move, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
 import type { AuditPorts } from './audited-topic.js';
 import type { CursorStore } from './cursor-store.js';
+import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
 import type { Finding } from './finding.js';
 import type { LoadSource } from './load-source.js';
@@ -46,7 +47,7 @@ export interface SupervisedCluster {
   /** True if the sources have `claim`, so that all processes replicate from this cluster. Default: only the leader does. */
   readonly sharesSegments?: boolean;
   /** Makes the cluster usable. It is repeated until it returns no fault. No topic is opened before that. */
-  prepare?(signal: AbortSignal, notify: Notify): Promise<readonly Finding[]>;
+  prepare?(signal: AbortSignal, notify: Notify, selection?: Selection): Promise<readonly Finding[]>;
   /**
    * Reports the topics of a namespace: first all, then each change. Resolves when the watch has ended, with the faults that
    * prevented it. The namespace is a name without its last part; it has a `*` only if there is no `readPolicies`. Without this
@@ -70,6 +71,13 @@ export interface SupervisedCluster {
    * they are kept already. Returns false if the cluster lacks the topic. Not needed if only `prune` deletes messages.
    */
   retain?(topic: string, to: string, startAt: TopicSettings['startAt']): Promise<boolean>;
+  /**
+   * Needed for moves from this cluster. Checks both topics, and creates the destination. Returns faults, and changes nothing, if
+   * the move cannot begin or go on; the call is then repeated.
+   */
+  openMove?(move: Move, destination: SupervisedCluster, context: MoveContext): Promise<OpenedMove | readonly Finding[]>;
+  /** Needed for moves with a pattern. Returns the classic and the scalable topics of a namespace. */
+  listTopics?(namespace: string): Promise<readonly string[]>;
   /** Needed for the setting `createTopics`. */
   readonly topicAdmin?: TopicAdmin;
   /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
@@ -145,6 +153,29 @@ export interface SupervisedTopic {
   readonly layout?: Layout | undefined;
   /** Why the layout is not known or not current, for the status. */
   readonly failure?: string | undefined;
+}
+
+export interface MoveContext {
+  readonly signal: AbortSignal;
+  readonly notify: Notify;
+  /** True while this process is the leader of the source's cluster. */
+  readonly isLeader: () => boolean;
+  /** Call this when a topic was deleted, or has another number of partitions. The move is closed, and opened again. */
+  readonly onChanged: () => void;
+}
+
+/** The two topics of a move. */
+export interface OpenedMove {
+  /** Its `connect` gives the ports of the replicator. */
+  readonly source: SupervisedTopic;
+  readonly destination: SupervisedTopic;
+  readonly cutover: CutoverPorts;
+  /** The stage of the cut-over as this process last saw it; undefined before the cut-over. */
+  readonly stage: CutoverStage | undefined;
+  /** What the adapter knows to be wrong with the move. Must not wait. */
+  conditions?(): Iterable<Condition>;
+  /** Called when the replicator has stopped. */
+  close(): Promise<void>;
 }
 
 /** The ports of one replicator. */

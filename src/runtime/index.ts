@@ -4,6 +4,7 @@
  * `createSupervisor` for many topics.
  */
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
+export * from './cutover/index.js';
 export * from './exchange.js';
 export * from './layout-controller.js';
 export * from './metrics.js';

@@ -19,10 +19,12 @@ import {
   resumedRecord,
   type SourceLoss,
 } from '../core/replication/index.js';
+import { PARTITION_HASHES } from '../core/ring/index.js';
 import { EventStream, systemClock, systemRandom, Tasks } from '../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../ports/index.js';
 import { BacklogPolls } from './replicator/backlog-polls.js';
 import { closeVanished } from './replicator/losses.js';
+import { MoveRouting } from './replicator/move-routing.js';
 import type { Ownership, OwnershipHost } from './replicator/ownership.js';
 import { Pacing } from './replicator/pacing.js';
 import { keepPin } from './replicator/pins.js';
@@ -40,17 +42,20 @@ import { claimIdOf, laterSessionOf } from './session.js';
 
 export type * from './replicator/types.js';
 
-/** Creates a replicator, which can be started once. Throws `invalidArgument` if source and remote are one cluster. */
+/** Creates a replicator, which can be started once. Throws `invalidArgument` if source and remote are one cluster, except for a move. */
 export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOptions): Replicator {
   const { cluster } = ports.source;
-  const { startAt = 'earliest' } = options;
+  const { startAt = 'earliest', move } = options;
+  if (move?.hash !== undefined && !PARTITION_HASHES.includes(move.hash)) {
+    throw new IsthmusError('invalidArgument', `hash is ${show(move.hash)}: ${PARTITION_HASHES.join(', ')}`);
+  }
   if (startAt !== 'earliest' && startAt !== 'latest') {
     throw new IsthmusError('invalidArgument', `startAt is ${show(startAt)}: earliest or latest`);
   }
   if (startAt === 'latest' && ports.source.claim !== undefined && ports.source.startAtEnd === undefined) {
     throw new IsthmusError('invalidArgument', 'startAt is "latest", and the source has `claim` without `startAtEnd`');
   }
-  if (cluster === ports.remote.cluster) {
+  if (cluster === ports.remote.cluster && options.move === undefined) {
     throw new IsthmusError(
       'invalidArgument',
       `source and remote are both cluster ${show(cluster)}: they must be two clusters`,
@@ -82,6 +87,7 @@ class TopicReplicator implements Replicator {
   private readonly ownership: Ownership;
   private readonly backlogs: BacklogPolls;
   private readonly firstNew = new FirstNewSegment();
+  private readonly routing: MoveRouting | undefined;
   private isStarted = false;
   /** The ids of the paused segments. Contains undefined while the whole topic is paused. */
   private readonly paused = new Set<number | undefined>();
@@ -96,6 +102,7 @@ class TopicReplicator implements Replicator {
   ) {
     const { source, remote, schemas, slowPath, rate, clock = systemClock } = ports;
     this.clock = clock;
+    this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new Tasks(clock);
     this.pacing = new Pacing(clock, () => this.isIdle);
     this.host = {
@@ -277,11 +284,23 @@ class TopicReplicator implements Replicator {
       for await (const layout of this.ports.remote.layouts(signal)) {
         if (this.stopIfRecreated(this.ports.remote.cluster, this.remoteLayout, layout)) return;
         this.failures.delete('the remote layout');
-        this.remoteLayout = layout;
-        this.pacing.wake();
-        for (const driver of this.segments.values()) driver.dispatch({ type: 'layout', layout });
+        if (this.routing === undefined) this.useRemote(layout);
+        else if (!this.route(this.routing.see({ remote: layout }))) return;
       }
     });
+  }
+
+  private useRemote(layout: RemoteTopicLayout): void {
+    this.remoteLayout = layout;
+    this.pacing.wake();
+    for (const driver of this.segments.values()) driver.dispatch({ type: 'layout', layout });
+  }
+
+  /** Returns false if the move cannot go on. The replicator has stopped then. */
+  private route({ layout, refusal }: ReturnType<MoveRouting['see']>): boolean {
+    if (refusal !== undefined) this.refuse(refusal);
+    else if (layout !== undefined) this.useRemote(layout);
+    return refusal === undefined;
   }
 
   /** Stops the replicator for good, and shows the reason in the status. */
@@ -320,6 +339,7 @@ class TopicReplicator implements Replicator {
       for await (const layout of source.layouts(signal)) {
         if (this.stopIfRecreated(source.cluster, this.sourceLayout, layout)) return;
         this.failures.delete('the source layout');
+        if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
         this.firstNew.of(this.records, layout);
         this.pacing.wake();

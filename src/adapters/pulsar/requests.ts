@@ -4,6 +4,7 @@ import { systemClock } from '../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
+  isClassic,
   objectOf,
   type PulsarAdmin,
   restoreSegments,
@@ -13,7 +14,7 @@ import {
 /** The admin REST operations on one topic. If a promise rejects, the operation may or may not have taken effect. */
 export interface TopicRequests {
   /**
-   * Returns a unique id of the topic; undefined for a classic topic. The replicator compares the ids of source and destination,
+   * Returns a unique id of the topic; undefined if it does not exist. The replicator compares the ids of source and destination,
    * so that it never copies a topic to itself.
    */
   identity(): Promise<string | undefined>;
@@ -51,7 +52,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Returns the admin REST operations for one topic, named `topic://tenant/namespace/name`. */
+/** Returns the admin REST operations for one topic, named `topic://tenant/namespace/name` or `persistent://...`. */
 export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests {
   /** The topic statistics request in flight. Concurrent callers share its response. */
   let asking: Promise<ReadonlyMap<string, TopicSubscription>> | undefined;
@@ -65,25 +66,63 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
     return asking;
   };
   const messageCounts = new Map<string, string>();
-  return {
+  const common: Omit<TopicRequests, keyof KindRequests> = {
     async whileIdle(name, segmentTopics, signal) {
       messageCounts.set(name, await admin.idle.whileIdle(segmentTopics, name, messageCounts.get(name) ?? '', signal));
     },
+    hasSubscription: async (name) => (await subscriptions()).has(name),
+    async backlog(name, segmentId) {
+      const backlog = (await subscriptions()).get(name)?.backlogs.get(segmentId);
+      if (backlog === undefined) throw new Error(`the statistics of ${topic} do not contain segment ${segmentId}`);
+      return backlog;
+    },
+  };
+  return { ...common, ...(isClassic(topic) ? classicRequests : scalableRequests)(admin, topic) };
+}
+
+/** The requests that differ between classic and scalable topics. */
+type KindRequests = Omit<TopicRequests, 'whileIdle' | 'hasSubscription' | 'backlog'>;
+
+function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
+  const partitions = async () => required(await admin.layout(topic), `the partitions of ${topic}`).active;
+  return {
+    async identity() {
+      const layout = await admin.layout(topic);
+      if (layout.type === 'notFound') return undefined;
+      return `${topic} ${required(layout, `the identity of ${topic}`).active[0]?.createdAtMs}`;
+    },
+    async ensureSubscription(name) {
+      const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
+      if (known !== undefined && known.uncovered.length + known.unavailable.length === 0) return;
+      for (const { segmentId, legacyTopicName = topic } of await partitions()) {
+        const result = known?.backlogs.has(segmentId)
+          ? undefined
+          : await admin.classic.subscribe(legacyTopicName, name);
+        if (result !== undefined && result.type !== 'conflict') required(result, `subscription ${name}`);
+      }
+    },
+    deleteSubscription: async (name) =>
+      deleteOnEach(
+        admin,
+        (await partitions()).map(({ legacyTopicName = topic }) => legacyTopicName),
+        name,
+      ),
+  };
+}
+
+function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
+  return {
     async identity() {
       const result = await admin.identity(topic);
       return result.type === 'notFound' ? undefined : required(result, `the identity of ${topic}`);
     },
-    hasSubscription: async (name) => (await subscriptions()).has(name),
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreSegments(admin, topic), `the segments of ${topic}`);
       required(await admin.putSubscription(topic, name), `subscription ${name}`);
     },
     async deleteSubscription(name, legacyTopics) {
-      for (const legacy of legacyTopics) {
-        const result = await admin.deletePersistentSubscription(legacy, name);
-        if (result.type !== 'notFound') required(result, `deleting subscription ${name} of ${legacy}`);
-      }
+      await deleteOnEach(admin, legacyTopics, name);
       await deleteEverywhere(admin, topic, name);
     },
     async isSealedEmpty(segmentId) {
@@ -92,12 +131,14 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       const size = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (stats) => objectOf(stats).storageSize);
       return size.type !== 'notFound' && required(size, `the statistics of segment ${segmentId}`) === 0;
     },
-    async backlog(name, segmentId) {
-      const backlog = (await subscriptions()).get(name)?.backlogs.get(segmentId);
-      if (backlog === undefined) throw new Error(`the statistics of ${topic} do not contain segment ${segmentId}`);
-      return backlog;
-    },
   };
+}
+
+async function deleteOnEach(admin: PulsarAdmin, partitions: readonly string[], name: string): Promise<void> {
+  for (const partition of partitions) {
+    const result = await admin.deletePersistentSubscription(partition, name);
+    if (result.type !== 'notFound') required(result, `deleting subscription ${name} of ${partition}`);
+  }
 }
 
 /** The delays before a deletion is repeated. A broker needs a moment to notice that a consumer has gone. */
@@ -123,7 +164,7 @@ async function deleteEverywhere(admin: PulsarAdmin, topic: string, name: string)
   }
 }
 
-function required<T>(result: AdminResult<T>, what: string): T {
+export function required<T>(result: AdminResult<T>, what: string): T {
   if (result.type === 'ok') return result.value;
   throw new RequestError(result.type, `${what}: ${result.type}, ${result.reason}`);
 }

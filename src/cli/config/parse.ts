@@ -3,16 +3,25 @@ import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { messageOf } from '../../core/errors.js';
-import { defaultSettings, namespaceOf, type Selection, settingsFor } from '../../core/selection/index.js';
+import {
+  defaultSettings,
+  isPattern,
+  moveConflict,
+  namespaceOf,
+  REPLICATED_SOURCE,
+  type Selection,
+  settingsFor,
+} from '../../core/selection/index.js';
 import { type ConfigDocument, isGroup, readDocument } from './document.js';
 import { ConfigError, errorOf, type Fault, type Path, shortened } from './faults.js';
+import type { MoveEntry } from './move-schema.js';
 import { translateSettings } from './old-settings.js';
 import { type ClusterConfig, configSchema, type GivenConfig, type TopicEntry } from './schema.js';
 import { readTextFile } from './text-file.js';
 import { type Found, OTHER_FORM } from './values.js';
 import { expand } from './variables.js';
 
-export interface Config extends Selection, Readonly<Omit<GivenConfig, 'clusters' | 'topics' | 'defaults'>> {
+export interface Config extends Selection, Readonly<Omit<GivenConfig, 'clusters' | 'topics' | 'defaults' | 'moves'>> {
   readonly clusters: ReadonlyMap<string, ClusterConfig>;
   readonly stateNamespace: string;
   /** Warnings about deprecated settings, and about values that probably do not mean what they were meant to. */
@@ -57,20 +66,28 @@ function read(text: string, file: string, checkMore: (config: Config) => readonl
   const schema = configSchema({
     folder: dirname(resolve(file)),
     clusters: Object.keys(isGroup(value.clusters) ? value.clusters : {}).map((name) => expand(name).text),
+    hasMoves: isGroup(value.moves) && Object.keys(value.moves).length > 0,
     warn: (hint) => hints.add(hint),
   });
   const { data, error } = schema.safeParse(value);
   if (error !== undefined) throw refusal(error.issues.flatMap((issue) => problemsOf(issue, [])));
   const clusters = new Map(Object.entries(data.clusters).map(([name, cluster]) => [expand(name).text, cluster]));
+  const { moves = [], ...rest } = data;
   const config: Config = {
-    ...data,
+    ...rest,
+    ...(moves.length > 0 && { moves: new Map(moves.map(({ name, settings }) => [name, settings])) }),
     clusters,
     defaults: { ...defaultSettings([...clusters.keys()]), ...data.defaults },
     topics: new Map(data.topics.map(({ name, settings }) => [name, settings])),
     policies: new Map(),
     ...(hints.size > 0 && { hints: [...hints] }),
   };
-  const conflicts = [...clusterConflicts(data), ...topicConflicts(data.topics, config), ...checkMore(config)];
+  const conflicts = [
+    ...clusterConflicts(data),
+    ...topicConflicts(data.topics, config),
+    ...moveConflicts(moves, config),
+    ...checkMore(config),
+  ];
   if (conflicts.length > 0) throw refusal(conflicts);
   return config;
 }
@@ -140,6 +157,22 @@ function* topicConflicts(entries: readonly TopicEntry[], config: Config): Genera
     const { subscriptions, startAt } = settingsFor(config, name);
     if (subscriptions.length > 0 && startAt !== 'earliest') {
       yield { path, text: 'subscriptions need startAt: earliest, so that each cluster has all messages' };
+    }
+  }
+}
+
+function* moveConflicts(entries: readonly MoveEntry[], config: Config): Generator<Problem> {
+  const reserved = new Set([config, ...config.clusters.values()].map(({ stateNamespace }) => stateNamespace));
+  for (const { key, name, settings } of entries) {
+    const path = ['moves', key];
+    const first = entries.find((entry) => entry.name === name)?.key;
+    const conflict =
+      first === key ? moveConflict(config.moves ?? new Map(), name) : `is the same topic as ${first}; write it once`;
+    if (conflict !== undefined) yield { path, text: conflict };
+    const namespace = [name, settings.as ?? name].map(namespaceOf).find((one) => reserved.has(one));
+    if (namespace !== undefined) yield { path, text: `${namespace} is the stateNamespace, which no move can use` };
+    if (!isPattern(name) && settingsFor(config, name).directions.length > 0) {
+      yield { path, text: `${REPLICATED_SOURCE.what}: ${REPLICATED_SOURCE.remedy}` };
     }
   }
 }

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { defaultSettings, type GivenSettings } from '../../core/selection/index.js';
 import { ADMIN_URL, fileIn, HOST_NAME, LISTEN_HOST, SERVICE_URL, SNI_PROXY_URL } from './addresses.js';
 import { isGroup } from './document.js';
+import { movesSchema } from './move-schema.js';
 import {
   clusterName,
   direction,
@@ -42,6 +43,8 @@ export interface Surroundings {
   readonly folder: string;
   /** The names of the clusters in the file. */
   readonly clusters: readonly string[];
+  /** True if the file has moves. It then needs no `topics`, and only one cluster. */
+  readonly hasMoves?: boolean;
   readonly warn: Warn;
 }
 
@@ -245,6 +248,11 @@ function topicsSchema(settings: ReturnType<typeof topicSchema>, warn: Warn) {
   ]);
 }
 
+const NO_TOPICS = z
+  .unknown()
+  .refine((given) => given === undefined || given === null || JSON.stringify(given).match(/^(\[]|{})$/), OTHER_FORM)
+  .transform((): TopicEntry[] => []);
+
 const HTTP = group({
   host: withDefault(one(LISTEN_HOST), '127.0.0.1', { about: 'The address to listen on' }),
   port: withDefault(one(count(0, 65_535)), 8085, { about: 'The port to listen on' }),
@@ -276,19 +284,26 @@ const PREFIX = text(
 const MAX_CLUSTERS = 100;
 
 export function configSchema(surroundings: Surroundings) {
+  const { hasMoves = false } = surroundings;
   const settings = topicSchema(surroundings);
+  const tooFew = hasMoves ? 'at least 1 cluster is needed' : 'at least 2 clusters are needed';
+  const topics = topicsSchema(settings, surroundings.warn);
   const shape = {
-    clusters: required(
-      table(NAME, clusterSchema(surroundings.folder), 2, 'at least 2 clusters are needed', MAX_CLUSTERS),
-      {
-        about:
-          'The clusters, each under the name that it has in Pulsar. Each copy of a message carries the name of its source, so keep these names',
-        table: 'clusters',
-      },
-    ),
-    topics: required(topicsSchema(settings, surroundings.warn), {
+    clusters: required(table(NAME, clusterSchema(surroundings.folder), hasMoves ? 1 : 2, tooFew, MAX_CLUSTERS), {
+      about:
+        'The clusters, each under the name that it has in Pulsar. Each copy of a message carries the name of its source, so keep these names',
+      table: 'clusters',
+    }),
+    topics: required(hasMoves ? z.union([NO_TOPICS, topics]) : topics, {
       about:
         'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
+      absent: 'required, unless there are moves',
+    }),
+    moves: optional(movesSchema(surroundings.clusters, surroundings.warn, RATE), {
+      about:
+        'The classic or scalable topics to move into other topics, each as `tenant/namespace/topic`. The last part may have one `*`',
+      example: '{ public/default/invoices: { from: east, to: west, partitions: 5, hash: java } }',
+      table: 'moves',
     }),
     defaults: withDefault(settings, null, {
       about: 'The settings of all topics. A topic or a pattern can have each of them too, and its own value wins',

@@ -1,5 +1,5 @@
 /** The command `end`. */
-import { storeOf } from '../../adapters/pulsar/cluster/index.js';
+import { isConfiguredMove } from '../../adapters/pulsar/cluster/index.js';
 import { allowAutomaticMerges } from '../../adapters/pulsar/index.js';
 import { show } from '../../core/errors.js';
 import { followsPolicies, settingsFor } from '../config/index.js';
@@ -17,7 +17,11 @@ export async function end(operator: Operator, directions: readonly Direction[]):
   const { topic, lost } = operation;
   const complete = followsPolicies(config) ? await operator.withPolicies(session.clusters.values()) : config;
   const selected = settingsFor(complete, topic).directions;
-  const left = directions.filter(({ from, to }) => !selected.some(([a, b]) => a === from && b === to));
+  const left = directions.filter(({ from, to, as }) =>
+    as === undefined
+      ? !selected.some(([a, b]) => a === from && b === to)
+      : !isConfiguredMove(config, { topic, from, to, as }),
+  );
   if (lost === undefined && left.length === 0) throw new NotApplicable(STILL_SELECTED);
   if (lost !== undefined && selected.flat().includes(lost)) throw new Error(STILL_SELECTED);
   if (lost !== undefined && !(await endTo(operator, lost)) && left.length === 0) {
@@ -28,8 +32,9 @@ export async function end(operator: Operator, directions: readonly Direction[]):
     await remove(operator, direction, 'the subscriptions and cursors');
     operator.announce('end', direction);
   }
+  const isOnlyMoved = left.length > 0 && left.every(({ as }) => as !== undefined);
   for (const { name, admin } of session.clusters.values()) {
-    if (operator.isDryRun || selected.flat().includes(name)) continue;
+    if (operator.isDryRun || selected.flat().includes(name) || isOnlyMoved) continue;
     const merges = await allowAutomaticMerges(admin, topic);
     if (merges.type !== 'ok' && merges.type !== 'notFound') {
       throw new Error(`${name} does not merge segments by itself yet: ${merges.reason}`);
@@ -50,14 +55,17 @@ async function endTo(operator: Operator, to: string): Promise<boolean> {
   return isRemoved;
 }
 
-async function waitUntilLeft(operator: Operator, { from, to, state }: Direction): Promise<void> {
-  const store = storeOf(operator.operation.topic, from, to);
+async function waitUntilLeft(operator: Operator, { from, to, state, store }: Direction): Promise<void> {
   if (await operator.within(LEAVE_MS, async () => (await state.membersOf(store)).length === 0)) return;
   const processes = (await state.membersOf(store)).join(', ');
   throw new Error(`${processes} still replicates it from ${from} to ${to}. Remove it from that configuration first`);
 }
 
-async function remove(operator: Operator, direction: Pick<Direction, 'from' | 'to'>, what: string): Promise<void> {
+async function remove(
+  operator: Operator,
+  direction: Pick<Direction, 'from' | 'to' | 'as'>,
+  what: string,
+): Promise<void> {
   const { isDryRun } = operator;
   const stored = operator.stored(direction);
   const { clause, facts } = dropping(await stored.backlog(), isDryRun);

@@ -4,13 +4,14 @@
  */
 import { topicsOn } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
-import type { Call } from '../arguments.js';
+import { sharedAbortController } from '../../platform/index.js';
 import type { Config } from '../config/index.js';
 import type { Invocation } from '../invocation.js';
 import { type Batch, type Job, runJobs } from '../jobs.js';
 import { plural } from '../status/index.js';
 import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { DROPPED } from './backlog.js';
+import { cutover } from './cutover.js';
 import { end } from './end.js';
 import { merge } from './merge.js';
 import { Operator } from './operator.js';
@@ -28,8 +29,15 @@ interface Action extends Partial<Pick<Batch, 'atOnce' | 'destroys' | 'totals' | 
 
 const TOPICS_AT_ONCE = 8;
 
-function actionOf({ command, start }: Call): Action {
+function actionOf({ call: { command, start, terminate }, stopped }: Invocation): Action {
   switch (command) {
+    case 'cutover': {
+      // An interrupted cut-over lifts its fence before the process ends.
+      const interruption = sharedAbortController();
+      void stopped().then(() => interruption.abort(new Error('the cut-over was interrupted')));
+      const run: Action['run'] = (operator, directions) => cutover(operator, directions, interruption.signal);
+      return { run, destroys: terminate ? 'terminated' : undefined };
+    }
     case 'skip':
       return {
         run: skip,
@@ -69,7 +77,7 @@ export async function operate(
   const found = namedAmong(call, known.keys()).filter((topic) => directionsOf(topic).length > 0);
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
-  const { run, ...action } = actionOf(call);
+  const { run, ...action } = actionOf(invocation);
   const jobs = [...new Set([...found, ...more])].sort().map(
     (topic): Job => ({
       topic,
@@ -107,6 +115,7 @@ function whyNone({ call, topics }: Session, isPattern: boolean): string {
   const { topic = '', cluster, to, all } = call;
   const way = `${cluster === undefined ? '' : ` from ${cluster}`}${to === undefined ? '' : ` to ${to}`}`;
   const others = all || topics.has(topic) ? '' : otherTopics(topic, topics.keys());
+  if (call.command === 'cutover') return `${topic}: no move of it has begun${others}. isthmus check says why`;
   if (isPattern) return `no topic${all ? '' : ` that matches ${topic}`} is replicated${way}${others}`;
   return `${topic}: no process replicates it${way}, and no records of it exist${others}`;
 }

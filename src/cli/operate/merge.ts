@@ -8,6 +8,7 @@ const MERGE_MS = 60_000;
 /** Asks the leader of every cluster to merge two segments, because a merge needs all clusters. Waits until all have merged. */
 export async function merge(operator: Operator, directions: readonly Direction[]): Promise<'done'> {
   const { topic, segments } = operator.operation;
+  if (directions.some(({ as }) => as !== undefined)) throw new Error('it is moved, and a move does not change layouts');
   const source = directions[0]?.from ?? '';
   const { active } = await operator.layout(source);
   const [left, right] = active.filter(({ segmentId }) => segments.includes(segmentId));

@@ -1,5 +1,5 @@
 /** A command at work on one topic: its clusters, its output, and its requests to the running processes. */
-import { StoredDirection, storeOf } from '../../adapters/pulsar/cluster/index.js';
+import { StoredDirection } from '../../adapters/pulsar/cluster/index.js';
 import type { Layout } from '../../core/index.js';
 import { pollUntil, systemClock } from '../../platform/index.js';
 import type { Call } from '../arguments.js';
@@ -12,7 +12,7 @@ import type { Direction, OperatedCluster, Session } from './session.js';
 
 export type { Direction };
 
-type Pair = Pick<Direction, 'from' | 'to'>;
+type Pair = Pick<Direction, 'from' | 'to' | 'as'>;
 
 const POLL_MS = 500;
 
@@ -62,10 +62,10 @@ export class Operator {
     return clusterNamed(name, this.session.clusters);
   }
 
-  stored({ from, to }: Pair): StoredDirection {
+  stored({ from, to, as }: Pair): StoredDirection {
     const { subscriptionPrefix } = this.config;
     const { clusters } = this.session;
-    return new StoredDirection({ topic: this.operation.topic, from, to, subscriptionPrefix, clusters });
+    return new StoredDirection({ topic: this.operation.topic, from, to, as, subscriptionPrefix, clusters });
   }
 
   /** Checks that the source has the named segments. Each cluster has its own segment ids, so only one source is allowed. */
@@ -77,25 +77,29 @@ export class Operator {
       const options = [source, ...others].map((name) => `--cluster ${name}`);
       throw new Error(`each cluster has its own segments, so add ${options.join(' or ')}`);
     }
-    const layout = await this.layout(source);
+    const layout = await this.layout(
+      source,
+      directions.some(({ as }) => as !== undefined),
+    );
     const missing = segments.find((segmentId) => !layout.segments.has(segmentId));
     if (missing === undefined) return;
     throw new Error(`${source} has no segment ${missing}. It has ${[...layout.segments.keys()].join(', ')}`);
   }
 
-  async layout(cluster: string): Promise<Layout> {
-    const layout = await this.cluster(cluster).admin.scalableLayout(this.operation.topic);
+  async layout(cluster: string, mayBeClassic = false): Promise<Layout> {
+    const [{ admin }, { topic }] = [this.cluster(cluster), this.operation];
+    let layout = await admin.scalableLayout(topic);
+    if (layout.type === 'notFound' && mayBeClassic) layout = await admin.layout(`persistent://${topic}`);
     if (layout.type === 'ok') return layout.value;
     throw new Error(`the segments on ${cluster} cannot be read: ${layout.reason}`);
   }
 
   /** Sends a request to all processes that replicate a direction, and returns their answers. */
   async ask<Answer>(
-    { from, to, state }: Direction,
+    { from, state, store }: Direction,
     asked: Omit<DirectionRequest, 'process' | 'topic' | 'from'>,
   ): Promise<readonly Answer[]> {
     const { topic } = this.operation;
-    const store = storeOf(topic, from, to);
     // Processes can start while the command waits for the user, or works on other topics.
     const answers = (await state.membersOf(store)).map(async (process): Promise<Answer | []> => {
       const request: DirectionRequest = { ...asked, process, topic, from };

@@ -1,5 +1,4 @@
 /** The commands `pause` and `resume`. The state topic stores the pauses, so they also hold after restarts. */
-import { storeOf } from '../../adapters/pulsar/cluster/index.js';
 import type { Direction, Operator } from './operator.js';
 
 const WORDS = {
@@ -18,9 +17,8 @@ async function change(operator: Operator, direction: Direction): Promise<boolean
   const { isDryRun, operation } = operator;
   const { topic, segments } = operation;
   const command = operation.command === 'pause' ? 'pause' : 'resume';
-  const { from, to, state } = direction;
+  const { from, to, state, store } = direction;
   const [segmentId] = segments;
-  const store = storeOf(topic, from, to);
   const paused = await state.paused(store);
   const parts =
     command === 'pause'

@@ -1,7 +1,7 @@
 /** The state that all topics of one call share: the clusters, their directions, and the running processes. */
 import { hostname, userInfo } from 'node:os';
-import { directionsTo, type InventoryCluster, readPolicies } from '../../adapters/pulsar/cluster/index.js';
-import type { StateTopic } from '../../adapters/pulsar/index.js';
+import { directionsTo, type InventoryCluster, readPolicies, storeOf } from '../../adapters/pulsar/cluster/index.js';
+import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
 import { messageOf } from '../../core/errors.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { Call } from '../arguments.js';
@@ -17,8 +17,11 @@ export type OperatedCluster = InventoryCluster & Pick<Cluster, 'client' | 'broke
 export interface Direction {
   readonly from: string;
   readonly to: string;
-  /** The state topic of the destination. */
+  /** Only for a move: the name of the destination. */
+  readonly as?: string | undefined;
+  /** The state topic of the destination, and the name of the direction's records in it. */
   readonly state: StateTopic;
+  readonly store: StoreName;
 }
 
 /** Processes of earlier releases do not answer a notice. */
@@ -58,8 +61,8 @@ export class Session {
       if (typeof found === 'string') this.leftOut.push(`what is replicated to ${to} is left out: ${found}`);
       else {
         // Only `end` applies to a direction whose source is no longer in the configuration.
-        for (const { topic, from } of found.filter((one) => command === 'end' || this.clusters.has(one.from)))
-          getOrCreate(this.topics, topic, () => []).push({ from, to, state });
+        for (const { topic, from, as } of found.filter((one) => command === 'end' || this.clusters.has(one.from)))
+          getOrCreate(this.topics, topic, () => []).push({ from, to, as, state, store: storeOf(topic, from, to, as) });
       }
     }
   }

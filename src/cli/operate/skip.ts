@@ -1,5 +1,4 @@
 /** The command `skip`: asks the running processes to skip the entries that they hold. */
-import { storeOf } from '../../adapters/pulsar/cluster/index.js';
 import { NotApplicable } from '../jobs.js';
 import type { SkippedEntry } from '../operator-requests.js';
 import type { Direction, Operator } from './operator.js';
@@ -38,10 +37,10 @@ async function skipIn(operator: Operator, direction: Direction): Promise<readonl
 }
 
 /** Reads the status, because processes of earlier releases would carry out any request to skip. */
-async function heldIn(operator: Operator, { from, to, state }: Direction): Promise<readonly SkippedEntry[]> {
+async function heldIn(operator: Operator, { from, to, state, store }: Direction): Promise<readonly SkippedEntry[]> {
   const { topic, segments } = operator.operation;
   const statuses = await operator.session.statuses();
-  const processes = await state.membersOf(storeOf(topic, from, to));
+  const processes = await state.membersOf(store);
   const silent = processes.filter((process) => !statuses.some((status) => status.process === process));
   if (silent.length > 0) throw new Error(`${silent.join(', ')} does not answer, so its held entries are unknown`);
   return statuses

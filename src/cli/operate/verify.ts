@@ -1,5 +1,5 @@
 /** The command `verify`: compares the clusters, and prints the differences and what was not compared. */
-import { auditPorts, repairPorts, storeOf } from '../../adapters/pulsar/cluster/index.js';
+import { auditPorts, movePorts, repairPorts } from '../../adapters/pulsar/cluster/index.js';
 import type { Verdict } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
 import { defaultCodecs, sharedAbortController, systemClock } from '../../platform/index.js';
@@ -38,13 +38,17 @@ export async function verify(operator: Operator, directions: readonly Direction[
 
 async function compare(operator: Operator, direction: Direction): Promise<VerifyResult> {
   const { topic, repair: isRepairing, lastSeconds } = operator.operation;
-  const { from, to, state } = direction;
-  const processes = await state.membersOf(storeOf(topic, from, to));
+  const { from, to, as, state, store } = direction;
+  const processes = await state.membersOf(store);
   const [source, destination] = [operator.cluster(from), operator.cluster(to)];
   const config = await operator.withPolicies([source]);
   const access = { topic, name: `${config.subscriptionPrefix}.verify` };
-  const ports = await auditPorts(source, destination, access);
-  const isRunning = processes.length > 0 && !(await state.paused(storeOf(topic, from, to))).has(undefined);
+  const { subscriptionPrefix } = config;
+  const { compared: ports, repair } =
+    as === undefined
+      ? { compared: await auditPorts(source, destination, access), repair: repairPorts(source, destination, access) }
+      : await movePorts({ move: { topic, from, to, as }, from: source, to: destination, subscriptionPrefix });
+  const isRunning = processes.length > 0 && !(await state.paused(store)).has(undefined);
   const startMs = Date.now();
   let listed = 0;
   const onEvent = (event: VerifyEvent) => {
@@ -57,10 +61,10 @@ async function compare(operator: Operator, direction: Direction): Promise<Verify
     PROGRESS_MS,
   );
   const result = await verifyDirection(
-    { ...ports, repair: isRepairing ? repairPorts(source, destination, access) : undefined },
+    { ...ports, repair: isRepairing ? repair : undefined },
     {
       ...{ clock: systemClock, signal: sharedAbortController().signal, codecs: await defaultCodecs(), onEvent },
-      ttlMs: messageTtlSeconds(config, topic, from) * 1_000,
+      ttlMs: as === undefined ? messageTtlSeconds(config, topic, from) * 1_000 : 0,
       sinceMs: lastSeconds === undefined ? undefined : startMs - lastSeconds * 1_000,
       senders: settingsFor(config, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
       patienceMs: isRunning ? PATIENCE_MS : 0,

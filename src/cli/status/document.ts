@@ -2,6 +2,8 @@
  * The status document: the state of the program as plain JSON. The status page, the progress line and `/status.json` show only
  * this. Positions are text, times are in milliseconds, and ranges consist of segment hashes (the high half of a key's hash).
  */
+
+import { describeTopic } from '../../adapters/pulsar/cluster/index.js';
 import {
   type DirectionAudit,
   type DirectionLag,
@@ -19,8 +21,8 @@ import type {
   ReplicatorCounters,
   Segment,
 } from '../../core/index.js';
-import type { Finding } from '../../ports/index.js';
-import { type ReplicatorStatus, type SegmentLine, topicStatus } from '../../runtime/index.js';
+import type { CutoverStage, Finding } from '../../ports/index.js';
+import { type MoveStatus, type ReplicatorStatus, type SegmentLine, topicStatus } from '../../runtime/index.js';
 import { type Suggest, suggester } from '../suggest.js';
 import { VERSION } from '../version.js';
 import { type Convergence, compareLayouts } from './compare.js';
@@ -76,6 +78,7 @@ export interface SubscriptionLine {
 
 export interface TopicView {
   readonly topic: string;
+  readonly move?: MoveStatus;
   readonly subscriptions?: readonly SubscriptionLine[];
   readonly clusters: readonly ClusterView[];
   readonly directions: readonly DirectionView[];
@@ -119,8 +122,17 @@ export interface BudgetLine extends RateLimitReport {
   readonly slots: number;
 }
 
+export interface MoveLine {
+  /** The name of the destination. */
+  readonly as: string;
+  /** `copying` before the cut-over. */
+  readonly stage: 'copying' | CutoverStage;
+}
+
 export interface TopicLine {
   readonly topic: string;
+  /** Present if the topic is moved. `convergence` then describes the move, and `clusters` is empty. */
+  readonly move?: MoveLine;
   readonly subscriptions: readonly SubscriptionLine[];
   readonly convergence: Convergence;
   readonly clusters: readonly ClusterLine[];
@@ -203,17 +215,29 @@ export function statusDocument(
 }
 
 function topicLine(
-  { topic, subscriptions = [], clusters, directions }: TopicView,
+  { topic, move, subscriptions = [], clusters, directions }: TopicView,
   process: string,
   suggest: Suggest,
 ): TopicLine {
   return {
     topic,
     subscriptions,
-    convergence: compareLayouts(...clusters),
+    ...(move && { move: { as: move.as, stage: move.stage ?? 'copying' } }),
+    convergence: move ? { state: 'unknown', reason: moveText(move) } : compareLayouts(...clusters),
     clusters: clusters.map((cluster) => clusterLine(cluster, process)),
     directions: directions.map((direction) => directionLine(topic, direction, process, suggest)),
   };
+}
+
+const STAGES = {
+  fencing: 'a cut-over has stopped its producers',
+  done: 'the cut-over is done, and can be undone',
+  terminated: 'the cut-over is done, and the source is terminated',
+};
+
+function moveText({ as, source, destination, stage }: MoveStatus): string {
+  const shapes = source && destination ? `, from ${describeTopic(source)} to ${describeTopic(destination)}` : '';
+  return `moves to ${as}${shapes}; ${stage === undefined ? 'applications use the source' : STAGES[stage]}`;
 }
 
 function clusterLine({ cluster, layout, term, controller, failure }: ClusterView, process: string): ClusterLine {

@@ -106,7 +106,7 @@ function cellsOf(row: TopicRow): readonly string[] {
     problem?.code ?? STATE_WORDS[stateOf(row)],
     lagMs === undefined ? '-' : duration(lagMs),
     backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
-    LAYOUT_WORDS[line?.convergence.state ?? 'unknown'],
+    line?.move === undefined ? LAYOUT_WORDS[line?.convergence.state ?? 'unknown'] : `move: ${line.move.stage}`,
     audits.length === 0 ? '-' : verifiedText(audits),
     topic,
   ];

@@ -60,13 +60,17 @@ export class Progress {
 function progressText({ topics, problems = [] }: StatusDocument, perSecond: number): string {
   const directions = topics.flatMap((topic) => topic.directions);
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
+  const moved = topics.filter(({ move }) => move !== undefined).length;
   const verbatim = sum(directions.map(({ counters }) => counters.verbatimEntries));
   const rebatched = sum(directions.map(({ counters }) => counters.rebatchedEntries));
   const backlog = sum(directions.map((direction) => direction.backlog ?? 0));
   const [worst] = problems;
   return [
     ...(worst ? [`${plural(problems.length, 'problem')}: ${worst.code} ${problemPlaceText(worst.place)}`.trim()] : []),
-    `${converged} of ${plural(topics.length, 'topic')} converged`,
+    ...(moved > 0 && moved === topics.length
+      ? []
+      : [`${converged} of ${plural(topics.length - moved, 'topic')} converged`]),
+    ...(moved > 0 ? [plural(moved, 'move')] : []),
     `${Math.round(perSecond)} entries/s`,
     `${verbatim} verbatim, ${rebatched} re-batched`,
     `backlog ${backlog}`,

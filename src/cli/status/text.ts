@@ -42,7 +42,7 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
 
 function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean): Iterable<string> {
   const { subscriptions = [], convergence, clusters = [], directions = [] } = line ?? {};
-  yield `${topic}: ${convergence === undefined ? 'has not started' : layoutsText(convergence)}`;
+  yield `${topic}: ${convergence === undefined ? 'has not started' : layoutsText(convergence, line?.move !== undefined)}`;
   const pairs = grouped([...directions, ...lags], arrowOf).map(([first]) => arrowOf(first));
   const width = Math.max(...pairs.map((pair) => pair.length));
   for (const pair of pairs) {
@@ -63,7 +63,8 @@ function arrowOf({ from, to }: Pair): string {
   return `${from} -> ${to}`;
 }
 
-function layoutsText(convergence: Convergence): string {
+function layoutsText(convergence: Convergence, isMoved: boolean): string {
+  if (isMoved && convergence.state === 'unknown') return convergence.reason;
   if (convergence.state === 'converged') return 'the layouts are equal';
   if (convergence.state === 'unknown') return `the layouts are not compared: ${convergence.reason}`;
   return `the layouts differ on ${plural(convergence.ranges.filter(({ same }) => !same).length, 'range')}`;

@@ -22,6 +22,8 @@ export interface ComparisonOptions {
   readonly toNames?: readonly string[] | undefined;
   /** Messages that were published before this time are left out. */
   readonly sinceMs?: number | undefined;
+  /** True for a move, which also copies the entries that came from other clusters. */
+  readonly isMove?: boolean | undefined;
   /** The layout of the source. */
   readonly layout: Pick<Layout, 'segments'>;
   readonly codecs: Codecs;
@@ -122,6 +124,8 @@ export class Comparison {
    * so far. Covers only the destination segment that is being read.
    */
   private lastUnkeyed = new Map<number, number>();
+  /** The positions of the parts that count as out of order, by the order of their source entry. */
+  private readonly movedParts = new Map<number, readonly SourcePosition[]>();
   private segment: Segment | undefined;
 
   constructor(readonly options: ComparisonOptions) {
@@ -219,7 +223,11 @@ export class Comparison {
    * entries of each in stored order.
    */
   addCopy(segment: Segment, stored: StoredEntry): void {
-    if (segment !== this.segment) this.lastUnkeyed = new Map();
+    if (segment !== this.segment) {
+      this.lastUnkeyed = new Map();
+      // The partitions of a classic topic have no order among them, and can each have keys with the same segment hash.
+      if (isLegacy(segment)) this.last = undefined;
+    }
     this.segment = segment;
     for (const copy of this.reader.read(segment, stored)) this.count(segment, copy);
   }
@@ -246,14 +254,27 @@ export class Comparison {
     ledger.missing[index] = left;
     ledger.sums[index] = sum;
     ledger.hasCopy[index] = 1;
+    if (left < 0) this.forgetMovedParts(order);
     if (isSentAgain) {
       this.counts.sentAgain += missing - left;
       return;
     }
     this.retention.add(segment, at, { segment: ledger.segment, order });
-    if (!isMoved || ++this.counts.moved > MAX_MOVED) return;
+    if (!isMoved || left < 0) return;
+    if (source.part !== undefined) this.movedParts.set(order, [...(this.movedParts.get(order) ?? []), at]);
+    if (++this.counts.moved > MAX_MOVED) return;
     const { segmentId } = ledger.segment;
     this.moved.push({ segmentId, position: source, copySegmentId: segment.segmentId, at });
+  }
+
+  /** A second copy of a part looks like one that is out of order, until the other parts of its entry have been counted too. */
+  private forgetMovedParts(order: number): void {
+    for (const at of this.movedParts.get(order) ?? []) {
+      this.counts.moved--;
+      const listed = this.moved.findIndex((copy) => copy.at === at);
+      if (listed >= 0) this.moved.splice(listed, 1);
+    }
+    this.movedParts.delete(order);
   }
 
   /** True if this copy is out of order: a later message with the same key has already been seen. */

@@ -42,13 +42,19 @@ export interface LeftOutOptions {
   readonly toNames?: readonly string[] | undefined;
   /** Messages that were published before this time are left out. */
   readonly sinceMs?: number | undefined;
+  /** True for a move, which leaves out no message because of its origin or its list of clusters. */
+  readonly isMove?: boolean | undefined;
 }
 
 type Cause = Omit<NotCompared, 'messages'>;
 
-export function whyLeftOut(entry: Entry, { to, toNames = [to], sinceMs = 0 }: LeftOutOptions): Cause | undefined {
+export function whyLeftOut(
+  entry: Entry,
+  { to, toNames = [to], sinceMs = 0, isMove }: LeftOutOptions,
+): Cause | undefined {
   const { replicatedFrom, replicateTo } = entry.metadata;
   if (entry.publishedAtMs < sinceMs) return { reason: 'older' };
+  if (isMove) return undefined;
   if (replicatedFrom === to) return { reason: 'fromDestination' };
   if (replicatedFrom !== undefined) return { reason: 'fromOtherCluster', clusters: [replicatedFrom] };
   const isListed = replicateTo.length === 0 || replicateTo.some((name) => toNames.includes(name));

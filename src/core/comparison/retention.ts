@@ -44,6 +44,10 @@ interface Copies {
 /** How far the clock of a producer may be ahead of the clock of the destination, in milliseconds. */
 const CLOCK_SKEW_MS = 60_000;
 
+function isPartition(segment: Segment): boolean {
+  return isLegacy(segment) && segment.state === 'active';
+}
+
 export class Retention {
   /** By destination segment id, then by source segment id. */
   private readonly copies = new Map<number, Map<number, Copies>>();
@@ -81,6 +85,8 @@ export class Retention {
   /** `hash` is the segment hash of the message's key. */
   mayHaveDeleted(original: Original, hash: number): boolean {
     const chain = this.kept.filter(({ segment }) => contains(segment.range, hash));
+    if (chain.length > 0 && chain.every(({ segment }) => isPartition(segment)))
+      return this.mayPartitionHaveDeleted(original);
     const start = chain.findLastIndex((kept, i) => this.isFirstPossible(original, kept, chain[i - 1]));
     if (start < 0) return true;
     for (const [i, kept] of chain.entries()) {
@@ -95,6 +101,16 @@ export class Retention {
       if (chain[i + 1]?.segment.parentIds.includes(segment.segmentId) !== true && !isLegacy(segment)) return true;
     }
     return true;
+  }
+
+  /** The partition of a copy is not known here, unless the move keeps the partitions of its source together. */
+  private mayPartitionHaveDeleted(original: Original): boolean {
+    const { kept, source } = this;
+    const isByNumber = isPartition(original.segment) && source.segments.size % kept.length === 0;
+    return kept.some((one) => {
+      if (isByNumber && one.segment.segmentId !== original.segment.segmentId % kept.length) return false;
+      return !isAtOrAfter(one.copiesAfter, one.deletedUpTo) && !this.hasOlderCopy(one, original);
+    });
   }
 
   /** True if the copy cannot be in a segment before this one. */

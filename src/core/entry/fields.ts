@@ -54,5 +54,8 @@ export const Broker = { timestamp: 1, index: 2 } as const;
 /** The property with the position of an entry in its source segment. */
 export const SOURCE_POSITION_PROPERTY = '__MSG_PROP_REPL_SOURCE_POSITION';
 
+/** The property of a part for a classic topic. It says which keys its partition gets, as `hash:remainder/modulus`. */
+export const PARTITION_PROPERTY = '__MSG_PROP_REPL_PARTITION';
+
 /** The property that marks a copy resent to fill a gap on the remote. Such a copy may be out of order for its key. */
 export const SENT_AGAIN_PROPERTY = '__MSG_PROP_REPL_SENT_AGAIN';

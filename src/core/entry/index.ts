@@ -4,7 +4,7 @@ export * from './codec.js';
 export { type Crc32c, crc32c, shiftCrc, useNativeCrc32c } from './crc32c.js';
 export * from './encode.js';
 export * from './entry.js';
-export { Inner, Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
+export { Inner, Outer, PARTITION_PROPERTY, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
 export * from './messages.js';
 export {
   type ChunkInfo,
@@ -35,6 +35,8 @@ export {
 
 // The following exports are for other folders of the core, not for users of the package.
 
+/** @internal */
+export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
 export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */

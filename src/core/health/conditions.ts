@@ -12,6 +12,7 @@ const STEP_CODES: Readonly<Record<string, ProblemCode>> = {
   findTopic: 'topicUnusable',
   createTopic: 'topicMissing',
   openTopic: 'topicUnusable',
+  openMove: 'moveRefused',
   // A failed call does not show that the subscription is missing, so this is not `messagesNotKept`.
   retain: 'sourceUnreadable',
   control: 'layoutRefused',

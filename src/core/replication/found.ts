@@ -4,10 +4,17 @@
  * earlier entries are stored too.
  */
 import { comparePositions } from '../dedup/index.js';
-import { type Entry, entryKey, parseEntry, parseSourcePosition, type SourcePosition } from '../entry/index.js';
+import {
+  type Entry,
+  entryKey,
+  PARTITION_PROPERTY,
+  parseEntry,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../entry/index.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import { covers, coverTogether, FULL_RANGE, type HashRange, RING_END } from '../ring/index.js';
-import type { Rectangle, SourceSegment } from '../routing/index.js';
+import { parseResidue, type Rectangle, type SourceSegment } from '../routing/index.js';
 import { type Decoding, fingerprintOf, messageFingerprints } from './fingerprint.js';
 import type { StoredEntry } from './remote-values.js';
 
@@ -64,8 +71,13 @@ export function readCopy(
     if (part === undefined) return copy;
     // Without a part's bucket hash range and segment hash range, we cannot tell which messages of the original batch it contains.
     // Treat such a part as not replicated: resending may cause duplicates, but no loss.
-    if (stamp === undefined || isLegacy(segment)) return undefined;
-    return { ...copy, rectangle: { range: segment.range, buckets: { start: stamp.min, end: stamp.max } } };
+    if (stamp === undefined) return undefined;
+    const rectangle = { range: segment.range, buckets: { start: stamp.min, end: stamp.max } };
+    if (!isLegacy(segment)) return { ...copy, rectangle };
+    const residue = parseResidue(
+      entry.metadata.properties.findLast(([name]) => name === PARTITION_PROPERTY)?.[1] ?? '',
+    );
+    return residue && { ...copy, rectangle: { ...rectangle, residue } };
   } catch {
     return undefined;
   }
@@ -154,7 +166,9 @@ export class KnownCopies {
       if (order < 0) rectangles.push({ range, buckets: ALL_BUCKETS });
       else if (order === 0) rectangles.push({ range, buckets: { start: 0, end: part } });
     }
-    const whole = rectangles.filter(({ buckets }) => covers(buckets, ALL_BUCKETS)).map(({ range }) => range);
+    const whole = rectangles.flatMap(({ range, buckets, residue }) =>
+      !residue && covers(buckets, ALL_BUCKETS) ? range : [],
+    );
     // In a partition of a classic topic, keys can have any hash.
     return coverTogether(whole, source.legacy ? FULL_RANGE : source.range) ? 'all' : rectangles;
   }

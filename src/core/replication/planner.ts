@@ -44,8 +44,8 @@ export class Planner {
     private readonly chunking: Chunking,
     private readonly reading: Reading,
   ) {
-    const { ttlMs, unkeyedBatches, remoteNames } = state.options;
-    this.pathOptions = { nowMs: state.timeOfDayMs, ttlMs, unkeyedBatches, remoteNames };
+    const { ttlMs, unkeyedBatches, remoteNames, move } = state.options;
+    this.pathOptions = { nowMs: state.timeOfDayMs, ttlMs, unkeyedBatches, remoteNames, move };
   }
 
   /** Routes source entries to their lanes, in order, until an entry is blocked. Returns what the replicator is waiting for. */

@@ -2,7 +2,7 @@
 
 import type { Codecs, DecodeLimits, SourcePosition } from '../entry/index.js';
 import type { HashRange } from '../ring/index.js';
-import type { SourceSegment } from '../routing/index.js';
+import type { MoveOptions, SourceSegment } from '../routing/index.js';
 import type { HoldReason, ReplicatorCounters } from './counters.js';
 import type { CursorRecord } from './cursor-record.js';
 import type { Failure } from './failures.js';
@@ -38,6 +38,11 @@ export interface SegmentOptions {
   readonly keepCodec?: boolean | undefined;
   /** The names with which a producer can list the remote among the clusters of a message. Default: the name of the remote. */
   readonly remoteNames?: readonly string[] | undefined;
+  /**
+   * Makes the replication a move into another topic, which may be on the same cluster. A move sends all messages, also copies
+   * from other clusters. It stops if the number of partitions of a classic source or destination changes.
+   */
+  readonly move?: MoveOptions | undefined;
   readonly limits?: DecodeLimits | undefined;
   /**
    * If true, each entry gets the schema version that the remote uses for its schema. A replicator's default is

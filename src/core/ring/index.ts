@@ -1,4 +1,5 @@
 /** Hashes keys, and calculates with the hash ranges of segments and buckets. */
 export * from './buckets.js';
 export * from './hash.js';
+export * from './partition-hash.js';
 export * from './range.js';

@@ -4,6 +4,7 @@
  */
 export * from './directions.js';
 export type { PartOptions } from './part.js';
+export * from './partitions.js';
 export * from './path.js';
 export * from './placement.js';
 export * from './rebatch.js';

@@ -11,13 +11,17 @@ import {
   frameEntry,
   Inner,
   isRemoved,
+  keyValue,
   Outer,
+  PARTITION_PROPERTY,
   type RestampOptions,
   RunCopier,
+  readKeyValue,
   type SourcePosition,
   stampOf,
   WireWriter,
 } from '../entry/index.js';
+import { formatResidue, type Residue } from './rectangle.js';
 
 /** Options for re-batching, which splits a batch into smaller batches (parts). */
 export interface PartOptions {
@@ -59,6 +63,11 @@ const BATCH_FIELDS: ReadonlySet<number> = new Set([
   ...KEY_FIELDS.values(),
 ]);
 
+/** Encodes the property that lets a read-back recognise which messages a part in a classic topic has. */
+export function partitionProperty(residue: Residue): Uint8Array {
+  return keyValue(PARTITION_PROPERTY, formatResidue(residue));
+}
+
 export class PartEncoder {
   private readonly shared = new WireWriter();
   /** The sequence ids of the original batch. A part uses them if its messages have no sequence ids. */
@@ -66,6 +75,7 @@ export class PartEncoder {
   private readonly writer = new WireWriter();
   private memory: { readonly regions: Uint8Array; readonly copier: RunCopier } | undefined;
   private used = 0;
+  private partition: Uint8Array | undefined;
   private readonly compression: CompressionType;
 
   constructor(
@@ -79,15 +89,18 @@ export class PartEncoder {
     const remove = fieldsToRemove(metadata, options.stamp);
     const reader = metadata.fields();
     while (reader.next()) {
-      const { field, tagStart, valueEnd } = reader;
+      const { field, tagStart, valueStart, valueEnd } = reader;
       if (BATCH_FIELDS.has(field) || isRemoved(reader, bytes, remove)) continue;
+      const isOfCopy = field === Outer.properties && metadata.hasPosition;
+      if (isOfCopy && readKeyValue(bytes, valueStart, valueEnd, 'malformedEntry')[0] === PARTITION_PROPERTY) continue;
       const sequence = field === Outer.sequenceId || field === Outer.highestSequenceId;
       (sequence ? this.sourceSequence : this.shared).copy(bytes, tagStart, valueEnd);
     }
   }
 
-  /** Writes the given messages, at least one, as one batch. */
-  encode(messages: Int32Array, position: SourcePosition): EncodedPart {
+  /** Writes the given messages, at least one, as one batch. `partition` is a result of `partitionProperty`. */
+  encode(messages: Int32Array, position: SourcePosition, partition?: Uint8Array): EncodedPart {
+    this.partition = partition;
     const { compression } = this;
     const { keepCodec = true, maxEntryBytes } = this.options;
     const region = this.copyRecords(messages);
@@ -155,6 +168,7 @@ export class PartEncoder {
     writer.uint32(Outer.numMessagesInBatch, messages.length);
     writer.uint32(Outer.stampMin, lowestHash);
     writer.uint32(Outer.stampMax, highestHash);
+    if (this.partition !== undefined) writer.bytesField(Outer.properties, this.partition);
     writer.raw(stampOf({ ...this.options.stamp, sourcePosition: position }));
     const buffers = frameEntry(writer.written(), payload, entry.checksum !== undefined);
     return { buffers, length: buffers.head.length + payload.length, lowestHash };

@@ -5,7 +5,8 @@
 import { type Codecs, type DecodeLimits, type Entry, openBatch } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
-import { bucketIndex, hashKey } from '../ring/index.js';
+import { bucketIndex, hashKey, RING_END } from '../ring/index.js';
+import { entryPartitionHash, type MoveOptions } from './partitions.js';
 import { isDone, type Rectangle } from './rectangle.js';
 import { entryKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
@@ -43,6 +44,8 @@ export interface PathOptions {
   readonly unkeyedBatches?: 'inspect' | 'trust' | undefined;
   /** The names with which a producer can list the remote among the clusters of a message. Default: the name of the remote. */
   readonly remoteNames?: readonly string[] | undefined;
+  /** Present for a move, which also sends copies from other clusters, and messages whose producer has listed clusters. */
+  readonly move?: MoveOptions | undefined;
   /** The messages of this entry that the remote has already stored. */
   readonly done?: readonly Rectangle[] | undefined;
 }
@@ -59,7 +62,10 @@ export function choosePath(entry: Entry, source: SourceSegment, remote: RemoteLa
     return metadata.encrypted ? HELD : { kind: 'rebatch', reason: 'partlyDone' };
   }
   const stamp = metadata.stamp;
-  if (stamp !== undefined && cover !== undefined && isInOneBucket(cover, stamp.min, stamp.max)) {
+  if (routes.separatesKeys(source)) return metadata.encrypted ? HELD : { kind: 'rebatch', reason: 'bucketFit' };
+  // The batches of a classic topic have no stamp, so their keys can be in any bucket.
+  const hashes = stamp ?? (options.move && ANY_BUCKET);
+  if (hashes !== undefined && cover !== undefined && isInOneBucket(cover, hashes.min, hashes.max)) {
     return { kind: 'verbatim', reason: 'fits', segmentId: cover.segmentId };
   }
   const looksUnkeyed =
@@ -71,6 +77,7 @@ export function choosePath(entry: Entry, source: SourceSegment, remote: RemoteLa
   return { kind: 'rebatch', reason: cover === undefined ? 'segmentFit' : 'bucketFit' };
 }
 
+const ANY_BUCKET = { min: 0, max: RING_END };
 const HELD: Path = { kind: 'hold', reason: 'encryptedBatch' };
 
 /**
@@ -112,12 +119,14 @@ function singlePath(
   if (done !== undefined && done.length > 0) {
     const [keyHash, { orderingKey }] = [entryKeyHash(entry, source), metadata];
     const bucket = orderingKey !== undefined ? hashKey(orderingKey) & 0xffff : keyHash < 0 ? 0 : keyHash & 0xffff;
-    if (isDone(done, source, keyHash, bucket)) return { kind: 'skip', reason: 'done' };
+    if (isDone(done, source, keyHash, bucket, (hash) => entryPartitionHash(entry, hash)))
+      return { kind: 'skip', reason: 'done' };
   }
   if (cover !== undefined) return { kind: 'verbatim', reason: 'single', segmentId: cover.segmentId };
-  const keyHash = entryKeyHash(entry, source);
+  const isOwnHash = routes.hash !== 'murmur3';
+  const keyHash = isOwnHash ? entryPartitionHash(entry, routes.hash) : entryKeyHash(entry, source);
   if (keyHash < 0) return unkeyedPath(source, routes);
-  const segment = routes.segments[routes.indexOfKey(keyHash)] as Segment;
+  const segment = routes.segments[isOwnHash ? keyHash % routes.segments.length : routes.indexOfKey(keyHash)] as Segment;
   return { kind: 'verbatim', reason: 'single', segmentId: segment.segmentId };
 }
 
@@ -129,9 +138,11 @@ export function skipReason(
 ): Exclude<SkipReason, 'done'> | undefined {
   const { metadata } = entry;
   if (metadata.markerType !== undefined) return 'marker';
-  if (metadata.replicatedFrom !== undefined) return 'replicated';
-  const { replicateTo } = metadata;
-  if (replicateTo.length > 0 && !isListed(replicateTo, options.remoteNames ?? [remoteCluster])) return 'notListed';
+  if (options.move === undefined) {
+    if (metadata.replicatedFrom !== undefined) return 'replicated';
+    const { replicateTo } = metadata;
+    if (replicateTo.length > 0 && !isListed(replicateTo, options.remoteNames ?? [remoteCluster])) return 'notListed';
+  }
   return isExpired(entry, options) ? 'expired' : undefined;
 }
 

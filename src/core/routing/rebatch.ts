@@ -12,10 +12,11 @@ import {
   type SourcePosition,
 } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
-import type { Segment } from '../layout/index.js';
+import { isLegacy, type Segment } from '../layout/index.js';
 import { bucketIndex, bucketRange, contains, cutRange, FULL_RANGE, midpoint } from '../ring/index.js';
-import { PartEncoder, type PartOptions } from './part.js';
-import { isDone, type Rectangle } from './rectangle.js';
+import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
+import { messagePartitionHash } from './partitions.js';
+import { isDone, type Rectangle, type Residue } from './rectangle.js';
 import { messageKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
 export interface RebatchOptions extends PartOptions {
@@ -56,14 +57,22 @@ export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayou
   const encoder = new PartEncoder(entry, table, groups.bucketHashes, options);
   const base = wholePosition(options.stamp.sourcePosition);
   const parts: Part[] = [];
-  for (const group of groups.list) emit(group.segment.segmentId, rectangleOf(group, routes, table), group.messages);
+  let partition: Uint8Array | undefined;
+  let previous: Segment | undefined;
+  for (const group of groups.list) {
+    const rectangle = rectangleOf(group, routes, source);
+    if (group.segment !== previous && isLegacy(group.segment))
+      partition = partitionProperty(rectangle.residue ?? ALL_KEYS);
+    previous = group.segment;
+    emit(group.segment.segmentId, rectangle, group.messages);
+  }
   return parts;
 
   /** Writes messages as one batch. If it is too large, divides them by their bucket hashes until each batch fits. */
   function emit(segmentId: number, rectangle: Rectangle, messages: Int32Array): void {
     if (messages.length === 0) return;
     const { buckets } = rectangle;
-    const encoded = encoder.encode(messages, { ...base, part: buckets.end });
+    const encoded = encoder.encode(messages, { ...base, part: buckets.end }, partition);
     if (encoded.length <= maxEntryBytes) {
       parts.push({
         segmentId,
@@ -88,18 +97,26 @@ export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayou
   }
 }
 
-/** The messages for one bucket of one remote segment, in the order of the original batch. */
+const ALL_KEYS: Residue = { modulus: 1, remainder: 0 };
+
+/** The messages for one bucket of one remote segment, or for one bucket hash of one partition, in the order of the original batch. */
 interface Group {
   readonly cell: number;
   readonly segmentIndex: number;
   readonly segment: Segment;
-  readonly messages: Int32Array;
+  /** The bucket hash of all messages, or -1 if the group has a whole bucket. */
+  readonly bucketHash: number;
+  hasUnkeyed: boolean;
+  size: number;
+  messages: Int32Array;
 }
 
 interface Groups {
   readonly list: readonly Group[];
   readonly bucketHashes: Uint16Array;
 }
+
+const NO_MESSAGES = new Int32Array(0);
 
 /** Groups messages by remote segment and bucket. Each group keeps the source order. */
 function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes, options: RebatchOptions): Groups {
@@ -108,71 +125,76 @@ function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes,
   const bucketHashes = new Uint16Array(count);
   const groupOf = new Int32Array(count);
   const groupOfCell = routes.scratch;
-  const cells: number[] = [];
-  const segmentIndexes: number[] = [];
-  const sizes: number[] = [];
+  // Key_Shared subscriptions choose the consumer by the same 16 bits as buckets do, so keys with one bucket hash can share a part.
+  const groupOfKey = routes.separatesKeys(source) ? new Map<number, number>() : undefined;
+  const groups: Group[] = [];
   const unkeyedIndex = routes.indexOfUnkeyed(source);
   // If one remote segment covers the source segment's whole hash range, send every message to it, even if a producer misrouted
   // the key. Unbatched messages follow the same rule, so a key always reaches the same remote segment.
   const coverIndex = routes.indexOfCover(source);
+  const isOwnHash = routes.hash !== 'murmur3';
+  const isStored = (i: number, keyHash: number, bucketHash: number) =>
+    isDone(done, source, keyHash, bucketHash, (hash) => messagePartitionHash(table, i, hash));
   try {
     for (let i = 0; i < count; i++) {
       const keyHash = messageKeyHash(table, i, source);
       const bucketHash = table.bucketHash(i, keyHash);
       bucketHashes[i] = bucketHash;
-      if (only?.has(i) === false || (done.length > 0 && isDone(done, source, keyHash, bucketHash))) {
+      if (only?.has(i) === false || (done.length > 0 && isStored(i, keyHash, bucketHash))) {
         groupOf[i] = -1;
         continue;
       }
-      const index = coverIndex >= 0 ? coverIndex : keyHash < 0 ? unkeyedIndex : routes.indexOfKey(keyHash);
-      const splits = (routes.segments[index] as Segment).entryBucketSplits;
-      const cell = (routes.firstCell[index] as number) + bucketIndex(splits, bucketHash);
-      let group = (groupOfCell[cell] as number) - 1;
-      if (group < 0) {
-        group = cells.length;
-        groupOfCell[cell] = group + 1;
-        cells.push(cell);
-        segmentIndexes.push(index);
-        sizes.push(0);
+      const hash = isOwnHash ? messagePartitionHash(table, i, routes.hash) : keyHash;
+      const keyedIndex = hash < 0 ? unkeyedIndex : isOwnHash ? hash % routes.segments.length : routes.indexOfKey(hash);
+      const segmentIndex = coverIndex >= 0 ? coverIndex : keyedIndex;
+      const segment = routes.segments[segmentIndex] as Segment;
+      const cell = (routes.firstCell[segmentIndex] as number) + bucketIndex(segment.entryBucketSplits, bucketHash);
+      const key = cell * 0x10000 + bucketHash;
+      let number = (groupOfKey === undefined ? groupOfCell[cell] : groupOfKey.get(key)) ?? 0;
+      if (number === 0) {
+        const own = groupOfKey === undefined ? -1 : bucketHash;
+        number = groups.push({
+          cell,
+          segmentIndex,
+          segment,
+          bucketHash: own,
+          hasUnkeyed: false,
+          size: 0,
+          messages: NO_MESSAGES,
+        });
+        if (groupOfKey === undefined) groupOfCell[cell] = number;
+        else groupOfKey.set(key, number);
       }
-      groupOf[i] = group;
-      sizes[group] = (sizes[group] as number) + 1;
+      const group = groups[number - 1] as Group;
+      groupOf[i] = number - 1;
+      group.size++;
+      group.hasUnkeyed ||= hash < 0;
     }
   } finally {
-    for (const cell of cells) groupOfCell[cell] = 0;
+    for (const { cell } of groups) groupOfCell[cell] = 0;
   }
   const order = new Int32Array(count);
-  const next: number[] = [];
   let total = 0;
-  for (const size of sizes) {
-    next.push(total);
-    total += size;
+  for (const group of groups) {
+    group.messages = order.subarray(total, total + group.size);
+    total += group.size;
   }
   for (let i = 0; i < count; i++) {
-    const group = groupOf[i] as number;
-    if (group < 0) continue;
-    const at = next[group] as number;
-    order[at] = i;
-    next[group] = at + 1;
+    const group = (groupOf[i] as number) < 0 ? undefined : groups[groupOf[i] as number];
+    if (group !== undefined) group.messages[group.messages.length - group.size--] = i;
   }
-  const list = cells.map((cell, group) => {
-    const segmentIndex = segmentIndexes[group] as number;
-    return {
-      cell,
-      segmentIndex,
-      segment: routes.segments[segmentIndex] as Segment,
-      messages: order.subarray((next[group] as number) - (sizes[group] as number), next[group]),
-    };
-  });
-  return { list: list.sort((a, b) => a.cell - b.cell), bucketHashes };
+  return { list: groups.sort((a, b) => a.cell - b.cell || a.bucketHash - b.bucketHash), bucketHashes };
 }
 
-function rectangleOf(group: Group, routes: Routes, table: BatchTable): Rectangle {
-  const { segment, segmentIndex, cell, messages } = group;
-  const buckets = bucketRange(segment.entryBucketSplits, cell - (routes.firstCell[segmentIndex] as number));
-  if (!routes.classic) return { range: segment.range, buckets };
-  const unkeyed = messages.some((i) => (table.keyStart[i] as number) < 0);
-  const residue = { modulus: routes.segments.length, remainder: segmentIndex };
+function rectangleOf(group: Group, routes: Routes, source: SourceSegment): Rectangle {
+  const { segment, segmentIndex, cell, bucketHash, hasUnkeyed: unkeyed } = group;
+  const buckets =
+    bucketHash >= 0
+      ? { start: bucketHash, end: bucketHash }
+      : bucketRange(segment.entryBucketSplits, cell - (routes.firstCell[segmentIndex] as number));
+  if (!routes.classic || routes.indexOfCover(source) >= 0) return { range: segment.range, buckets };
+  const { hash, segments } = routes;
+  const residue = { modulus: segments.length, remainder: segmentIndex, ...(hash === 'murmur3' ? {} : { hash }) };
   return { range: FULL_RANGE, buckets, residue, unkeyed };
 }
 

@@ -1,5 +1,12 @@
 /** Tracks which messages of a batch the remote has stored. Uses key hash ranges, because segment ids change with the layout. */
-import { classicPartition, contains, covers, type HashRange } from '../ring/index.js';
+import {
+  classicPartition,
+  contains,
+  covers,
+  type HashRange,
+  PARTITION_HASHES,
+  type PartitionHash,
+} from '../ring/index.js';
 import { type SourceSegment, unkeyedPlace } from './routes.js';
 
 /** Selects messages of a batch by a range of segment hashes and a range of bucket hashes. */
@@ -7,28 +14,56 @@ export interface Rectangle {
   readonly range: HashRange;
   readonly buckets: HashRange;
   /** Matches the keys of one partition of a classic remote topic: `modulus` is the partition count, `remainder` its index. */
-  readonly residue?: { readonly modulus: number; readonly remainder: number };
-  /** True if messages without a key match too. Used only if the remote is a classic partitioned topic. */
+  readonly residue?: Residue;
+  /** For a classic remote topic: true if messages without a key match too. Default: if they go to this partition. */
   readonly unkeyed?: boolean;
 }
 
-/** True if the remote has stored a message with these hashes. `keyHash` is the hash of the partition key, or -1 without one. */
+export interface Residue {
+  readonly modulus: number;
+  readonly remainder: number;
+  /** Default: `murmur3`. */
+  readonly hash?: PartitionHash;
+}
+
+/** Returns the hash by which a producer chooses the partition of one message, or -1 if it has no key. */
+export type PartitionHasher = (hash: PartitionHash) => number;
+
+export function formatResidue({ hash = 'murmur3', remainder, modulus }: Residue): string {
+  return `${hash}:${remainder}/${modulus}`;
+}
+
+/** Undefined if the text is malformed, or names an unknown hash. */
+export function parseResidue(text: string): Residue | undefined {
+  const [, name, remainder, modulus] = /^(\w+):(\d{1,9})\/([1-9]\d{0,8})$/.exec(text) ?? [];
+  const hash = PARTITION_HASHES.find((one) => one === name);
+  return hash && { modulus: Number(modulus), remainder: Number(remainder), hash };
+}
+
+/**
+ * True if the remote has stored a message with these hashes. `keyHash` is the hash of the partition key, or -1 without one.
+ * Without `hasher`, only residues of `murmur3` match.
+ */
 export function isDone(
   done: readonly Rectangle[],
   source: SourceSegment,
   keyHash: number,
   bucketHash: number,
+  hasher?: PartitionHasher,
 ): boolean {
-  return done.some((rectangle) => includes(rectangle, source, keyHash, bucketHash));
+  return done.some(({ range, buckets, residue, unkeyed }) => {
+    if (!contains(buckets, bucketHash)) return false;
+    if (residue === undefined) return isInRange(range, source, keyHash);
+    const { modulus, remainder, hash = 'murmur3' } = residue;
+    const value = hash === 'murmur3' ? keyHash : hasher?.(hash);
+    if (value === undefined) return false;
+    if (value < 0) return unkeyed ?? source.segmentId % modulus === remainder;
+    return (hash === 'murmur3' ? classicPartition(value, modulus) : value % modulus) === remainder;
+  });
 }
 
-function includes(rectangle: Rectangle, source: SourceSegment, keyHash: number, bucketHash: number): boolean {
-  const { range, buckets, residue, unkeyed } = rectangle;
-  if (!contains(buckets, bucketHash)) return false;
-  if (keyHash < 0) {
-    return residue !== undefined ? unkeyed === true : contains(range, unkeyedPlace(source));
-  }
-  if (residue !== undefined) return classicPartition(keyHash, residue.modulus) === residue.remainder;
+function isInRange(range: HashRange, source: SourceSegment, keyHash: number): boolean {
+  if (keyHash < 0) return contains(range, unkeyedPlace(source));
   // If one remote segment covers the whole source range, all messages are routed to it, whatever their key hash.
   return contains(range, keyHash >>> 16) || (!source.legacy && covers(range, source.range));
 }

@@ -7,10 +7,12 @@ import {
   classicPartition,
   covers,
   type HashRange,
+  type PartitionHash,
   RING_END,
   type SegmentHash,
   withSegmentHash,
 } from '../ring/index.js';
+import type { Partitioner } from './partitions.js';
 
 /** The part of a remote topic's layout that is needed to select segments for messages. */
 export interface RemoteLayout {
@@ -19,6 +21,8 @@ export interface RemoteLayout {
   readonly epoch: number;
   /** The segments that accept messages. They cover all hashes exactly once, unless they are partitions of a classic topic. */
   readonly active: readonly Segment[];
+  /** Only for the classic destination of a move, see `partitionerOf`. Without it, partitions are chosen with `murmur3`. */
+  readonly partitioner?: Partitioner | undefined;
 }
 
 export interface SourceSegment {
@@ -51,6 +55,9 @@ export class Routes {
   readonly segments: readonly Segment[];
   /** True for a partitioned classic topic: the hash of a key modulo the number of partitions selects the partition. */
   readonly classic: boolean;
+  /** The hash that chooses the partition of a classic topic. @internal */
+  readonly hash: PartitionHash;
+  private readonly partitioner: Partitioner | undefined;
   /** For each segment, the index of its first bucket in a flat list of all buckets of the topic. */
   readonly firstCell: Int32Array;
   /** A scratch array with one element per bucket. It must be all zeros before and after each use. */
@@ -66,6 +73,8 @@ export class Routes {
       refuse(remote, 'has no active segment, or legacy ones beside others');
     }
     this.classic = legacy > 1;
+    this.partitioner = legacy > 0 ? remote.partitioner : undefined;
+    this.hash = this.partitioner === 'sourcePartition' ? 'murmur3' : (this.partitioner ?? 'murmur3');
     this.segments = [...remote.active].sort((a, b) =>
       legacy > 0 ? a.segmentId - b.segmentId : a.range.start - b.range.start,
     );
@@ -89,8 +98,9 @@ export class Routes {
   }
 
   /** The index of the remote segment that gets all messages of a source segment, or -1 if they go to several segments. */
-  indexOfCover({ range, legacy }: SourceSegment): number {
+  indexOfCover({ segmentId, range, legacy }: SourceSegment): number {
     if (this.segments.length === 1) return 0;
+    if (this.partitioner === 'sourcePartition') return segmentId % this.segments.length;
     if (this.classic || legacy) return -1;
     const key = range.start * 0x10000 + range.end;
     let index = this.covering.get(key);
@@ -100,6 +110,14 @@ export class Routes {
       this.covering.set(key, index);
     }
     return index;
+  }
+
+  /**
+   * True if each part may have only one key. A classic topic gives a whole batch to the Key_Shared consumer of its first key,
+   * and the batches of a scalable topic mix keys. @internal
+   */
+  separatesKeys({ legacy }: SourceSegment): boolean {
+    return this.partitioner !== undefined && !legacy;
   }
 
   indexOfKey(keyHash: number): number {

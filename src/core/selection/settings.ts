@@ -54,6 +54,12 @@ export function clustersOf(selection: Selection, topic: string): ReadonlySet<str
   );
 }
 
+/** False if a cluster takes part only in moves, and so needs no scalable topics. */
+export function replicates(selection: Selection, cluster: string): boolean {
+  if (selection.moves === undefined || selection.moves.size === 0) return true;
+  return [...selection.topics.keys()].some((entry) => clustersOf(selection, entry).has(cluster));
+}
+
 /** The directions derived from namespace policies: each cluster replicates to those in its own `replication_clusters`. */
 function directionsByPolicy({ policies }: Selection, namespace: string): readonly Direction[] {
   return [...policies].flatMap(([from, namespaces]) => {

@@ -1,3 +1,5 @@
+import type { PartitionHash } from '../ring/index.js';
+
 export interface Rate {
   readonly bytesPerSecond?: number;
   readonly messagesPerSecond?: number;
@@ -41,6 +43,41 @@ export type GivenSettings = Omit<TopicSettings, 'directions'> & {
   readonly directions: readonly Direction[] | 'policy';
 };
 
+/**
+ * Why the copy of a source can be wrong:
+ * - `compacted`: messages that exist only in the compacted view are missing.
+ * - `grown`: a key can be out of order, because it changed its partition when partitions were added.
+ */
+export type SourceFlaw = 'compacted' | 'grown';
+
+export interface MoveSettings {
+  /** The cluster of the source. */
+  readonly from: string;
+  /** The cluster of the destination. It may be that of the source. */
+  readonly to: string;
+  /** The name of the destination. For a pattern, its `*` gets the text that the pattern's `*` has matched. Default: the same name. */
+  readonly as?: string | undefined;
+  /** The destination is a classic topic with this number of partitions; with 0, it is not partitioned. */
+  readonly partitions?: number | undefined;
+  /** The destination is a scalable topic, and is created with this number of segments. */
+  readonly segments?: number | undefined;
+  /** The hash of the producers that will use the destination. Needed unless its number of partitions divides that of the source. */
+  readonly hash?: PartitionHash | undefined;
+  /** The flaws in spite of which the source is moved. */
+  readonly accept?: readonly SourceFlaw[] | undefined;
+  readonly rate?: Rate | undefined;
+}
+
+/** The move of one topic. */
+export interface Move extends MoveSettings {
+  /** The name of the source. */
+  readonly topic: string;
+  readonly as: string;
+}
+
+/** The settings of moves, by the name of the source or by a pattern. */
+export type Moves = ReadonlyMap<string, MoveSettings>;
+
 export interface NamespacePolicies {
   /** The clusters that the policy `replication_clusters` names. */
   readonly clusters: readonly string[];
@@ -55,6 +92,8 @@ export interface Selection {
   readonly defaults: GivenSettings;
   /** Names of topics, `tenant/namespace/topic`, or patterns with `*`, with the settings that differ from `defaults`. */
   readonly topics: ReadonlyMap<string, Partial<GivenSettings>>;
+  /** The topics that are moved. Default: none. */
+  readonly moves?: Moves | undefined;
   /** The namespace for cursors and locks, on clusters without their own. Topics of these namespaces are never selected. */
   readonly stateNamespace?: string | undefined;
   /** The policies of the namespaces, by cluster and `tenant/namespace`. They are read from the clusters. */

@@ -34,12 +34,15 @@ export class Unacknowledged {
     private readonly cluster: string,
     private readonly replicated: Arrivals,
     private readonly codecs: Codecs,
+    /** True for the source of a move. Copies then name the position in this topic, wherever the message was first stored. */
+    private readonly isMove = false,
   ) {}
 
   /** Adds an entry of the backlog on this cluster. */
   add(delivered: DeliveredEntry): void {
     const entry = parseEntry(delivered.bytes);
-    const origin = originOf(entry, { cluster: this.cluster, position: delivered.position });
+    const place = { cluster: this.cluster, position: delivered.position };
+    const origin = this.isMove ? place : originOf(entry, place);
     const identity = identityOf(origin);
     if (isWhole(delivered, origin)) {
       this.rests.set(identity, { messages: countUnacknowledged(delivered) });

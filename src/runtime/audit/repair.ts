@@ -4,7 +4,7 @@ import { countMessages, joinBuffers, parseEntry } from '../../core/entry/index.j
 import { messageOf } from '../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { type PlannedSend, planSends } from '../../core/replication/index.js';
-import { choosePath, type Rectangle, rebatch } from '../../core/routing/index.js';
+import { choosePath, partitionerOf, type Rectangle, rebatch } from '../../core/routing/index.js';
 import { pollUntil } from '../../platform/index.js';
 import type { RepairPorts } from '../../ports/index.js';
 import type { ComparedPorts, CompareOptions, DifferingEntry } from './compare.js';
@@ -22,6 +22,7 @@ export class Repair {
   constructor(
     private readonly ports: ComparedPorts & { readonly repair: RepairPorts },
     private readonly options: CompareOptions,
+    private readonly sourceLayout: Layout,
     private readonly onFailure: (difference: Difference, reason: string) => void,
   ) {}
 
@@ -94,7 +95,7 @@ export class Repair {
     { epoch, active }: Layout,
     done: readonly Rectangle[],
   ): Promise<readonly PlannedSend[]> {
-    const { source: from, destination: to, repair } = this.ports;
+    const { source: from, destination: to, repair, move } = this.ports;
     const { codecs } = this.options;
     const entry = parseEntry(bytes);
     const { schemaVersion: version, replicateTo, numMessagesInBatch = 1 } = entry.metadata;
@@ -105,12 +106,13 @@ export class Repair {
     const { segmentId, range } = segment;
     const source = { segmentId, range, legacy: isLegacy(segment), segmentHash: from.segmentHash };
     // The comparison has decided that the entry belongs on the destination, under whichever name its producer has listed.
-    const remote = { cluster: replicateTo[0] ?? to.cluster, epoch, active };
+    const partitioner = move && partitionerOf(this.sourceLayout, { active }, move);
+    const remote = { cluster: replicateTo[0] ?? to.cluster, epoch, active, partitioner };
     if (indexes.length < numMessagesInBatch) {
       const stamp = { replicatedFrom: from.cluster, sourcePosition: position, schemaVersion, isSentAgain: true };
       return rebatch(entry, source, remote, { codecs, stamp, done, only: new Set(indexes), maxEntryBytes });
     }
-    const path = choosePath(entry, source, remote, { done });
+    const path = choosePath(entry, source, remote, { done, move });
     if (path.kind === 'skip' || path.kind === 'hold') throw new Error(path.reason);
     const plan = planSends({
       ...{ entry, position, path, source, sourceCluster: from.cluster, remote, done, isSentAgain: true },

@@ -12,8 +12,9 @@ import {
 } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
 import { isAlarming, recordOf } from '../../core/replication/index.js';
-import type { RepairPorts } from '../../ports/index.js';
-import { Compare, type ComparedPorts, type CompareOptions } from './compare.js';
+import type { RepairPorts, VerifyMarks } from '../../ports/index.js';
+import { Compare, type ComparedPorts, type CompareOptions, type Starts } from './compare.js';
+import { TopicReader } from './reader.js';
 import { Repair } from './repair.js';
 
 export interface VerifyPorts extends ComparedPorts {
@@ -48,19 +49,45 @@ export interface VerifyResult extends ComparisonSummary {
 
 /** Rejects if a cluster cannot be read before any difference is known. */
 export async function verifyDirection(ports: VerifyPorts, options: VerifyOptions): Promise<VerifyResult> {
-  const { clock, patienceMs, senders, onEvent } = options;
-  const fromStart = () => undefined;
   const compare = await Compare.begin(ports, options);
   await compare.readSource(fromStart);
+  return judge(compare, ports, options, fromStart, doubtAboutSource);
+}
+
+/** Compares the entries after the marks of an earlier call, or all. A source without entries counts as equal. */
+export async function verifyAfter(
+  ports: VerifyPorts,
+  options: VerifyOptions,
+  marks: VerifyMarks | undefined,
+): Promise<{ readonly result: VerifyResult; readonly marks: VerifyMarks }> {
+  const { ends: destination } = await new TopicReader(ports.destination, options).snapshot();
+  const compare = await Compare.begin(ports, options);
+  const source = await compare.readSource((segmentId) => marks?.source.get(segmentId));
+  const result = await judge(compare, ports, options, (segmentId) => marks?.destination.get(segmentId));
+  return { result, marks: { source, destination } };
+}
+
+const fromStart: Starts = () => undefined;
+
+/** Takes a comparison that has read the source to its end. */
+async function judge(
+  compare: Compare,
+  ports: VerifyPorts,
+  options: VerifyOptions,
+  starts: Starts,
+  findDoubt?: typeof doubtAboutSource,
+): Promise<VerifyResult> {
+  const { clock, patienceMs, senders, onEvent } = options;
   const endMs = clock.now() + patienceMs;
   await compare.awaitReplication(() => clock.now() < endMs);
   const onFailure = (difference: Difference, reason: string) => onEvent({ type: 'notRepaired', difference, reason });
-  const repair = ports.repair && new Repair({ ...ports, repair: ports.repair }, options, onFailure);
+  const repair =
+    ports.repair && new Repair({ ...ports, repair: ports.repair }, options, compare.source.layout, onFailure);
   let doubt: string | undefined;
   try {
-    await compare.readDestination(fromStart, {
+    await compare.readDestination(starts, {
       needsRecord: true,
-      copiesAfter: fromStart,
+      copiesAfter: starts,
       onDifference(entry) {
         onEvent({ type: 'difference', difference: entry.difference });
         return repair?.add(entry);
@@ -75,7 +102,7 @@ export async function verifyDirection(ports: VerifyPorts, options: VerifyOptions
   const summary = summaryOf(compare.comparison);
   const repaired = repair?.sent ?? 0;
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
-  doubt ??= await doubtAboutSource(compare, summary);
+  doubt ??= await findDoubt?.(compare, summary);
   const isDifferent = hasDifferences({ ...summary, missing: Math.max(0, summary.missing - repaired) });
   const notCompared = summary.notCompared.map((group) => ({ ...group, isInDoubt: isInDoubt(group, senders) }));
   const isCertain = doubt === undefined && !notCompared.some((group) => group.isInDoubt);

@@ -18,6 +18,8 @@ export interface ArrivalOptions {
   readonly topic: SubscriptionTopic;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** True for a move, in which copies from other clusters have to arrive too. */
+  readonly isMove?: boolean;
   /** Called repeatedly while entries are missing, with a sentence for operators. */
   readonly onWaiting?: (reason: string) => void;
 }
@@ -54,14 +56,14 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
 async function waitFor(
   from: SubscriptionCluster,
   to: SubscriptionCluster,
-  { clock, signal, onWaiting }: ArrivalOptions,
+  { clock, signal, onWaiting, isMove = false }: ArrivalOptions,
 ): Promise<readonly Omission[] | undefined> {
   const layout = await from.layout();
   if (layout === undefined) return undefined;
   const ends = await from.ends();
   const segments = Array.from(
     layout.segments.values(),
-    (segment) => new Tail(from, segment, ends.get(segment.segmentId)),
+    (segment) => new Tail(from, segment, ends.get(segment.segmentId), isMove),
   );
   for (let tails = segments; ; await clock.sleep(POLL_MS, signal)) {
     const records = await to.cursorsFrom(from.cluster);
@@ -104,6 +106,7 @@ class Tail {
     private readonly from: SubscriptionCluster,
     readonly segment: Segment,
     private readonly end: SourcePosition | undefined,
+    private readonly isMove: boolean,
   ) {}
 
   async hasArrived(records: ReadonlyMap<number, CursorRecord>, signal: AbortSignal): Promise<boolean> {
@@ -122,11 +125,12 @@ class Tail {
     return this.awaited === undefined;
   }
 
-  /** Finds the first entry in a range that was published on this cluster. */
+  /** Finds the first entry in a range that has to arrive. */
   private async firstOriginal(after: SourcePosition | undefined, end: SourcePosition, signal: AbortSignal) {
     const found = deferred<SourcePosition>();
     const reader = await this.from.read(this.segment.segmentId, after, ({ position, bytes }) => {
-      if (hasReached(end, position) && parseEntry(bytes).metadata.replicatedFrom === undefined) found.resolve(position);
+      if (!hasReached(end, position)) return;
+      if (this.isMove || parseEntry(bytes).metadata.replicatedFrom === undefined) found.resolve(position);
     });
     try {
       return await withSignals([signal], (reading) =>

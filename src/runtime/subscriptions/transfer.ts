@@ -19,6 +19,8 @@ export interface TransferOptions {
    * in that backlog may be unread. Default: false.
    */
   readonly mayHaveDeletedUnread?: () => Promise<boolean>;
+  /** True if `to` is the destination of a move from `from`. */
+  readonly isMove?: boolean;
   /** Called before the backlog on a cluster is read. */
   readonly onReading?: (cluster: string) => void;
   /** Ends a read of a backlog. */
@@ -58,7 +60,7 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
   // Limit the transfer to entries that the target cluster has now. A newer entry may not have been replicated to the consumers'
   // old cluster yet. It would then be missing from that cluster's backlog, and be mistaken for consumed.
   const ends = await to.ends();
-  const unacknowledged = new Unacknowledged(from.cluster, await arrived(from.cluster), codecs);
+  const unacknowledged = new Unacknowledged(from.cluster, await arrived(from.cluster), codecs, options.isMove);
   onReading?.(from.cluster);
   await from.read((_, entry) => unacknowledged.add(entry), { signal });
   const isUnproven = (await options.mayHaveDeletedUnread?.()) ?? false;

@@ -16,7 +16,7 @@ export interface DirectionPlan extends AuditPlan {
   readonly runsHere: boolean;
   readonly rate: Rate;
   readonly subscriptions: readonly string[];
-  readonly options: Pick<ReplicatorOptions, 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs'>;
+  readonly options: Pick<ReplicatorOptions, 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'move'>;
 }
 
 export interface DirectionOwner {

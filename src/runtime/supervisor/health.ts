@@ -88,12 +88,13 @@ export class HealthMonitor {
         for (const condition of source() ?? []) conditions.push(condition);
       });
     for (const cluster of ready.values()) add(() => cluster.conditions?.(selection));
+    for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
     add(() => this.hostConditions?.());
     return conditions;
   }
 
   private directionsOf({ topic: name, directions }: SupervisedTopicStatus): readonly DirectionFacts[] {
-    const topic = this.topics.byName.get(name);
+    const topic = this.topics.get(name);
     return (topic?.wantedDirections() ?? []).map(({ from, to, source }) => {
       const place = { topic: name, from, to };
       const status = directions.find((one) => one.from === from && one.status.remote === to)?.status;

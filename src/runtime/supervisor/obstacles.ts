@@ -6,6 +6,13 @@ import { type Context, RETRY } from './context.js';
 import type { Obstacle, Place } from './types.js';
 
 /** One step at one place, which is repeated until it succeeds. */
+/** Ends an attempt with faults that an adapter has described itself. */
+export class Refused extends Error {
+  constructor(readonly findings: readonly Finding[]) {
+    super(findings.map(({ what }) => what).join('; '));
+  }
+}
+
 export class Step {
   /** The faults of the latest attempt. */
   obstacles: readonly Obstacle[] = [];
@@ -30,6 +37,7 @@ export class Step {
 
   /** Turns an error of an adapter into a fault. */
   faultsOf(error: unknown): readonly Finding[] {
+    if (error instanceof Refused) return error.findings;
     const what = `${this.step} has failed: ${messageOf(error)}`;
     return [
       { severity: 'fault', where: placeText(this.place), what, remedy: 'remove the cause; the call is repeated' },

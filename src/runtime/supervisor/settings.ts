@@ -1,19 +1,24 @@
 /** Checks the clusters and settings that the application gives to the supervisor, and fills in the defaults. */
 import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { RateLimit } from '../../core/replication/index.js';
+import { PARTITION_HASHES } from '../../core/ring/index.js';
 import {
   defaultSettings,
   type GivenSettings,
   isPattern,
+  MAX_MOVE_SEGMENTS,
+  type Moves,
+  moveConflict,
   type Rate,
   type Selection,
+  SOURCE_FLAWS,
 } from '../../core/selection/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { SupervisorSettings } from './types.js';
 
 type Clusters = ReadonlyMap<string, SupervisedCluster>;
 
-export function clustersByName(clusters: readonly SupervisedCluster[]): Clusters {
+export function clustersByName(clusters: readonly SupervisedCluster[], least: number): Clusters {
   const byName = new Map<string, SupervisedCluster>();
   for (const cluster of clusters) {
     const { name, keepDeletedMs = 0 } = cluster;
@@ -22,7 +27,7 @@ export function clustersByName(clusters: readonly SupervisedCluster[]): Clusters
     checkInteger(`keepDeletedMs of cluster ${name}`, keepDeletedMs);
     byName.set(name, cluster);
   }
-  if (byName.size < 2) refuse(`clusters has ${byName.size} entries: at least 2 are needed`);
+  if (byName.size < least) refuse(`clusters has ${byName.size} entries: at least ${least} are needed`);
   return byName;
 }
 
@@ -42,7 +47,36 @@ export function selectionOf(settings: SupervisorSettings, clusters: Clusters): S
     checkCluster('rates', name, clusters);
     checkRate(rate);
   }
-  return { clusters, defaults, topics, policies: new Map() };
+  return { clusters, defaults, topics, moves: movesOf(settings, clusters), policies: new Map() };
+}
+
+function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters): Moves {
+  if (!isRecord(given)) refuse(`moves is ${show(given)}: must map names or patterns to settings`);
+  const moves = new Map(Object.entries(given));
+  for (const [entry, settings] of moves) {
+    if (!isRecord(settings)) refuse(`the move of ${entry} is ${show(settings)}: must be an object`);
+    const { from, to, as = entry, partitions = 0, segments = 1, hash, accept = [], rate = {}, ...others } = settings;
+    for (const name of Object.keys(others)) refuse(`${entry}: a move has no setting ${show(name)}`);
+    const source = checkCluster(entry, from, clusters);
+    checkCluster(entry, to, clusters);
+    if (!source.openMove) refuse(`${entry}: cluster ${from} has no \`openMove\``);
+    if (isPattern(entry) && !source.listTopics) refuse(`${entry}: a pattern needs a cluster with \`listTopics\``);
+    if (typeof as !== 'string' || as === '') refuse(`${entry}: as is ${show(as)}: must be the name of a topic`);
+    checkInteger(`${entry}: partitions`, partitions, 0, MAX_MOVE_SEGMENTS);
+    checkInteger(`${entry}: segments`, segments, 1, MAX_MOVE_SEGMENTS);
+    if (hash !== undefined && !PARTITION_HASHES.includes(hash)) {
+      refuse(`${entry}: hash is ${show(hash)}: must be ${PARTITION_HASHES.join(' or ')}`);
+    }
+    if (!Array.isArray(accept) || !accept.every((flaw) => SOURCE_FLAWS.includes(flaw))) {
+      refuse(`${entry}: accept is ${show(accept)}: must be a list of ${SOURCE_FLAWS.join(' and ')}`);
+    }
+    checkRate(rate);
+  }
+  for (const entry of moves.keys()) {
+    const conflict = moveConflict(moves, entry);
+    if (conflict !== undefined) refuse(`${entry}: ${conflict}`);
+  }
+  return moves;
 }
 
 /** Leaves out the settings that are undefined, so that they do not hide the defaults. */

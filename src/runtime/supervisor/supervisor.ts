@@ -58,7 +58,7 @@ class RunningSupervisor implements Supervisor {
   private stopped: Promise<void> | undefined;
 
   constructor({ clusters, clock = systemClock, random = systemRandom }: SupervisorPorts, options: SupervisorOptions) {
-    this.clusters = clustersByName(clusters);
+    this.clusters = clustersByName(clusters, Object.keys(options.moves ?? {}).length > 0 ? 1 : 2);
     const selection = selectionOf(options, this.clusters);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
     this.slowPath = new SharedLimit(options.budget ?? {}, clock);
@@ -87,6 +87,7 @@ class RunningSupervisor implements Supervisor {
     if (this.isStarted) return;
     this.isStarted = true;
     void this.monitor.run();
+    this.topics.moved.refresh();
     for (const cluster of this.clusters.values()) {
       void reportFailure(this.context, { cluster: cluster.name }, () => this.supervise(cluster));
     }
@@ -100,11 +101,12 @@ class RunningSupervisor implements Supervisor {
     // Yield once, so that a caller that iterates right after `start` misses no event.
     await Promise.resolve();
     const notify = (message: string) => context.emit({ type: 'notice', place, message });
-    const prepare = async () => (await cluster.prepare?.(context.stopping, notify)) ?? [];
+    const prepare = async () => (await cluster.prepare?.(context.stopping, notify, topics.selection)) ?? [];
     if (!(await preparation.repeat(prepare, context.stopping)) || context.stopping.aborted) return;
     topics.ready.set(cluster.name, cluster);
     context.emit({ type: 'clusterReady', ...place });
     this.competing.push(this.compete(cluster));
+    topics.moved.clusterReady(cluster.name);
     const reader = new PolicyReader(context, cluster);
     this.policyReaders.push(reader);
     await reader.follow(
@@ -118,7 +120,7 @@ class RunningSupervisor implements Supervisor {
     const onChange = (leadership: Leadership | undefined) => {
       if (leadership === undefined) this.leaderships.delete(name);
       else this.leaderships.set(name, leadership);
-      return Promise.all(Array.from(this.topics.byName.values(), (topic) => topic.leadershipChanged(cluster)));
+      return Promise.all(this.topics.all().map((topic) => topic.leadershipChanged(cluster)));
     };
     const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange };
     return competeFor(cluster, candidate, this.context);
@@ -199,7 +201,7 @@ class RunningSupervisor implements Supervisor {
         isReady: topics.ready.has(cluster),
         isLeader: this.leaderships.has(cluster),
       })),
-      topics: Array.from(topics.byName.values(), (topic) => topic.status()),
+      topics: topics.all().map((topic) => topic.status()),
       obstacles: [
         ...[...this.preparations, ...this.policyReaders].flatMap(({ obstacles }) => obstacles),
         ...topics.obstacles(),
@@ -208,7 +210,7 @@ class RunningSupervisor implements Supervisor {
   }
 
   topic(name: string): TopicControl | undefined {
-    return this.topics.byName.get(name);
+    return this.topics.get(name);
   }
 
   exchangeHandler(cluster: string): ExchangeHandler {
@@ -221,7 +223,7 @@ class RunningSupervisor implements Supervisor {
   }
 
   replicators(): ReturnType<Supervisor['replicators']> {
-    const directions = [...this.topics.byName.values()].flatMap((topic) => topic.directions);
+    const directions = this.topics.all().flatMap((topic) => topic.directions);
     return directions.flatMap(({ place, replicator }) =>
       replicator === undefined ? [] : { cluster: place.from, topic: place.topic, replicator },
     );

@@ -27,6 +27,12 @@ export interface TopicOwner {
   onIdle(): void;
 }
 
+/** A topic that is replicated or moved, as the supervisor and its health monitor use it. */
+export type RunningTopic = Pick<
+  ReplicatedTopic,
+  'directions' | 'direction' | 'controller' | 'wantedDirections' | 'detour' | 'leadershipChanged' | 'status'
+>;
+
 /** A cluster that has the topic. */
 interface Member {
   readonly cluster: SupervisedCluster;

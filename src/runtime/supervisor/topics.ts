@@ -4,15 +4,17 @@ import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
+import { MovedTopics } from './moves.js';
 import { placeText } from './obstacles.js';
 import { Retention } from './retention.js';
 import { TopicSearch } from './search.js';
-import { ReplicatedTopic, type ResolvedSettings } from './topic.js';
+import { ReplicatedTopic, type ResolvedSettings, type RunningTopic } from './topic.js';
 import { TopicCreation } from './topic-creation.js';
 import type { Obstacle } from './types.js';
 
 export class Topics {
   readonly byName = new Map<string, ReplicatedTopic>();
+  readonly moved: MovedTopics;
   readonly creation: TopicCreation;
   /** The clusters that have passed their checks. Only they have searches, and are members of topics. */
   readonly ready = new Map<string, SupervisedCluster>();
@@ -24,6 +26,7 @@ export class Topics {
     private current: Selection,
     private readonly leadership: (cluster: string) => Leadership | undefined,
   ) {
+    this.moved = new MovedTopics(context, { ready: this.ready, selection: () => this.current, leadership });
     this.retention = new Retention(context, {
       ready: this.ready,
       settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
@@ -51,6 +54,16 @@ export class Topics {
     return this.current;
   }
 
+  /** A topic that is replicated is not moved. */
+  get(name: string): RunningTopic | undefined {
+    return this.byName.get(name) ?? this.moved.byName.get(name);
+  }
+
+  all(): readonly RunningTopic[] {
+    const moved = [...this.moved.byName].flatMap(([name, topic]) => (this.byName.has(name) ? [] : topic));
+    return [...this.byName.values(), ...moved];
+  }
+
   /** Applies a selection to the known topics. Call `search` to find those that it adds. */
   select(selection: Selection): void {
     this.current = selection;
@@ -60,6 +73,7 @@ export class Topics {
       this.stopIfGone(topic);
     }
     this.creation.refresh();
+    this.moved.refresh();
   }
 
   /** Starts to find the selected topics on a cluster that is ready. Replaces the search before. */
@@ -153,6 +167,7 @@ export class Topics {
       ...[...this.byName.values()].flatMap((topic) => topic.obstacles()),
       ...this.creation.obstacles(),
       ...this.retention.obstacles,
+      ...this.moved.obstacles(),
     ];
   }
 
@@ -185,6 +200,6 @@ export class Topics {
   async stop(): Promise<void> {
     for (const search of this.searches.values()) search.stop();
     const topics = Array.from(this.byName.values(), (topic) => topic.stop());
-    await Promise.all([this.creation.stop(), this.retention.end(() => true), ...topics]);
+    await Promise.all([this.creation.stop(), this.retention.end(() => true), this.moved.stop(), ...topics]);
   }
 }

@@ -5,8 +5,16 @@ import type { Condition, DirectionAudit, Health, Problem } from '../../core/heal
 import type { Layout } from '../../core/layout/index.js';
 import type { RateLimitSettings } from '../../core/replication/index.js';
 import type { MissingDirection } from '../../core/routing/index.js';
-import type { GivenSettings, Rate } from '../../core/selection/index.js';
-import type { Clock, ExchangeHandler, Finding, Random, SupervisedCluster } from '../../ports/index.js';
+import type { GivenSettings, MoveSettings, Rate } from '../../core/selection/index.js';
+import type {
+  Clock,
+  CutoverPorts,
+  CutoverStage,
+  ExchangeHandler,
+  Finding,
+  Random,
+  SupervisedCluster,
+} from '../../ports/index.js';
 import type { LayoutController, LayoutControllerEvent, LayoutControllerOptions } from '../layout-controller.js';
 import type { ObservedReplication } from '../metrics.js';
 import type { Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';
@@ -15,7 +23,7 @@ import type { FollowedSubscription } from '../subscriptions/index.js';
 import type { TopicCreatorEvent } from '../topic-creator.js';
 
 export interface SupervisorPorts {
-  /** At least two clusters, with different names. */
+  /** The clusters, with different names. Only moves can do with one. */
   readonly clusters: readonly SupervisedCluster[];
   /** The clock for timers and timestamps; default: the system clock. */
   readonly clock?: Clock;
@@ -31,6 +39,8 @@ export interface SupervisorSettings {
    */
   readonly topics: Readonly<Record<string, Partial<GivenSettings>>>;
   readonly defaults?: Partial<GivenSettings>;
+  /** The topics to move into other topics, by name, or by a pattern with one `*` in its last part. Default: none. */
+  readonly moves?: Readonly<Record<string, MoveSettings>> | undefined;
   /** The rate limit for replication to a cluster, shared by all topics, by the name of the cluster. Default: none. */
   readonly rates?: Readonly<Record<string, Rate>>;
 }
@@ -48,7 +58,7 @@ export interface SupervisorOptions extends SupervisorSettings {
   /** Options for every replicator. Here, `stopTimeoutMs` is 10,000 by default. */
   readonly replicator?: Omit<
     ReplicatorOptions,
-    'codecs' | 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'trace'
+    'codecs' | 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'trace' | 'move'
   >;
   /** Options for every layout controller. */
   readonly controller?: Omit<LayoutControllerOptions, 'cluster' | 'topic' | 'members' | 'caps' | 'term'>;
@@ -81,6 +91,7 @@ export interface Obstacle extends Finding {
     | 'createTopic'
     | 'retain'
     | 'openTopic'
+    | 'openMove'
     | 'connect'
     | 'control';
   readonly place: Place;
@@ -131,6 +142,8 @@ export interface SupervisorStatus extends Health {
 
 export interface SupervisedTopicStatus {
   readonly topic: string;
+  /** Present if the topic is moved. `clusters` is empty then. */
+  readonly move?: MoveStatus;
   /** The clusters that have the topic. */
   readonly clusters: readonly {
     readonly cluster: string;
@@ -150,6 +163,18 @@ export interface SupervisedTopicStatus {
   readonly notKept?: readonly { readonly from: string; readonly to: string }[];
   /** The directions that are needed for all connected clusters to get each other's messages. Absent if there are none. */
   readonly missingDirections?: readonly MissingDirection[];
+}
+
+export interface MoveStatus {
+  readonly from: string;
+  readonly to: string;
+  /** The name of the destination. */
+  readonly as: string;
+  /** Undefined before the cut-over. */
+  readonly stage?: CutoverStage | undefined;
+  /** The layouts of the two topics; undefined while the move is not open. */
+  readonly source?: Layout | undefined;
+  readonly destination?: Layout | undefined;
 }
 
 /** Controls one direction of a topic in this process. */
@@ -173,6 +198,8 @@ export interface TopicControl {
   direction(from: string, to: string): DirectionControl | undefined;
   /** Undefined unless this process controls the layout of the topic on this cluster. */
   controller(cluster: string): LayoutController | undefined;
+  /** The argument for `cutOver` and `undoCutover`. Undefined unless the topic is moved, and its move is open. */
+  readonly cutover?: CutoverPorts | undefined;
 }
 
 /** Replicates many topics. Iterating over it yields the events that occur from then on. `observeReplication` accepts it. */

@@ -2,32 +2,26 @@
  * A client for the parts of Pulsar's admin REST API that replication needs: scalable topics with their subscriptions and layouts,
  * the namespace and topics in which isthmus stores its state, and policies. No call creates a topic as a side effect.
  */
-import { checkInteger, messageOf, show } from '../../../core/errors.js';
+import { checkInteger, messageOf } from '../../../core/errors.js';
 import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
+import { objectOf, texts } from './answers.js';
+import { ClassicAdmin, isClassic } from './classic.js';
 import { AdminHttp } from './http.js';
 import { IdleWatch, type TopicActivity } from './idle-watch.js';
-import { nameObstacle, namespacePath, scalablePath, segmentSuffix, topicPath, twinFilter } from './paths.js';
-import type { AdminFailure, AdminOptions, AdminResult } from './types.js';
+import {
+  nameObstacle,
+  namespacePath,
+  persistentPath,
+  scalablePath,
+  segmentSuffix,
+  topicPath,
+  twinFilter,
+} from './paths.js';
+import type { AdminCall, AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';
 
 /** The settings by which the cluster itself splits and merges segments; see `autoScalePolicy`. */
 export type AutoScalePolicy = Readonly<Record<string, number | boolean>>;
-
-/** The statistics of a subscription on a scalable topic, or on only some of its segments. */
-export interface TopicSubscription {
-  /** `QUEUE` or `STREAM`. A subscription that was created on individual segments, not on the topic, is reported as `QUEUE`. */
-  readonly type: string;
-  /** Number of unacknowledged entries by segment, for the segments that have the subscription. */
-  readonly backlogs: ReadonlyMap<number, number>;
-  /** Number of consumers connected to the subscription, excluding those opened by isthmus. */
-  readonly consumers: number;
-  /** Active segments that lack this subscription, although the Pulsar topic that stores the segment exists. */
-  readonly uncovered: readonly number[];
-  /** Segments that are missing in `backlogs` because the broker could not read their statistics, for example during an unload. */
-  readonly unavailable: readonly number[];
-  /** True for a group of checkpoint consumers, which has no cursors on the brokers. */
-  readonly isCheckpointGroup?: true;
-}
 
 /** The result of an admin REST request. The promise rejects only for invalid arguments or an aborted signal. */
 export type AdminReply<T> = Promise<AdminResult<T>>;
@@ -36,6 +30,12 @@ export class PulsarAdmin {
   private readonly http: AdminHttp;
   /** @internal */
   readonly idle = new IdleWatch(() => this.topicActivity());
+
+  /** @internal */
+  readonly classic = new ClassicAdmin({
+    read: (path, parse) => this.read(path, parse),
+    change: ({ method, path, ...change }) => this.done(method, path, change),
+  });
 
   /** Throws `invalidArgument` for invalid options. */
   constructor(private readonly options: AdminOptions) {
@@ -57,6 +57,11 @@ export class PulsarAdmin {
 
   async scalableLayout(topic: string, signal?: AbortSignal): AdminReply<Layout> {
     return this.readTopic(topic, '', (value) => parseLayout(value), signal);
+  }
+
+  /** Like `scalableLayout`, and also for a classic topic with `persistent://`, whose partitions are legacy segments. */
+  async layout(topic: string): AdminReply<Layout> {
+    return isClassic(topic) ? this.classic.layout(topic) : this.scalableLayout(topic);
   }
 
   /** Returns the full names of the scalable topics in a namespace, each as `topic://...`. */
@@ -94,7 +99,9 @@ export class PulsarAdmin {
     return this.changeTopic('DELETE', topic, `/subscriptions/${encodeURIComponent(subscription)}`, { as: 'data' });
   }
 
+  /** Also for a classic topic with `persistent://`. */
   async subscriptions(topic: string, signal?: AbortSignal): AdminReply<ReadonlyMap<string, TopicSubscription>> {
+    if (isClassic(topic)) return this.classic.subscriptions(topic);
     return this.readTopic(topic, '/stats', subscriptionsOf, signal);
   }
 
@@ -171,20 +178,20 @@ export class PulsarAdmin {
 
   /** @internal Only the broker that owns the topic's name answers. */
   async persistentStats(topic: string): AdminReply<unknown> {
-    return this.read(`${persistent(topic)}/stats`, (value) => value);
+    return this.read(`${persistentPath(topic)}/stats`, (value) => value);
   }
 
   async createPersistent(topic: string): AdminReply<void> {
-    return this.done('PUT', persistent(topic));
+    return this.done('PUT', persistentPath(topic));
   }
 
   async putPersistentSubscription(topic: string, subscription: string): AdminReply<void> {
-    const path = `${persistent(topic)}/subscription/${encodeURIComponent(subscription)}`;
+    const path = `${persistentPath(topic)}/subscription/${encodeURIComponent(subscription)}`;
     return this.done('PUT', path, { as: 'data' });
   }
 
   async deletePersistentSubscription(topic: string, subscription: string): AdminReply<void> {
-    const path = `${persistent(topic)}/subscription/${encodeURIComponent(subscription)}?force=true`;
+    const path = `${persistentPath(topic)}/subscription/${encodeURIComponent(subscription)}?force=true`;
     return this.done('DELETE', path, { as: 'data' });
   }
 
@@ -244,7 +251,7 @@ export class PulsarAdmin {
   }
 }
 
-type Method = 'PUT' | 'POST' | 'DELETE';
+type Method = AdminCall['method'];
 
 interface Change {
   readonly body?: unknown;
@@ -267,15 +274,6 @@ function scalable(topic: string): string {
 
 function segmentTopic(topic: string, segment: Segment): string {
   return `segments/${scalablePath(plain(topic), topic)}/${segmentSuffix(segment)}`;
-}
-
-function persistent(topic: string): string {
-  return `persistent/${topicPath(topic.replace(/^persistent:\/\//, ''), topic)}`;
-}
-
-export function texts(value: unknown): readonly string[] {
-  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
-  throw new Error('it is not a list of strings');
 }
 
 function policyOf(value: unknown): AutoScalePolicy | undefined {
@@ -338,10 +336,4 @@ function terminatedOf(value: unknown): readonly number[] {
     const { state, terminated } = objectOf(segment);
     return state === 'ACTIVE' && terminated === true ? [Number(id)] : [];
   });
-}
-
-export function objectOf(value: unknown): Record<string, unknown> {
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject) return value as Record<string, unknown>;
-  throw new Error(`${show(value)} is not an object`);
 }

@@ -2,7 +2,8 @@
  * Separates the durable subscriptions of a scalable topic from those of temporary readers. The statistics of Pulsar 5.0.1 list both,
  * and do not say which is which.
  */
-import { objectOf, type TopicSubscription } from './admin.js';
+import { objectOf } from './answers.js';
+import type { TopicSubscription } from './types.js';
 
 /** The names of the temporary readers of isthmus end in a UUID. */
 const IS_OWN_READER = /\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

@@ -3,7 +3,8 @@
  * If the namespace does not set a value, the broker's default applies, which only a super-user may read.
  */
 import { show } from '../../../core/errors.js';
-import { type PulsarAdmin, texts } from './admin.js';
+import type { PulsarAdmin } from './admin.js';
+import { texts } from './answers.js';
 import type { AdminFailure, AdminResult } from './types.js';
 
 /** The value of a limit, or `unknown` if the credentials do not allow reading it. */

@@ -66,3 +66,13 @@ function pathOf(name: string, length: number, fault: () => string): string {
 function encoded(name: string): string {
   return encodeURIComponent(name).replace(/%(?:24|26|2C|3A|3D|40)/g, decodeURIComponent);
 }
+
+/** The path of a classic topic, with or without `persistent://`. */
+export function persistentPath(topic: string): string {
+  return `persistent/${topicPath(topic.replace(/^persistent:\/\//, ''), topic)}`;
+}
+
+/** Returns `tenant/namespace/name`. */
+export function plainName(topic: string): string {
+  return topic.replace(/^(topic|persistent):\/\//, '');
+}

@@ -18,7 +18,7 @@ import type {
   TopicLookUps,
   TopicName,
 } from '../../../ports/index.js';
-import { objectOf, texts } from './admin.js';
+import { objectOf, texts } from './answers.js';
 import { giveAttributes, readAttributes } from './attributes.js';
 import { AdminHttp, reasonOf, saidIn } from './http.js';
 import { isPlainInPath, namespacePath, scalablePath, topicPath } from './paths.js';

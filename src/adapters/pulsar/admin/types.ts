@@ -54,3 +54,19 @@ export type AdminAnswer =
   | { readonly type: 'answered'; readonly status: number; readonly text: string }
   /** The request got no final response, so it may or may not have taken effect. `isLate` is true if it timed out. */
   | { readonly type: 'unanswered'; readonly reason: string; readonly isLate: boolean };
+
+/** The statistics of a subscription on a topic, or on only some of its segments. */
+export interface TopicSubscription {
+  /** `QUEUE` or `STREAM`. A subscription that was created on individual segments, not on the topic, is reported as `QUEUE`. */
+  readonly type: string;
+  /** Number of unacknowledged entries by segment, for the segments that have the subscription. */
+  readonly backlogs: ReadonlyMap<number, number>;
+  /** Number of consumers connected to the subscription, excluding those opened by isthmus. */
+  readonly consumers: number;
+  /** Active segments that lack this subscription, although the Pulsar topic that stores the segment exists. */
+  readonly uncovered: readonly number[];
+  /** Segments that are missing in `backlogs` because the broker could not read their statistics, for example during an unload. */
+  readonly unavailable: readonly number[];
+  /** True for a group of checkpoint consumers, which has no cursors on the brokers. */
+  readonly isCheckpointGroup?: true;
+}

@@ -6,6 +6,8 @@ import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.
 import { namespaceOf } from '../../../core/selection/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
+import { isClassic } from '../admin/index.js';
+import { plainName } from '../admin/paths.js';
 import { storeOf } from '../direction-names.js';
 import { reasonOf } from '../protocol/index.js';
 import { addEntry } from '../remote/index.js';
@@ -23,13 +25,16 @@ const RESERVE_BYTES = 1_024;
 const NO_REPORTS = { onWaiting: () => undefined, waitingAfterMs: 60_000 };
 
 export interface AuditOptions {
-  /** The name of the topic, `tenant/namespace/name`. */
+  /** The name of the topic, `tenant/namespace/name`. A classic topic has `persistent://` before it. */
   readonly topic: string;
+  /** The name of the destination, if it is another one. */
+  readonly destination?: string;
   /** Name prefix of the readers and producers. */
   readonly name: string;
 }
 
-type End = Pick<PulsarConnection, 'name' | 'client' | 'admin' | 'state' | 'brokerName'>;
+export type AuditedCluster = Pick<PulsarConnection, 'name' | 'client' | 'admin' | 'state'>;
+type End = AuditedCluster & Pick<PulsarConnection, 'brokerName'>;
 
 /** Returns the ports for one comparison of a direction. */
 export async function auditPorts(from: End, to: End, options: AuditOptions): Promise<AuditPorts> {
@@ -43,11 +48,14 @@ export async function auditPorts(from: End, to: End, options: AuditOptions): Pro
   };
 }
 
-export function repairPorts(from: End, to: End, { topic, name }: AuditOptions): RepairPorts {
+export function repairPorts(from: AuditedCluster, to: AuditedCluster, options: AuditOptions): RepairPorts {
+  const { topic: source, destination = source, name } = options;
   const { client } = to;
-  const anySegment = async () => segmentTopic(topic, (await layoutOf(to, topic)).active[0] as Segment);
+  const topic = plainName(destination);
+  const anySegment = async () => segmentTopic(topic, (await layoutOf(to, destination)).active[0] as Segment);
+  const withScheme = isClassic(source) ? source : `topic://${plainName(source)}`;
   return {
-    schemas: schemaTranslator({ client: from.client, topic: `topic://${topic}` }, { client, topic: anySegment }),
+    schemas: schemaTranslator({ client: from.client, topic: withScheme }, { client, topic: anySegment }),
     append: (segment, send) => addEntry({ client, topic, segment, name, ...NO_REPORTS }, send),
     async maxEntryBytes() {
       const limit = await client.maxMessageBytes();
@@ -57,23 +65,26 @@ export function repairPorts(from: End, to: End, { topic, name }: AuditOptions): 
   };
 }
 
-async function layoutOf({ admin }: End, topic: string): Promise<Layout> {
-  const layout = await admin.scalableLayout(topic);
+async function layoutOf({ admin }: AuditedCluster, topic: string): Promise<Layout> {
+  const layout = await admin.layout(topic);
   if (layout.type !== 'ok') throw new Error(layout.reason);
   return layout.value;
 }
 
-function auditedTopic(cluster: End, { topic, name }: AuditOptions): AuditedTopic {
+export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: AuditOptions): AuditedTopic {
+  const topic = plainName(given);
   const { client } = cluster;
   let retentionMs: Promise<number> | undefined;
   return {
     cluster: cluster.name,
-    layout: () => layoutOf(cluster, topic),
+    layout: () => layoutOf(cluster, given),
     end: async (segment) => boundAt(await lastPositionOf(client, segmentTopic(topic, segment), name)),
     async deletedUpTo(segment) {
       // A broker does not report whether a segment had earlier ledgers than its oldest one. Only the retention policy rules that out.
       retentionMs ??= retentionOf(cluster, topic);
-      const isKept = !isLegacy(segment) && Math.max(0, Date.now() - segment.createdAtMs) < (await retentionMs);
+      // The partitions of a migrated topic have no real creation time.
+      const isKept =
+        (isClassic(given) || !isLegacy(segment)) && Math.max(0, Date.now() - segment.createdAtMs) < (await retentionMs);
       return isKept ? undefined : beforeOldest(cluster, segmentTopic(topic, segment), name);
     },
     read(segment, range, signal) {
@@ -84,7 +95,7 @@ function auditedTopic(cluster: End, { topic, name }: AuditOptions): AuditedTopic
 }
 
 /** How long the namespace keeps every entry, in milliseconds. 0 if it limits their size, or if its policy cannot be read. */
-async function retentionOf({ admin }: End, topic: string): Promise<number> {
+async function retentionOf({ admin }: AuditedCluster, topic: string): Promise<number> {
   const policy = await admin.namespacePolicy(namespaceOf(topic), 'retention');
   if (policy.type !== 'ok' || !isRecord(policy.value)) return 0;
   const { retentionSizeInMB: megabytes, retentionTimeInMinutes: minutes } = policy.value;
@@ -93,7 +104,11 @@ async function retentionOf({ admin }: End, topic: string): Promise<number> {
 }
 
 /** Returns the position before the oldest entry that a Pulsar topic keeps. A new reader at its beginning stands there. */
-async function beforeOldest({ client }: End, topic: string, name: string): Promise<SourcePosition | undefined> {
+async function beforeOldest(
+  { client }: AuditedCluster,
+  topic: string,
+  name: string,
+): Promise<SourcePosition | undefined> {
   const result = await client.subscribe(
     { topic, subscription: `${name}.${randomUUID()}`, durable: false, from: FIRST },
     { onEntry: () => undefined, onClosed: () => undefined },

@@ -7,14 +7,14 @@ import { prepareState } from '../state/index.js';
 import type { PulsarConnection } from './connection.js';
 import { checkReach } from './reach.js';
 
-/** Checks whether the brokers and the admin REST API answer. A cluster with a fault cannot be used. */
-export async function checkCluster(cluster: PulsarConnection): Promise<readonly Finding[]> {
-  const faults = await checkAnswers(cluster);
+/** Checks whether the brokers and the admin REST API answer. A cluster with a fault cannot be used. Moves need no scalable topics. */
+export async function checkCluster(cluster: PulsarConnection, needsScalable = true): Promise<readonly Finding[]> {
+  const faults = await checkAnswers(cluster, needsScalable);
   return faults.length > 0 ? faults : checkState(cluster);
 }
 
 /** Returns only the faults of `checkCluster`. */
-export async function checkAnswers(cluster: PulsarConnection): Promise<readonly Finding[]> {
+export async function checkAnswers(cluster: PulsarConnection, needsScalable: boolean): Promise<readonly Finding[]> {
   const { name, client, admin, stateNamespace, serviceUrls, adminUrls } = cluster;
   const fault = (what: string, remedy: string): readonly Finding[] => [
     { severity: 'fault', where: `cluster ${name}`, what, remedy },
@@ -23,10 +23,10 @@ export async function checkAnswers(cluster: PulsarConnection): Promise<readonly 
   const listing = admin.persistentTopics(stateNamespace);
   const lookingUp = client.getSchema(`persistent://${stateNamespace}/isthmus-check`);
   // Looks up a topic that does not exist. The answer shows whether a broker is reachable and accepts our role.
-  const session = await client.openLayoutSession(`topic://${stateNamespace}/isthmus-check`, {
-    onUpdate: () => undefined,
-    onClosed: () => undefined,
-  });
+  const events = { onUpdate: () => undefined, onClosed: () => undefined };
+  const session = await (needsScalable
+    ? client.openLayoutSession(`topic://${stateNamespace}/isthmus-check`, events)
+    : lookingUp);
   if (session.type === 'opened') session.session.close();
   if (session.type === 'unreachable') {
     const { reason } = session;
@@ -150,7 +150,7 @@ async function explainMissing(
   const isClassic =
     classic.type === 'ok' && classic.value.some((one) => one === name || one.startsWith(`${name}-partition-`));
   if (!isClassic) return missingTopic(where);
-  const remedy = 'migrate it to a scalable topic, or replicate it with the cluster’s own replication';
+  const remedy = 'list it under moves to copy it one way, or replicate it with the cluster’s own replication';
   return { severity: 'fault', where, what: 'it is a classic topic, not a scalable one', remedy };
 }
 

@@ -1,7 +1,8 @@
 /** What the state topic of a cluster shows to be wrong. */
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
-import { matches, type Selection } from '../../../core/selection/index.js';
+import { matches, moveOf, type Selection } from '../../../core/selection/index.js';
+import { directionOf, type NamedDirection } from '../direction-names.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 
 export function* stateConditions(
@@ -14,9 +15,11 @@ export function* stateConditions(
   }
   const { unreadable, unattended } = state.known();
   for (const record of unreadable) yield* recordConditions(cluster, record);
-  for (const { topic, remote } of unattended) {
-    if (selection.topics.has(topic) || [...selection.topics.keys()].some((entry) => matches(entry, topic))) continue;
-    const from = sourceOf(remote, cluster);
+  for (const store of unattended) {
+    const direction = directionOf(store, cluster);
+    const { topic, from } = direction;
+    if (direction.as === undefined ? isNamedOrMatched(selection, topic) : isConfiguredMove(selection, direction))
+      continue;
     const cause = `the configuration no longer has the topic, but ${from} still keeps its messages for ${cluster}`;
     yield { code: 'topicRemoved', place: { topic, from, to: cluster }, cause, command: ['end', topic] };
   }
@@ -24,12 +27,17 @@ export function* stateConditions(
 
 function* recordConditions(cluster: string, { key, name, error }: UnreadableRecord): Iterable<Condition> {
   const cause = `the record ${show(key)} in the state topic of ${cluster} cannot be read: ${error.message}`;
-  const place = name && { topic: name.topic, from: sourceOf(name.remote, cluster), to: cluster };
+  const place = name && { topic: name.topic, from: directionOf(name, cluster).from, to: cluster };
   if (error instanceof NewerVersionError) yield { code: 'newerVersion', place: place ?? { cluster }, cause };
   else if (place !== undefined) yield { code: 'recordUnreadable', place, cause, command: commandFor('reset', place) };
 }
 
-/** The source cluster in the name of a cursor store, `from>to`. */
-function sourceOf(remote: string, to: string): string {
-  return remote.slice(0, -`>${to}`.length);
+function isNamedOrMatched({ topics }: Selection, topic: string): boolean {
+  return topics.has(topic) || [...topics.keys()].some((entry) => matches(entry, topic));
+}
+
+/** True if the settings have a move with this source and this destination. */
+export function isConfiguredMove({ moves = new Map() }: Selection, { topic, from, to, as }: NamedDirection): boolean {
+  const move = moveOf(moves, topic);
+  return move?.from === from && move.to === to && move.as === as;
 }

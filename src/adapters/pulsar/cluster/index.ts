@@ -1,9 +1,11 @@
 /** A whole Pulsar cluster: its connections, its checks, its namespace policies, and its ports for the supervisor. */
 
 export type { PoliciesRead } from '../../../ports/index.js';
-export { storeOf, subscriptionsOf } from '../direction-names.js';
+export { directionOf, storeOf, subscriptionsOf } from '../direction-names.js';
+export { describeTopic, inspectMove, listTopics, moveAdvice, movePorts } from '../move/index.js';
 export { auditPorts, repairPorts } from './audited.js';
 export { checkAccess, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
+export { isConfiguredMove } from './conditions.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
 export { checkDistinct, checkUrlsByTopic } from './identity.js';
 export { directionsTo, type InventoryCluster, topicsOn } from './inventory.js';

@@ -15,10 +15,11 @@ export async function prepareCluster(
   connection: PulsarConnection,
   signal: AbortSignal,
   notify: Notify,
+  needsScalable = true,
 ): Promise<readonly Finding[]> {
   // Usually an earlier start has prepared everything. A dry run shows that while the check runs, which saves round trips.
   const isPrepared = hasState(connection);
-  const findings = await checkAnswers(connection);
+  const findings = await checkAnswers(connection, needsScalable);
   if (signal.aborted || findings.length > 0) return findings;
   if (await isPrepared) connection.brokerName().catch(() => undefined);
   else await createState(connection, notify);

@@ -1,23 +1,18 @@
 /** Finds out what a cluster has, for the commands of operators. */
 import { type Selection, settingsFor, type TopicSettings } from '../../../core/selection/index.js';
+import { directionOf, type NamedDirection } from '../direction-names.js';
 import type { PulsarConnection } from './connection.js';
 import { readPolicies } from './policies.js';
 
 export type InventoryCluster = Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateNamespace' | 'stateTopic'>;
 
-export interface KnownDirection {
-  /** The name of the topic, `tenant/namespace/name`. */
-  readonly topic: string;
-  readonly from: string;
-}
-
 /** The directions to a cluster that have records or processes. A cluster that no process has used yet has none. */
-export async function directionsTo(cluster: InventoryCluster): Promise<readonly KnownDirection[]> {
+export async function directionsTo(cluster: InventoryCluster): Promise<readonly NamedDirection[]> {
   // Both requests run at once, so that a silent cluster costs one timeout.
   const listing = cluster.admin.persistentTopics(cluster.stateNamespace);
   try {
     const stores = await cluster.state.directions();
-    return stores.map(({ topic, remote }) => ({ topic, from: remote.split('>')[0] ?? '' }));
+    return stores.map((store) => directionOf(store, cluster.name));
   } catch (error) {
     const topics = await listing;
     if (topics.type === 'notFound' || (topics.type === 'ok' && !topics.value.includes(cluster.stateTopic))) return [];

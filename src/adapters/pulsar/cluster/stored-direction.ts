@@ -2,11 +2,15 @@
 import { resetChanges } from '../../../core/replication/index.js';
 import type { CursorRecord } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { storeOf, subscriptionsOf } from '../direction-names.js';
-import { PulsarLayouts } from '../layout/index.js';
+import { isClassic } from '../admin/index.js';
+import { directionNames, keeperOf } from '../direction-names.js';
+import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
+import { MoveRecords } from '../move/record.js';
+import { setProducing } from '../move/rights.js';
 import { reasonOf } from '../protocol/index.js';
-import { topicRequests } from '../requests.js';
+import { required, topicRequests } from '../requests.js';
 import { pulsarSource } from '../source/index.js';
+import type { StoreName } from '../state/index.js';
 import { segmentTopicsOf } from '../subscriptions/segments.js';
 import type { PulsarConnection } from './connection.js';
 
@@ -17,6 +21,8 @@ export interface StoredDirectionOptions {
   readonly topic: string;
   readonly from: string;
   readonly to: string;
+  /** Only for a move: the name of the destination. */
+  readonly as?: string | undefined;
   readonly subscriptionPrefix: string;
   /** The clusters that may be contacted. Other clusters are not changed. */
   readonly clusters: ReadonlyMap<string, End>;
@@ -32,6 +38,7 @@ export class StoredDirection {
   private readonly destination: End | undefined;
   private readonly subscription: string;
   private readonly pin: string;
+  private readonly store: StoreName;
   /**
    * The subscription that keeps the source's entries while the replicator's own is deleted and created again. It has the name of
    * the source's start mark, so the next replicator deletes it if a crash leaves it behind.
@@ -40,7 +47,8 @@ export class StoredDirection {
 
   constructor(private readonly options: StoredDirectionOptions) {
     const { from, to, subscriptionPrefix, clusters } = options;
-    const { subscription, pinSubscription } = subscriptionsOf(subscriptionPrefix, from, to);
+    const { subscription, pinSubscription, store } = directionNames(subscriptionPrefix, options);
+    this.store = store;
     this.source = clusters.get(from);
     this.destination = clusters.get(to);
     this.subscription = subscription;
@@ -50,7 +58,7 @@ export class StoredDirection {
 
   /** The number of entries that the source keeps for this direction; `none` if it has no subscription for it. */
   async backlog(): Promise<number | 'none' | 'unknown'> {
-    const found = await this.source?.admin.subscriptions(this.options.topic);
+    const found = await this.source?.admin.subscriptions((await this.topics()).source);
     if (found === undefined || found.type === 'notFound') return 'none';
     if (found.type !== 'ok') return 'unknown';
     const own = found.value.get(this.subscription);
@@ -66,7 +74,7 @@ export class StoredDirection {
     if (start === 'earliest') await this.subscribeAtStart(source, this.keeper);
     await this.forget([this.subscription], resetChanges);
     await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
-    await this.unsubscribe(source.admin, this.keeper);
+    await this.unsubscribe(source.admin, (await this.topics()).source, this.keeper);
   }
 
   async remove(): Promise<void> {
@@ -77,18 +85,34 @@ export class StoredDirection {
     await state.audit(store).save(undefined);
     for (const segmentId of await state.paused(store)) await state.resume(store, segmentId);
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
+    if (this.options.as === undefined) return;
+    const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
+    await this.unsubscribe(this.destination.admin, (await this.topics()).destination, keeper);
+    const records = new MoveRecords(state, store);
+    const cutover = await records.cutover();
+    // The applications have not left the source, so they need their rights again.
+    if (cutover?.stage === 'fencing' && this.source) await setProducing(this.source.admin, cutover.rights, true);
+    await records.remove();
   }
 
-  private get store() {
-    const { topic, from, to } = this.options;
-    return storeOf(topic, from, to);
+  /** The names of both topics with their schemes. The record of a move says which kind each is. */
+  private async topics(): Promise<{ readonly source: string; readonly destination: string }> {
+    const { topic, as } = this.options;
+    if (as === undefined) return { source: `topic://${topic}`, destination: `topic://${topic}` };
+    const begun = this.destination && (await new MoveRecords(this.destination.state, this.store).begun());
+    return {
+      source: begun?.source.topic ?? `persistent://${topic}`,
+      destination: begun?.destination.topic ?? `persistent://${as}`,
+    };
   }
 
   /** Deletes the pin, the given subscriptions of the source, and the cursors. */
   private async forget(subscriptions: readonly string[], changesOf: typeof removals): Promise<void> {
     const { source, destination, store } = this;
-    if (destination !== undefined) await this.unsubscribe(destination.admin, this.pin);
-    if (source !== undefined) for (const name of subscriptions) await this.unsubscribe(source.admin, name);
+    const topics = await this.topics();
+    if (destination !== undefined) await this.unsubscribe(destination.admin, topics.destination, this.pin);
+    if (source !== undefined)
+      for (const name of subscriptions) await this.unsubscribe(source.admin, topics.source, name);
     if (destination === undefined) return;
     // The cursors go last: after a failure, the next call needs them to find this direction.
     await destination.state.deleteUnreadable(store);
@@ -97,19 +121,18 @@ export class StoredDirection {
     if (type === 'fenced') throw new Error('another reset of this direction runs at the same time. Run it again');
   }
 
-  private async unsubscribe(admin: PulsarAdmin, subscription: string): Promise<void> {
-    const { topic } = this.options;
-    const layout = await admin.scalableLayout(topic);
+  private async unsubscribe(admin: PulsarAdmin, topic: string, subscription: string): Promise<void> {
+    const layout = await admin.layout(topic);
     if (layout.type === 'notFound') return;
     if (layout.type !== 'ok') throw new Error(`subscription ${subscription} cannot be deleted: ${layout.reason}`);
     const legacy = [...layout.value.segments.values()].flatMap(({ legacyTopicName }) => legacyTopicName || []);
-    await topicRequests(admin, `topic://${topic}`).deleteSubscription(subscription, legacy);
+    await topicRequests(admin, topic).deleteSubscription(subscription, legacy);
   }
 
   /** The admin REST API subscribes only to active segments. A consumer creates the subscription on each of the others. */
   private async subscribeAtStart({ admin, client }: End, subscription: string): Promise<void> {
-    const { topic } = this.options;
-    const requests = topicRequests(admin, `topic://${topic}`);
+    const { source: topic } = await this.topics();
+    const requests = topicRequests(admin, topic);
     await requests.ensureSubscription(subscription);
     for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
       const events = { onEntry: () => undefined, onClosed: () => undefined };
@@ -122,8 +145,10 @@ export class StoredDirection {
 
   private async subscribeAtEnd({ admin, client }: End): Promise<void> {
     const { subscription, options } = this;
-    const topic = `topic://${options.topic}`;
-    const layouts = new PulsarLayouts({ client, topic });
+    const { source: topic } = await this.topics();
+    const layouts = isClassic(topic)
+      ? new ClassicLayouts(admin, topic, required(await admin.layout(topic), topic), () => undefined)
+      : new PulsarLayouts({ client, topic });
     const requests = topicRequests(admin, topic);
     const source = pulsarSource({ client, cluster: options.from, topic, subscription, requests, layouts });
     await source.startAtEnd?.().finally(() => Promise.all([source.close(), layouts.close()]));

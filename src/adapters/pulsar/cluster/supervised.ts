@@ -1,10 +1,12 @@
 /** A Pulsar cluster as the supervisor uses it. */
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
+import { replicates } from '../../../core/selection/index.js';
 import { deferred, orAborted, systemClock } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import { TerminatedWatch } from '../admin/terminated-watch.js';
 import { leaderships } from '../leader.js';
+import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/cluster.js';
@@ -33,18 +35,21 @@ export function pulsarCluster(options: PulsarClusterOptions): SupervisedCluster 
 /** A deleted topic stays open for this time, so that its leftover segments are removed if it is created again. */
 const KEEP_DELETED_MS = 10 * 60_000;
 
+const CONNECTIONS = new WeakMap<SupervisedCluster, PulsarConnection>();
+
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const terminated = new TerminatedWatch(admin);
   const admission = new Admission(systemClock, () => admin.isBusy);
-  return {
+  const cluster: SupervisedCluster = {
     name,
     caps,
     topicAdmin,
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,
-    prepare: (signal, notify) => prepareCluster(connection, signal, notify),
+    prepare: (signal, notify, selection) =>
+      prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
     readPolicies: (selection) => readPolicies(selection, connection),
     conditions: (selection) => stateConditions(name, state, selection),
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
@@ -53,6 +58,13 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       await admission.admit(signal);
       return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
     },
+    async openMove(move, destination, context) {
+      const to = CONNECTIONS.get(destination);
+      if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');
+      await admission.admit(context.signal);
+      return openMove(move, connection, to, context);
+    },
+    listTopics: (namespace) => listTopics(admin, namespace),
     retain: (topic, to, startAt) => retain(connection, topic, to, startAt),
     closeTopic: (topic) => (topic instanceof PulsarTopic ? topic.close() : undefined),
     subscriptions: (topic) => pulsarSubscriptions({ cluster: name, client, admin, state, topic, subscriptionPrefix }),
@@ -63,6 +75,8 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     },
     close: () => connection.close(),
   };
+  CONNECTIONS.set(cluster, connection);
+  return cluster;
 }
 
 async function lead(

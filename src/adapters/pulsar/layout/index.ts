@@ -1,3 +1,5 @@
 /** Reads, watches and changes the layout of a topic on a Pulsar cluster. */
+
+export { ClassicLayouts } from './classic.js';
 export { allowAutomaticMerges, type PulsarHostOptions, pulsarHost, stopAutomaticMerges } from './host.js';
 export { PulsarLayouts, type PulsarLayoutsOptions } from './layouts.js';

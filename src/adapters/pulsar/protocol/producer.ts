@@ -15,7 +15,7 @@ import {
   SERVER_ERROR,
 } from './types.js';
 
-const ACCESS_MODES = { shared: 0, exclusive: 1, waitForExclusive: 2 } as const;
+const ACCESS_MODES = { shared: 0, exclusive: 1, waitForExclusive: 2, exclusiveWithFencing: 3 } as const;
 
 const MAX_INT32 = 2 ** 31 - 1;
 

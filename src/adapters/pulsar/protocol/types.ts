@@ -143,8 +143,9 @@ export interface ProducerOptions {
    * - `shared`: yes; this is the default.
    * - `exclusive`: no. The broker refuses this producer with error 25 while there are others.
    * - `waitForExclusive`: no. This producer is opened immediately, but is ready only when the others have closed.
+   * - `exclusiveWithFencing`: no. The broker closes the others.
    */
-  readonly access?: 'shared' | 'exclusive' | 'waitForExclusive';
+  readonly access?: 'shared' | 'exclusive' | 'waitForExclusive' | 'exclusiveWithFencing';
   /** To regain `exclusive` access after a disconnect, pass the `topicEpoch` that the previous producer was granted. */
   readonly topicEpoch?: bigint;
   /** If true, a topic that requires encryption accepts this producer. It still refuses each entry that is not encrypted. */

@@ -7,6 +7,7 @@ import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../
 import { Fifo } from '../../../core/replication/index.js';
 import { after } from '../../../platform/index.js';
 import type { Clock, RemoteProducer, Send, SendResult } from '../../../ports/index.js';
+import { isClassic } from '../admin/index.js';
 import {
   type Closed,
   type OpenProducerResult,
@@ -71,7 +72,7 @@ export async function openProducer(
  * Opens a producer that the policies of the topic accept. It forwards entries as their producers have encrypted them, and each
  * entry names its own schema. If the topic enforces a schema, the producer names the latest one that the topic already has.
  */
-async function openLink(
+export async function openLink(
   client: PulsarClient,
   given: ProducerOptions,
   events: ProducerEvents,
@@ -253,12 +254,14 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
 
   /**
    * Fails the pending sends with `sealed` if the segment is sealed, and with `failure` otherwise. Probes for the seal by opening
-   * another producer, which the broker refuses with a distinct error code on a sealed segment.
+   * another producer, which the broker refuses with a distinct error code on a sealed segment. A classic topic is not probed,
+   * because the producer would create it again if it was deleted.
    */
   private async failUnlessSealed(failure: SendResult): Promise<void> {
     if (this.isProbing) return;
-    this.isProbing = true;
     const { client, topic } = this.place;
+    if (isClassic(topic)) return this.fail(failure);
+    this.isProbing = true;
     const probe = await openLink(client, { topic }, NO_EVENTS);
     if (probe.type === 'opened') void probe.producer.close();
     const isSealed = probe.type === 'refused' && probe.code === SERVER_ERROR.topicTerminated;
@@ -318,10 +321,6 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
  */
 async function takesMarkers(topic: string, link: Producer): Promise<boolean> {
   return isClassic(topic) || (await link.mayHaveTransactions?.()) === false;
-}
-
-function isClassic(topic: string): boolean {
-  return topic.startsWith('persistent://');
 }
 
 const NO_EVENTS: ProducerEvents = {

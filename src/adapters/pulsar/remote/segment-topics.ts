@@ -27,7 +27,7 @@ export class SegmentTopics {
   /** Throws `invalidArgument` if the name of the topic is incomplete. */
   constructor(
     topic: string,
-    private readonly layouts: LayoutReader,
+    private readonly layouts: LayoutReader & { reload?(): Promise<Layout> },
   ) {
     const path = TOPIC.exec(topic)?.[1];
     if (path === undefined) {
@@ -62,6 +62,11 @@ export class SegmentTopics {
     return this.layouts.load();
   }
 
+  /** Like `load`, but asks a broker if the layout is only polled. @internal */
+  reload(): Promise<Layout> {
+    return this.layouts.reload?.() ?? this.load();
+  }
+
   /**
    * Returns an error message if the topic was deleted and recreated since the replicator read its layout. Call this after opening
    * a consumer, so that positions of the deleted topic are never acknowledged on the new one.
@@ -70,7 +75,7 @@ export class SegmentTopics {
     const { lastYielded } = this;
     if (lastYielded === undefined) return undefined;
     try {
-      return isReplaced(lastYielded, await this.load()) ? 'the topic was deleted and created again' : undefined;
+      return isReplaced(lastYielded, await this.reload()) ? 'the topic was deleted and created again' : undefined;
     } catch (error) {
       return messageOf(error);
     }

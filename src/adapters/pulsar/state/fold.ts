@@ -60,6 +60,8 @@ export class StoreFold {
   subscriptions = new Map<string, SubscriptionRecord>();
   /** The progress of the continuous audit, which the audit itself parses. */
   audit: unknown;
+  /** The records of a move, by their kind. */
+  readonly move = new Map<string, unknown>();
 
   constructor(private readonly store: string) {}
 
@@ -68,7 +70,7 @@ export class StoreFold {
   }
 
   get isEmpty(): boolean {
-    return [this.sessions, this.blockers, this.bundles, this.paused, this.subscriptions].every(
+    return [this.sessions, this.blockers, this.bundles, this.paused, this.subscriptions, this.move].every(
       ({ size }) => size === 0,
     );
   }
@@ -169,6 +171,8 @@ function memberOf({ groups, refused, ...rest }: Heartbeat, heardMs: number): Liv
 
 export class StateFold implements LogFollower<CursorWrite> {
   readonly members = new Map<string, LiveMember>();
+  /** By store. They outlast a reset, and are called when the records are read again. */
+  readonly moveListeners = new Map<string, Set<() => void>>();
   private readonly stores = new Map<string, StoreFold>();
   private readonly refused = new Map<string, UnreadableRecord>();
 
@@ -237,6 +241,12 @@ export class StateFold implements LogFollower<CursorWrite> {
       store.audit = value;
       return WRITTEN;
     }
+    if (key.type === 'move') {
+      if (value === undefined) store.move.delete(key.kind);
+      else store.move.set(key.kind, value);
+      for (const listener of this.moveListeners.get(key.store) ?? []) listener();
+      return WRITTEN;
+    }
     if (key.type === 'pause') {
       if (value === undefined) store.paused.delete(key.segmentId);
       else store.paused.add(key.segmentId);
@@ -271,6 +281,8 @@ export class StateFold implements LogFollower<CursorWrite> {
     // The process counts as alive, so that its record is deleted after it has died.
     if (key?.type === 'member') this.apply(text, key, { groups: [], intervalMs: LONGEST_HEARTBEAT_MS });
     else if (key?.type === 'pause') this.apply(text, key, {});
+    // The move refuses a record without members, and does not take it for a missing one.
+    else if (key?.type === 'move') this.apply(text, key, {});
     else if (key?.type === 'audit') this.apply(text, key, undefined);
     else if (key?.type === 'subscription') this.store(key.store).removeSubscription(key.subscription);
     else if (key?.type === 'cursor') this.store(key.store).putUnreadable(key.segmentId, key.session, error);

@@ -26,6 +26,8 @@ export type RecordKey =
   | { readonly type: 'subscription'; readonly store: string; readonly subscription: string }
   /** The progress of the continuous audit. Earlier releases ignore records of a type that they do not know. */
   | { readonly type: 'audit'; readonly store: string }
+  /** A record of a move, which the move itself parses. */
+  | { readonly type: 'move'; readonly store: string; readonly kind: string }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -98,6 +100,10 @@ export function auditKey(store: string): string {
   return `audit|${store}`;
 }
 
+export function moveKey(store: string, kind: string): string {
+  return `move|${store}|${quote(kind)}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -107,11 +113,12 @@ export function parseKey(key: string): RecordKey | undefined {
   const parts = key.split('|');
   const [type, first = '', second = '', third = '', fourth = ''] = parts;
   const store = `${first}|${second}`;
-  const count = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, call: 2 }[type ?? ''];
+  const count = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, move: 4, call: 2 }[type ?? ''];
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call') return { type };
   if (type === 'audit') return { type, store };
+  if (type === 'move') return { type, store, kind: unquote(third) };
   if (type === 'member') return { type, process: unquote(first) };
   if (type === 'pause') return { type, store, segmentId: third === '' ? undefined : number(third, key) };
   if (type === 'subscription') return { type, store, subscription: unquote(third) };

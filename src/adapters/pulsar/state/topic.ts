@@ -17,6 +17,7 @@ import { Presence } from './presence.js';
 import {
   auditKey,
   formatSubscription,
+  moveKey,
   parseStoreKey,
   pauseKey,
   type StoreName,
@@ -96,6 +97,27 @@ export class StateTopic {
     return {
       load: () => this.log.sync().then(() => this.fold.store(key).audit),
       save: async (progress) => void (await this.log.append(auditKey(key), progress)),
+    };
+  }
+
+  /** @internal Catches up with the state topic, and returns one record of a move. */
+  async loadMove(name: StoreName, kind: string): Promise<unknown> {
+    await this.log.sync();
+    return this.fold.store(storeKey(name)).move.get(kind);
+  }
+
+  /** @internal */
+  async writeMove(name: StoreName, kind: string, record: object | undefined): Promise<void> {
+    await this.log.append(moveKey(storeKey(name), kind), record);
+  }
+
+  /** @internal Calls the listener when a record of a move is read. The returned function removes it. */
+  onMoveChange(name: StoreName, listener: () => void): () => void {
+    const [key, { moveListeners }] = [storeKey(name), this.fold];
+    const listeners = getOrCreate(moveListeners, key, () => new Set()).add(listener);
+    return () => {
+      listeners.delete(listener);
+      if (listeners.size === 0) moveListeners.delete(key);
     };
   }
 

@@ -23,7 +23,7 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
   return {
     cluster,
     async layout() {
-      const layout = await admin.scalableLayout(topic);
+      const layout = await admin.layout(topic);
       if (layout.type === 'notFound') return undefined;
       if (layout.type !== 'ok') throw new Error(`${cluster}: ${layout.reason}`);
       return layout.value;

@@ -1,6 +1,7 @@
 /** The segments of a scalable topic: their names and their ends. */
 import type { SourcePosition } from '../../../core/entry/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
+import { plainName } from '../admin/paths.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { segmentTopic } from '../remote/segment-topics.js';
 import { lastPositionOf } from '../source/index.js';
@@ -9,16 +10,16 @@ import { boundAt, entryAt } from '../source/positions.js';
 export interface PulsarTopicOptions {
   readonly client: PulsarClient;
   readonly admin: PulsarAdmin;
-  /** The name of the topic, `tenant/namespace/name`. */
+  /** The name of the topic, `tenant/namespace/name`. A classic topic has `persistent://` before it. */
   readonly topic: string;
 }
 
 /** Returns for each segment the name of the Pulsar topic that stores it. */
 export async function segmentTopicsOf({ admin, topic }: PulsarTopicOptions): Promise<ReadonlyMap<number, string>> {
-  const layout = await admin.scalableLayout(topic);
+  const layout = await admin.layout(topic);
   if (layout.type !== 'ok') throw new Error(`the segments of ${topic} cannot be read: ${layout.reason}`);
   return new Map(
-    Array.from(layout.value.segments, ([segmentId, segment]) => [segmentId, segmentTopic(topic, segment)]),
+    Array.from(layout.value.segments, ([segmentId, segment]) => [segmentId, segmentTopic(plainName(topic), segment)]),
   );
 }
 

@@ -1,0 +1,148 @@
+/**
+ * Moves a topic under load, kills isthmus twice, and cuts over. Then it compares what the applications have sent and received. It
+ * uses no code of isthmus for that.
+ */
+import type { Applications } from './applications.js';
+import type { ClassicConsumerSettings, ClassicProducerSettings, Received } from './classic-client.js';
+import type { ReplicatorProcess } from './replicator.js';
+
+export interface MoveStory {
+  readonly topic: string;
+  readonly source: Applications;
+  readonly destination: Applications;
+  /** Starts the process that runs the move. */
+  readonly start: () => Promise<ReplicatorProcess>;
+  readonly producer?: ClassicProducerSettings;
+  /** The settings in which the producer on the destination differs. */
+  readonly laterProducer?: ClassicProducerSettings;
+  readonly onStep?: (text: string) => void;
+}
+
+export interface SubscriptionVerdict {
+  readonly onSource: number;
+  readonly onDestination: number;
+  /** Confirmed messages that no consumer has got. */
+  readonly lost: number;
+  /** Messages that the destination has delivered twice, or although the source would not deliver them again. */
+  readonly doubled: number;
+  /** Messages that came after a later one of their key, on the same topic or across the cut-over. Not judged for Shared. */
+  readonly outOfOrder: number;
+  /** Keys whose moved messages are in another partition or segment than those of the destination's own producer. */
+  readonly misplacedKeys: number;
+  /** Keys of a Key_Shared subscription that have reached more than one consumer. */
+  readonly splitKeys: number;
+}
+
+export interface MoveVerdict {
+  readonly sent: number;
+  /** From the last confirmation on the source to the first one on the destination. */
+  readonly producersStoppedMs: number;
+  /** The output of `isthmus cutover`. */
+  readonly output: string;
+  readonly subscriptions: Readonly<Record<string, SubscriptionVerdict>>;
+}
+
+const SUBSCRIPTIONS: readonly ClassicConsumerSettings[] = [
+  { subscription: 'by-key', type: 'Key_Shared', consumers: 2 },
+  { subscription: 'shared', type: 'Shared', consumers: 2 },
+  { subscription: 'failover', type: 'Failover', consumers: 2 },
+];
+
+/** The consumers stop after this number of messages on the source, so that each subscription has a backlog. */
+const CONSUMED = 700;
+const LATER_MESSAGES = 600;
+const QUIET_MS = 4_000;
+
+export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
+  const { topic, source, destination, producer, laterProducer, onStep = () => undefined } = story;
+  for (const one of SUBSCRIPTIONS) await source.subscribe(one);
+  const producing = source.produce({ ratePerSecond: 400, ...producer });
+  producing.catch(() => undefined);
+  try {
+    const consuming = Promise.all(
+      SUBSCRIPTIONS.map((one) =>
+        source.consume({ ...one, count: CONSUMED, leavesEach: one.type === 'Shared' ? 7 : 0 }),
+      ),
+    );
+    onStep('a producer and three subscriptions use the source, and the move begins');
+    const isthmus = await story.start();
+    for (const _ of [1, 2]) {
+      await untilCopying(isthmus);
+      await isthmus.kill();
+      onStep('isthmus is killed, and starts again');
+      await isthmus.restart();
+    }
+    await untilCopying(isthmus);
+    const onSource = await consuming;
+    onStep(`isthmus cutover ${topic}`);
+    const { code, output } = await isthmus.call('cutover', topic);
+    if (code !== 0) throw new Error(`the cut-over has failed:\n${output}\n${isthmus.log}`);
+    const before = await producing.end();
+    const after = await destination.produce({
+      ...producer,
+      ...laterProducer,
+      first: before.next,
+      count: LATER_MESSAGES,
+    });
+    const stored = [...before.stored, ...after.stored];
+    const verdicts = SUBSCRIPTIONS.map(async (one, i) => {
+      // The source has its own repeats if a batch was acknowledged in part.
+      const [left, arrived] = await Promise.all([
+        source.consume({ ...one, consumers: 1, quietMs: QUIET_MS, acknowledge: false }),
+        destination.consume({ ...one, quietMs: QUIET_MS }),
+      ]);
+      return [
+        one.type,
+        judge(one, { stored, firstLater: before.next, onSource: onSource[i] ?? [], left, arrived }),
+      ] as const;
+    });
+    const subscriptions = Object.fromEntries(await Promise.all(verdicts));
+    return { sent: stored.length, producersStoppedMs: after.firstAtMs - before.lastAtMs, output, subscriptions };
+  } finally {
+    await producing.end();
+  }
+}
+
+/** Waits until the present process has stored new copies. Its cursor follows a second later, so a kill leaves copies after it. */
+function untilCopying(isthmus: ReplicatorProcess): Promise<unknown> {
+  return isthmus.until('the move copies', ({ topics }) =>
+    topics.some(({ directions }) => directions.some(({ counters }) => counters.verbatimEntries + counters.parts > 20)),
+  );
+}
+
+export interface Deliveries {
+  readonly stored: readonly number[];
+  /** The number of the first message that was sent to the destination. */
+  readonly firstLater: number;
+  /** The messages that were acknowledged on the source, and those that it would still deliver. */
+  readonly onSource: readonly Received[];
+  readonly left: readonly Received[];
+  /** The messages that the destination has delivered. */
+  readonly arrived: readonly Received[];
+}
+
+export function judge({ type }: Pick<ClassicConsumerSettings, 'type'>, deliveries: Deliveries): SubscriptionVerdict {
+  const { stored, firstLater, onSource, arrived } = deliveries;
+  const numbers = (messages: readonly Received[]) => new Set(messages.map(({ number }) => number));
+  const [seen, left] = [numbers([...onSource, ...arrived]), numbers(deliveries.left)];
+  const unwanted = [...numbers(arrived)].filter((number) => number < firstLater && !left.has(number));
+  const latest = new Map<string, number>();
+  const late = [...onSource.filter(({ number }) => !left.has(number)), ...arrived].filter(({ key, number }) => {
+    const before = latest.get(key) ?? -1;
+    latest.set(key, Math.max(before, number));
+    return number < before;
+  });
+  const keysWithSeveral = (placeOf: (message: Received) => number) => {
+    const first = new Map(arrived.map((message) => [message.key, placeOf(message)]));
+    return new Set(arrived.flatMap((message) => (first.get(message.key) === placeOf(message) ? [] : message.key))).size;
+  };
+  return {
+    onSource: onSource.length,
+    onDestination: arrived.length,
+    lost: stored.filter((number) => !seen.has(number)).length,
+    doubled: arrived.length - numbers(arrived).size + unwanted.length,
+    outOfOrder: type === 'Shared' ? 0 : late.length,
+    misplacedKeys: keysWithSeveral(({ partition }) => partition),
+    splitKeys: type === 'Key_Shared' ? keysWithSeveral(({ consumer }) => consumer) : 0,
+  };
+}

@@ -1,0 +1,13 @@
+/** Checks the JSON values that the admin REST API returns. */
+import { show } from '../../../core/errors.js';
+
+export function texts(value: unknown): readonly string[] {
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
+  throw new Error('it is not a list of strings');
+}
+
+export function objectOf(value: unknown): Record<string, unknown> {
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+  if (isObject) return value as Record<string, unknown>;
+  throw new Error(`${show(value)} is not an object`);
+}

@@ -1,0 +1,176 @@
+/** The requests for classic topics, which are the same on Pulsar 4.0 and 5.0. Topic names are `persistent://tenant/namespace/name`. */
+import { checkInteger } from '../../../core/errors.js';
+import { type Layout, parseLayout } from '../../../core/layout/index.js';
+import { CLIENT_VERSION } from '../protocol/index.js';
+import { objectOf, texts } from './answers.js';
+import { namespacePath, persistentPath } from './paths.js';
+import type { AdminCall, AdminResult, TopicSubscription } from './types.js';
+
+type Reply<T> = Promise<AdminResult<T>>;
+type Statistics = Readonly<Record<string, unknown>>;
+
+export interface ClassicRequests {
+  read<T>(path: string, parse: (value: unknown) => T): Reply<T>;
+  change(call: AdminCall): Reply<void>;
+}
+
+export interface ClassicStatistics {
+  /** 1 for a topic that is not partitioned. */
+  readonly count: number;
+  /** By partition. Lacks those that a broker has deleted for being idle, or cannot read now. */
+  readonly partitions: ReadonlyMap<number, Statistics>;
+}
+
+const STATISTICS = 'getPreciseBacklog=true&subscriptionBacklogSize=false';
+const EARLIEST = { ledgerId: -1, entryId: -1, partitionIndex: -1 };
+
+export function isClassic(topic: string): boolean {
+  return topic.startsWith('persistent://');
+}
+
+export class ClassicAdmin {
+  constructor(private readonly requests: ClassicRequests) {}
+
+  /**
+   * Each partition is a legacy segment, and the number of partitions is the epoch. All segments have the creation time of the first
+   * partition, or 0 if the broker has deleted that one for being idle.
+   */
+  async layout(topic: string): Reply<Layout> {
+    const count = await this.requests.read(`${persistentPath(topic)}/partitions`, (value) =>
+      checkInteger('partitions', objectOf(value).partitions),
+    );
+    if (count.type !== 'ok') return count;
+    const names =
+      count.value === 0 ? [topic] : Array.from({ length: count.value }, (_, i) => `${topic}-partition-${i}`);
+    const created = await this.createdAtMs(names[0] ?? topic);
+    if (created.type !== 'ok') return created;
+    const shared = { hashRange: { start: 0, end: 0xffff }, state: 'ACTIVE', sealedAtEpoch: -1, sealedAtMs: -1 };
+    const segments = names.map((legacyTopicName, segmentId) => ({
+      ...shared,
+      ...{ segmentId, legacyTopicName, createdAtEpoch: 0, createdAtMs: created.value },
+    }));
+    return {
+      type: 'ok',
+      value: parseLayout({ epoch: count.value, nextSegmentId: names.length, segments: { ...segments } }),
+    };
+  }
+
+  /** The creation time of one partition; 0 if it does not exist. It survives unloads and restarts. */
+  async createdAtMs(partition: string): Reply<number> {
+    const created = await this.requests.read(`${persistentPath(partition)}/internal-info`, (value) =>
+      checkInteger('creationDate', Date.parse(String(objectOf(value).creationDate))),
+    );
+    // Brokers answer this request with status 500 if the partition is missing.
+    const isMissing = created.type === 'refused' && (await this.ofPartition(partition)).type === 'notFound';
+    return isMissing ? { type: 'ok', value: 0 } : created;
+  }
+
+  async statistics(topic: string): Reply<ClassicStatistics> {
+    const all = await this.requests.read(
+      `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,
+      (value) => {
+        const { metadata, partitions } = objectOf(value);
+        const known = Object.entries(objectOf(partitions)).flatMap(([name, one]) => {
+          const [, index] = /-partition-(\d+)$/.exec(name) ?? [];
+          return index === undefined ? [] : [[Number(index), objectOf(one)] as const];
+        });
+        return { count: checkInteger('partitions', objectOf(metadata).partitions), partitions: new Map(known) };
+      },
+    );
+    if (all.type !== 'notFound') return all;
+    const only = await this.ofPartition(topic);
+    return only.type === 'ok' ? { type: 'ok', value: { count: 1, partitions: new Map([[0, only.value]]) } } : only;
+  }
+
+  /** Returns the durable subscriptions. Shared ones have the type `QUEUE`, and all others `STREAM`. */
+  async subscriptions(topic: string): Reply<ReadonlyMap<string, TopicSubscription>> {
+    const statistics = await this.statistics(topic);
+    return statistics.type === 'ok' ? { type: 'ok', value: subscriptionsIn(statistics.value) } : statistics;
+  }
+
+  /** Returns the topics of a namespace, without their partitions. */
+  async topics(namespace: string): Reply<readonly string[]> {
+    const path = `persistent/${namespacePath(namespace)}`;
+    const [single, partitioned] = await Promise.all([
+      this.requests.read(path, texts),
+      this.requests.read(`${path}/partitioned`, texts),
+    ]);
+    if (single.type !== 'ok') return single;
+    if (partitioned.type !== 'ok') return partitioned;
+    return {
+      type: 'ok',
+      value: [...partitioned.value, ...single.value.filter((name) => !/-partition-\d+$/.test(name))],
+    };
+  }
+
+  /** With 0 partitions, the topic is not partitioned. */
+  create(topic: string, partitions: number): Reply<void> {
+    const path = persistentPath(topic);
+    return this.requests.change({
+      method: 'PUT',
+      as: 'layout',
+      ...(partitions === 0 ? { path } : { path: `${path}/partitions`, body: partitions }),
+    });
+  }
+
+  /** Creates the partitions that a broker has deleted for being idle. */
+  restore(topic: string): Reply<void> {
+    return this.requests.change({
+      method: 'POST',
+      path: `${persistentPath(topic)}/createMissedPartitions`,
+      as: 'layout',
+    });
+  }
+
+  /** Subscribes at the first entry of one partition. The broker creates a missing topic, so the caller must know that it exists. */
+  subscribe(partition: string, subscription: string): Reply<void> {
+    const path = `${persistentPath(partition)}/subscription/${encodeURIComponent(subscription)}`;
+    return this.requests.change({ method: 'PUT', path, body: EARLIEST, as: 'data' });
+  }
+
+  terminate(topic: string, isPartitioned: boolean): Reply<void> {
+    const path = `${persistentPath(topic)}/terminate${isPartitioned ? '/partitions' : ''}`;
+    return this.requests.change({ method: 'POST', path, as: 'layout' });
+  }
+
+  /** Replaces the rights that a role has on the topic itself. Those that it has on the namespace stay. */
+  setRights(topic: string, role: string, actions: readonly string[]): Reply<void> {
+    const path = `${persistentPath(topic)}/permissions/${encodeURIComponent(role)}`;
+    return this.requests.change({ method: 'POST', path, body: actions, as: 'layout' });
+  }
+
+  private ofPartition(partition: string): Reply<Statistics> {
+    return this.requests.read(`${persistentPath(partition)}/stats?${STATISTICS}`, objectOf);
+  }
+}
+
+function subscriptionsIn({ count, partitions }: ClassicStatistics): ReadonlyMap<string, TopicSubscription> {
+  const byName = new Map<string, Map<number, Statistics>>();
+  for (const [index, { subscriptions }] of partitions) {
+    for (const [name, value] of Object.entries(objectOf(subscriptions))) {
+      const one = objectOf(value);
+      if (one.isDurable !== false) byName.set(name, (byName.get(name) ?? new Map()).set(index, one));
+    }
+  }
+  const unavailable = Array.from({ length: count }, (_, index) => index).filter((index) => !partitions.has(index));
+  return new Map(
+    Array.from(byName, ([name, found]) => {
+      const all = [...found.values()];
+      const applications = ({ consumers }: Statistics) =>
+        (Array.isArray(consumers) ? consumers.map(objectOf) : []).filter(
+          ({ clientVersion }) => clientVersion !== CLIENT_VERSION,
+        ).length;
+      const subscription: TopicSubscription = {
+        type: all.some(({ type }) => type === 'Shared') ? 'QUEUE' : 'STREAM',
+        backlogs: new Map(
+          Array.from(found, ([index, { msgBacklog }]) => [index, checkInteger('msgBacklog', msgBacklog)]),
+        ),
+        // A consumer connects to every partition.
+        consumers: Math.max(...all.map(applications)),
+        uncovered: [...partitions.keys()].filter((index) => !found.has(index)),
+        unavailable,
+      };
+      return [name, subscription];
+    }),
+  );
+}

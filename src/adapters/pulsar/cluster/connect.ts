@@ -1,0 +1,105 @@
+/** Builds the ports of a replicator between two topics. */
+import type { DirectionConnection, LayoutReader, Notify } from '../../../ports/index.js';
+import { plainName } from '../admin/paths.js';
+import type { DirectionNames } from '../direction-names.js';
+import { pulsarRemote } from '../remote/index.js';
+import { SegmentTopics } from '../remote/segment-topics.js';
+import { topicRequests } from '../requests.js';
+import { schemaTranslator } from '../schema.js';
+import { pulsarSource } from '../source/index.js';
+import type { PulsarConnection } from './connection.js';
+import { discardRules } from './retain.js';
+
+const WAITING_MS = 5_000;
+
+export interface OpenTopic {
+  readonly cluster: PulsarConnection;
+  /** The name of the topic with `topic://` or `persistent://`. */
+  readonly topic: string;
+  readonly layouts: LayoutReader;
+}
+
+/** The destination's state topic stores the cursors, the pauses, and which processes share the segments. */
+export async function connectTopics(
+  { cluster: from, topic, layouts }: OpenTopic,
+  destination: OpenTopic,
+  { origin, store, subscription, pinSubscription, readSubscription }: DirectionNames,
+  notify: Notify,
+  nearCluster: string | undefined,
+): Promise<DirectionConnection> {
+  const to = destination.cluster;
+  const limit = await to.client.maxMessageBytes();
+  const members = to.state.join(store, { from: from.name, to: to.name, nearCluster });
+  const refusals = new Map<number, string>();
+  const source = pulsarSource({
+    client: from.client,
+    cluster: origin,
+    topic,
+    subscription,
+    requests: topicRequests(from.admin, topic),
+    layouts,
+    members,
+    discardRules: () => discardRules(from, store.topic, subscription),
+    onRefused: (segmentId, reason) => {
+      if (reason === undefined) refusals.delete(segmentId);
+      else refusals.set(segmentId, reason);
+      members.noteRefusal?.(refusals.size > 0);
+    },
+  });
+  const remote = pulsarRemote({
+    client: to.client,
+    cluster: to.name,
+    sourceCluster: origin,
+    topic: destination.topic,
+    layouts: destination.layouts,
+    requests: topicRequests(to.admin, destination.topic),
+    pinSubscription,
+    readSubscription,
+    ...(limit.type === 'answered' ? { maxMessageBytes: limit.bytes } : {}),
+    // Report each wait once, and not while a lost connection explains it. If it lasts, it becomes a problem.
+    waitingAfterMs: WAITING_MS,
+    onWaiting: ({ reason, waitedMs }) => {
+      const isFirst = waitedMs < 2 * WAITING_MS;
+      if (isFirst && to.state.isConnected) notify(reason);
+    },
+  });
+  return {
+    source,
+    remote,
+    cursors: to.state.cursors(store),
+    schemas: schemaTranslator(
+      { client: from.client, topic },
+      { client: to.client, topic: () => anySegment(destination) },
+    ),
+    pauses: members,
+    get failure() {
+      const [refusal] = refusals;
+      return refusal && `segment ${refusal[0]}: ${refusal[1]}`;
+    },
+    close: () => Promise.all([source.close(), remote.close()]),
+    leave: () => members.leave(),
+  };
+}
+
+/** Returns the name of a Pulsar topic that stores an active segment. */
+async function anySegment({ cluster, topic, layouts }: OpenTopic): Promise<string> {
+  const topics = new SegmentTopics(topic, layouts);
+  const [segment] = (await topics.load()).active;
+  const name = segment === undefined ? undefined : await topics.of(segment.segmentId);
+  if (name === undefined) throw new Error(`${topic} has no segment on ${cluster.name}`);
+  return name;
+}
+
+/** Returns the number of entries that each segment keeps for a subscription. */
+export async function backlogsOf(
+  { cluster, topic }: OpenTopic,
+  subscription: string,
+): Promise<ReadonlyMap<number, number>> {
+  const result = await cluster.admin.subscriptions(topic);
+  if (result.type !== 'ok') throw new Error(result.reason);
+  const found = result.value.get(subscription);
+  if (found === undefined || found.uncovered.length + found.unavailable.length > 0) {
+    throw new Error(`the statistics of ${plainName(topic)} lack the subscription ${subscription} on a segment`);
+  }
+  return found.backlogs;
+}

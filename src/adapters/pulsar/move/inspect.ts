@@ -1,0 +1,227 @@
+/** Decides whether a move can begin or go on. Changes nothing, so `check` and the running processes come to the same result. */
+import { needsHash } from '../../../core/routing/index.js';
+import { type Move, namespaceOf, type SourceFlaw } from '../../../core/selection/index.js';
+import type { Finding } from '../../../ports/index.js';
+import { isClassic, nameObstacle } from '../admin/index.js';
+import type { PulsarConnection } from '../cluster/connection.js';
+import { directionNames } from '../direction-names.js';
+import { required } from '../requests.js';
+import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
+import { type SourceSurvey, surveySource } from './source-survey.js';
+import { describeTopic, type FoundTopic, findTopic, firstPages, partitionsOf, topicsNamed } from './topics.js';
+
+/** The destination of a move: a classic topic if it has `partitions`, otherwise a scalable one. */
+export type Shape = { readonly partitions: number } | { readonly segments: number };
+
+export interface MoveInspection {
+  readonly findings: readonly Finding[];
+  /** Absent if a finding is a fault. */
+  readonly plan?: {
+    readonly source: FoundTopic;
+    /** Undefined if it has to be created. */
+    readonly destination: FoundTopic | undefined;
+    readonly shape: Shape;
+    readonly partitioner: Begun['partitioner'];
+    /** True if each partition of a classic source goes to one partition, so that no batch is opened. */
+    readonly isVerbatim: boolean;
+    /** Undefined before the move has begun. */
+    readonly begun: Begun | undefined;
+  };
+}
+
+type Note = Pick<Finding, 'what' | 'remedy' | 'code'>;
+
+class Refusal extends Error {
+  constructor(readonly notes: readonly Note[]) {
+    super(notes[0]?.what);
+  }
+}
+
+function refuse(what: string, remedy: string): never {
+  throw new Refusal([{ what, remedy }]);
+}
+
+const BEGIN_AGAIN =
+  'to begin again, remove the move from the configuration, run isthmus end, and add it with an empty destination';
+
+const FLAWS: Readonly<Record<SourceFlaw, Note>> = {
+  compacted: {
+    what: 'the source is compacted, and a move does not copy the keys that exist only in its compacted view',
+    remedy: 'let the applications send each key again after the move has begun, and set accept: [compacted]',
+  },
+  grown: {
+    what: 'the source has messages from before partitions were added, so newer messages of a key could overtake them',
+    remedy: 'wait until those messages are deleted. If the order of keys does not matter, set accept: [grown]',
+  },
+};
+
+/** Rejects if a cluster does not answer, or refuses the credentials. */
+export async function inspectMove(move: Move, from: PulsarConnection, to: PulsarConnection): Promise<MoveInspection> {
+  const where = `topic ${move.topic} from ${move.from} to ${move.to}`;
+  try {
+    const begun = await loadBegun(move, to);
+    const { advice = [], ...plan } = await (begun === undefined
+      ? planNew(move, from, to)
+      : planBegun(move, from, to, begun));
+    const isVerbatim = isClassic(plan.source.topic) && plan.partitioner === 'sourcePartition';
+    const findings = advice.map((note): Finding => ({ severity: 'advice', code: 'moveAtRisk', where, ...note }));
+    return { findings, plan: { ...plan, isVerbatim } };
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    return { findings: error.notes.map((note) => ({ severity: 'fault', code: 'moveRefused', where, ...note })) };
+  }
+}
+
+type Plan = Omit<NonNullable<MoveInspection['plan']>, 'isVerbatim'> & { readonly advice?: readonly Note[] };
+
+/** Does not connect to a state topic that no process has created yet. */
+async function loadBegun(
+  move: Move,
+  { admin, state, stateNamespace, stateTopic, subscriptionPrefix }: PulsarConnection,
+) {
+  const topics = state.isConnected ? undefined : await admin.persistentTopics(stateNamespace);
+  if (topics?.type === 'notFound' || (topics?.type === 'ok' && !topics.value.includes(stateTopic))) return undefined;
+  return new MoveRecords(state, directionNames(subscriptionPrefix, move).store).begun();
+}
+
+async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection): Promise<Plan> {
+  const source =
+    (await only(from, move.topic)) ?? refuse(`the source does not exist on ${from.name}`, 'correct its name');
+  const destination = await only(to, move.as);
+  const births = [source, destination].map((one) => `${one?.topic} ${one?.layout.active[0]?.createdAtMs}`);
+  if (births[0] === births[1] && source.layout.active[0]?.createdAtMs !== 0) {
+    refuse(
+      `${from.name} and ${to.name} are one cluster, so the topic would be moved onto itself`,
+      'correct their URLs, or set as',
+    );
+  }
+  const shape = shapeOf(move, source, destination);
+  if (destination === undefined) await checkCreation(move, to, shape);
+  const { subscription } = directionNames(from.subscriptionPrefix, move);
+  const readerName = `${from.subscriptionPrefix}.check`;
+  const subscriptions = await from.admin.subscriptions(source.topic);
+  // The subscription shows that a move has passed these checks before, even if the state topic was lost since.
+  const hasPassed = subscriptions.type === 'ok' && subscriptions.value.has(subscription);
+  const survey = isClassic(source.topic) && !hasPassed ? await surveySource(from, source, readerName) : undefined;
+  const faults = survey?.flaws.filter((flaw) => !move.accept?.includes(flaw)).map((flaw) => FLAWS[flaw]) ?? [];
+  if (destination !== undefined && !hasPassed) {
+    for await (const _ of firstPages(to, destination, readerName)) {
+      faults.push({
+        what: `the destination ${move.as} has messages already`,
+        remedy: 'name a new topic in as, or delete this one',
+      });
+      break;
+    }
+  }
+  if (lacksHash(move, source, shape)) faults.push(missingHash(source, shape, survey));
+  if (faults.length > 0) throw new Refusal(faults);
+  const partitioner = partitionerFor(move, source, shape);
+  return { source, destination, shape, partitioner, begun: undefined, advice: [...contradiction(move, survey)] };
+}
+
+async function planBegun(move: Move, from: PulsarConnection, to: PulsarConnection, begun: Begun): Promise<Plan> {
+  const source = await same(from, begun.source, 'source');
+  const destination = await same(to, begun.destination, 'destination');
+  const [had, has] = [begun.destination.partitions, partitionsOf(destination)];
+  if (had !== has)
+    refuse(
+      `the destination has ${has} partitions instead of ${had}, so keys would change their partition`,
+      BEGIN_AGAIN,
+    );
+  const hasGrown = begun.source.partitions !== partitionsOf(source);
+  if (hasGrown && !move.accept?.includes('grown')) {
+    const what = `the source has grown from ${begun.source.partitions} to ${describeTopic(source.layout)}, so newer messages of a key could overtake older ones`;
+    refuse(what, 'the source keeps its messages. To go on in spite of that, set accept: [grown]');
+  }
+  const shape = shapeOf(move, source, destination);
+  if (lacksHash(move, source, shape)) throw new Refusal([missingHash(source, shape, undefined)]);
+  const partitioner = partitionerFor(move, source, shape);
+  if (partitioner !== begun.partitioner && !hasGrown) {
+    refuse(
+      `hash is ${move.hash}, but the move has begun with ${begun.partitioner}`,
+      `set hash: ${begun.partitioner}. Otherwise, ${BEGIN_AGAIN}`,
+    );
+  }
+  return { source, destination, shape, partitioner, begun };
+}
+
+async function only({ admin, name: cluster }: PulsarConnection, name: string): Promise<FoundTopic | undefined> {
+  const [first, second] = await topicsNamed(admin, name);
+  if (second !== undefined)
+    refuse(`${cluster} has a classic and a scalable topic ${name}`, 'delete the one that is not used');
+  return first;
+}
+
+async function same({ admin }: PulsarConnection, mark: TopicMark, end: string): Promise<FoundTopic> {
+  const found = await findTopic(admin, mark.topic);
+  const remedy = 'if the move is complete, remove it from the configuration, and run isthmus end';
+  if (found === undefined) refuse(`the ${end} was deleted`, remedy);
+  return isSameTopic(mark, found) ? found : refuse(`the ${end} was deleted and created again`, BEGIN_AGAIN);
+}
+
+/** A destination that the settings do not describe is created like the source. */
+function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destination: FoundTopic | undefined): Shape {
+  const wanted = partitions !== undefined ? { partitions } : segments !== undefined ? { segments } : undefined;
+  if (destination === undefined && wanted !== undefined) return wanted;
+  const model = destination ?? source;
+  const count = partitionsOf(model);
+  // A scalable topic changes its number of segments by itself.
+  if (wanted !== undefined && count !== partitions) {
+    const setting = partitions === undefined ? `segments: ${segments}` : `partitions: ${partitions}`;
+    const kind = count === 0 ? 'is a classic topic without partitions' : `has ${describeTopic(model.layout)}`;
+    refuse(`the move has ${setting}, but the destination ${as} ${kind}`, 'correct or remove that setting');
+  }
+  return count === undefined ? { segments: model.layout.active.length } : { partitions: count };
+}
+
+async function checkCreation({ as }: Move, { admin, client, name }: PulsarConnection, shape: Shape): Promise<void> {
+  const namespace = namespaceOf(as);
+  const topics = await admin.persistentTopics(namespace);
+  if (topics.type === 'notFound')
+    refuse(`the namespace ${namespace} does not exist on ${name}`, 'create it, or correct as');
+  required(topics, `the topics of ${namespace}`);
+  if ('partitions' in shape) return;
+  const obstacle = nameObstacle(as);
+  if (obstacle !== undefined)
+    refuse(`the destination ${as} cannot be scalable: ${obstacle}`, 'choose another name in as');
+  const session = await client.openLayoutSession(`topic://${as}`, {
+    onUpdate: () => undefined,
+    onClosed: () => undefined,
+  });
+  if (session.type === 'opened') session.session.close();
+  if (session.type === 'unsupported')
+    refuse(`${name} has no scalable topics`, 'upgrade it to Pulsar 5.0.1, or set partitions');
+}
+
+function lacksHash({ hash }: Move, source: FoundTopic, shape: Shape): boolean {
+  return hash === undefined && isHashed(source, shape);
+}
+
+function isHashed(source: FoundTopic, shape: Shape): boolean {
+  const count = partitionsOf(source);
+  return (
+    'partitions' in shape && needsHash(count === undefined ? count : Math.max(1, count), Math.max(1, shape.partitions))
+  );
+}
+
+function partitionerFor({ hash }: Move, source: FoundTopic, shape: Shape): Begun['partitioner'] {
+  return isHashed(source, shape) ? hash : 'partitions' in shape ? 'sourcePartition' : undefined;
+}
+
+function missingHash(source: FoundTopic, shape: Shape, survey: SourceSurvey | undefined): Note {
+  const count = 'partitions' in shape ? shape.partitions : 0;
+  const what = `a move from ${describeTopic(source.layout)} to ${count} partitions needs the hash of the producers that will use the destination`;
+  const { keys, fitting = [] } = survey?.hashes ?? {};
+  const evidence =
+    keys === undefined ? '' : `. ${keys} keys of the source fit ${fitting.join(' and ') || 'none of them'}`;
+  return { what, remedy: `set hash to java, go or murmur3${evidence}` };
+}
+
+function* contradiction({ hash }: Move, survey: SourceSurvey | undefined): Iterable<Note> {
+  if (hash === undefined || survey?.hashes === undefined || survey.hashes.fitting.includes(hash)) return;
+  const { keys, fitting } = survey.hashes;
+  yield {
+    what: `hash is ${hash}, but ${keys} keys of the source fit ${fitting.join(' and ') || 'no known hash'}`,
+    remedy: 'correct it, unless the producers will use another hash on the destination than on the source',
+  };
+}

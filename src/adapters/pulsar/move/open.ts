@@ -1,0 +1,130 @@
+/** Opens a move in a running process. At the first time, it creates the destination and the subscriptions. */
+import type { Move } from '../../../core/selection/index.js';
+import type { Finding, MoveContext, OpenedMove, SupervisedTopic } from '../../../ports/index.js';
+import { isClassic, type PulsarAdmin } from '../admin/index.js';
+import { backlogsOf, connectTopics, type OpenTopic } from '../cluster/connect.js';
+import type { PulsarConnection } from '../cluster/connection.js';
+import { directionNames, keeperOf } from '../direction-names.js';
+import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
+import { required, topicRequests } from '../requests.js';
+import { cutoverPorts } from './cutover.js';
+import { Fence } from './fence.js';
+import { inspectMove, type Shape } from './inspect.js';
+import { type Begun, MoveRecords, markOf } from './record.js';
+import { describeTopic, type FoundTopic, findTopic } from './topics.js';
+
+/** See `SupervisedCluster.openMove`. */
+export async function openMove(
+  move: Move,
+  from: PulsarConnection,
+  to: PulsarConnection,
+  context: MoveContext,
+): Promise<OpenedMove | readonly Finding[]> {
+  const { findings, plan } = await inspectMove(move, from, to);
+  if (plan === undefined) return findings;
+  context.signal.throwIfAborted();
+  for (const { what } of findings) context.notify(what);
+  const { subscriptionPrefix } = from;
+  const names = directionNames(subscriptionPrefix, move);
+  const records = new MoveRecords(to.state, names.store);
+  const isNew = plan.begun === undefined;
+  const source = isNew ? await restored(from.admin, plan.source) : plan.source;
+  const found = plan.destination ?? (await create(to.admin, move.as, plan.shape, context));
+  const destination = isNew ? await restored(to.admin, found) : found;
+  if (((await records.cutover())?.stage ?? 'fencing') === 'fencing') {
+    await topicRequests(to.admin, destination.topic).ensureSubscription(keeperOf(subscriptionPrefix, move));
+  }
+  if (isNew) await subscribe(from, source, names.subscription);
+  const begun: Begun = {
+    source: plan.begun !== undefined && !isClassic(source.topic) ? plan.begun.source : markOf(source),
+    destination: plan.begun?.destination ?? markOf(destination),
+    partitioner: plan.partitioner,
+  };
+  if (JSON.stringify(begun) !== JSON.stringify(plan.begun)) await records.begin(begun);
+
+  const [origin, target] = [watched(from, source, context), watched(to, destination, context)];
+  const fence = new Fence(origin, move, records, context.isLeader);
+  return {
+    source: Object.assign(statusOf(origin), {
+      connect: (_, notify, nearCluster) => connectTopics(origin, target, names, notify, nearCluster),
+      backlogs: () => backlogsOf(origin, names.subscription),
+    } satisfies SupervisedTopic),
+    destination: statusOf(target),
+    cutover: cutoverPorts({ move, from, to, subscriptionPrefix }, begun),
+    get stage() {
+      return fence.stage;
+    },
+    conditions: () => fence.conditions(),
+    async close() {
+      await fence.close();
+      await Promise.all([origin.layouts.close(), target.layouts.close()]);
+    },
+  };
+}
+
+interface WatchedTopic extends OpenTopic {
+  readonly layouts: ClassicLayouts | PulsarLayouts;
+}
+
+function watched(cluster: PulsarConnection, { topic, layout }: FoundTopic, { onChanged }: MoveContext): WatchedTopic {
+  const layouts = isClassic(topic)
+    ? new ClassicLayouts(cluster.admin, topic, layout, onChanged)
+    : new PulsarLayouts({ client: cluster.client, topic, onRecreated: onChanged });
+  return { cluster, topic, layouts };
+}
+
+function statusOf({ layouts }: WatchedTopic): SupervisedTopic {
+  return {
+    get layout() {
+      return layouts.latest;
+    },
+    get failure() {
+      return layouts.trouble;
+    },
+  };
+}
+
+async function create(admin: PulsarAdmin, name: string, shape: Shape, { notify }: MoveContext): Promise<FoundTopic> {
+  const topic = `${'partitions' in shape ? 'persistent' : 'topic'}://${name}`;
+  const created = await ('partitions' in shape
+    ? admin.classic.create(topic, shape.partitions)
+    : admin.createScalable(topic, shape.segments));
+  // After a conflict, the next attempt checks the topic that another process has created.
+  required(created, `creating ${topic}`);
+  const found = await existing(admin, topic);
+  notify(`created ${name} with ${describeTopic(found.layout)}`);
+  return found;
+}
+
+/** Brokers delete idle partitions that have no subscription, and keep the topic. */
+async function restored(admin: PulsarAdmin, found: FoundTopic): Promise<FoundTopic> {
+  const { topic, layout } = found;
+  if (!isClassic(topic)) return found;
+  const statistics = await admin.classic.statistics(topic);
+  if (statistics.type === 'ok' && statistics.value.partitions.size === layout.active.length) return found;
+  required(await admin.classic.restore(topic), `creating the missing partitions of ${topic}`);
+  return existing(admin, topic);
+}
+
+async function existing(admin: PulsarAdmin, topic: string): Promise<FoundTopic> {
+  const found = await findTopic(admin, topic);
+  if (found === undefined) throw new Error(`${topic} was deleted while the move began`);
+  return found;
+}
+
+/**
+ * A consumer creates its subscription at the first entry in one step. The admin REST API subscribes at the end and then moves the
+ * subscription back, and another process could take that end for lost messages. So it is only used if consumers may not subscribe.
+ */
+async function subscribe(
+  { client, admin }: PulsarConnection,
+  { topic, layout }: FoundTopic,
+  subscription: string,
+): Promise<void> {
+  const events = { onEntry: () => undefined, onClosed: () => undefined };
+  for (const { legacyTopicName: partition } of isClassic(topic) ? layout.active : []) {
+    const result = await client.subscribe({ topic: partition ?? topic, subscription, durable: true }, events);
+    if (result.type === 'subscribed') await result.consumer.close();
+  }
+  await topicRequests(admin, topic).ensureSubscription(subscription);
+}

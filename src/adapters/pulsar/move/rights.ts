@@ -1,0 +1,31 @@
+/** Takes the right to produce from the roles that have it on a classic source itself. Unlike a producer, that fence outlasts an unload. */
+import { namespaceOf } from '../../../core/selection/index.js';
+import type { PulsarAdmin } from '../admin/index.js';
+import { valuesOf } from '../admin/limits.js';
+import { plainName } from '../admin/paths.js';
+import { required } from '../requests.js';
+import type { TakenRight } from './record.js';
+
+/** Returns none if the credentials may not read the policies. */
+export async function producerRights(admin: PulsarAdmin, source: string): Promise<readonly TakenRight[]> {
+  const policies = await admin.namespacePolicies(namespaceOf(plainName(source)));
+  if (policies.type === 'unauthorized') return [];
+  const byTopic = valuesOf(valuesOf(required(policies, `the rights on ${source}`).auth_policies).destination_auth_map);
+  return Object.entries(byTopic).flatMap(([topic, roles]) => {
+    if (topic.replace(/-partition-\d+$/, '') !== source) return [];
+    return Object.entries(valuesOf(roles)).flatMap(([role, actions]) =>
+      Array.isArray(actions) && actions.includes('produce') ? { topic, role, actions: actions.map(String) } : [],
+    );
+  });
+}
+
+export async function setProducing(
+  admin: PulsarAdmin,
+  rights: readonly TakenRight[],
+  isAllowed: boolean,
+): Promise<void> {
+  for (const { topic, role, actions } of rights) {
+    const kept = actions.filter((action) => isAllowed || action !== 'produce');
+    required(await admin.classic.setRights(topic, role, kept), `the rights of ${role} on ${topic}`);
+  }
+}

@@ -1,0 +1,47 @@
+/** The settings of the entries of `moves`. */
+import type { z } from 'zod';
+import { PARTITION_HASHES } from '../../core/ring/index.js';
+import { MAX_MOVE_SEGMENTS, type MoveSettings, type Rate, SOURCE_FLAWS } from '../../core/selection/index.js';
+import { clusterName, topicName, type Warn, withoutScheme } from './names.js';
+import { count } from './units.js';
+import { choice, group, one, optional, required, several, table } from './values.js';
+import { expand } from './variables.js';
+
+/** An entry of `moves`. `key` leads to it in the file. */
+export interface MoveEntry {
+  readonly key: string;
+  readonly name: string;
+  readonly settings: MoveSettings;
+}
+
+export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.ZodType<Rate>) {
+  const shape = {
+    from: required(one(clusterName(clusters)), { about: 'The cluster of the source' }),
+    to: required(one(clusterName(clusters)), { about: 'The cluster of the destination. It may be that of the source' }),
+    as: optional(one(topicName(warn)), {
+      about: "The name of the destination. Its `*` gets the text that the pattern's `*` has matched",
+      absent: 'that of the source',
+    }),
+    partitions: optional(one(count(0, MAX_MOVE_SEGMENTS)), {
+      about: 'The destination is a classic topic with this number of partitions. With 0, it is not partitioned',
+      absent: 'as it exists, or like the source',
+    }),
+    segments: optional(one(count(1, MAX_MOVE_SEGMENTS)), {
+      about: 'The destination is a scalable topic, and is created with this number of segments',
+      absent: 'as it exists, or like the source',
+    }),
+    hash: optional(one(choice(...PARTITION_HASHES)), {
+      about:
+        'The hash of the producers that will use a classic destination: `java`, `go` or `murmur3`. Needed unless its partitions divide those of the source',
+    }),
+    accept: optional(several(choice(...SOURCE_FLAWS), { mayBeEmpty: true }), {
+      about: 'Move the source although it is `compacted`, or has `grown`',
+    }),
+    rate: optional(rate, { about: 'The limit for each moved topic', absent: 'unlimited' }),
+  } satisfies { readonly [Name in keyof MoveSettings]-?: z.ZodType<MoveSettings[Name]> };
+  return table(topicName(warn), group(shape), 0, '').transform((entries) =>
+    Object.entries(entries).map(
+      ([key, settings]): MoveEntry => ({ key, name: withoutScheme(expand(key).text), settings }),
+    ),
+  );
+}

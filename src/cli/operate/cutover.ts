@@ -1,0 +1,100 @@
+/** The command `cutover`: ends a move, or takes that back, and tells the operator what to do with the applications. */
+import { isConfiguredMove, movePorts } from '../../adapters/pulsar/cluster/index.js';
+import { messageOf } from '../../core/errors.js';
+import { defaultCodecs } from '../../platform/index.js';
+import type { CutoverPorts } from '../../ports/index.js';
+import { type CutoverResult, cutOver, undoCutover } from '../../runtime/index.js';
+import { NotApplicable } from '../jobs.js';
+import { plural } from '../status/index.js';
+import type { Direction, Operator } from './operator.js';
+
+type Moved = Direction & { readonly as: string };
+
+export async function cutover(
+  operator: Operator,
+  directions: readonly Direction[],
+  signal: AbortSignal,
+): Promise<'done' | 'unchanged'> {
+  const { config, operation } = operator;
+  const { topic } = operation;
+  const move = directions.find((one): one is Moved => isConfiguredMove(config, { ...one, topic }));
+  if (move === undefined) throw new NotApplicable('the configuration has no move of it that has begun');
+  const ends = { from: operator.cluster(move.from), to: operator.cluster(move.to) };
+  const { cutover: ports } = await movePorts({
+    move: { ...move, topic },
+    ...ends,
+    subscriptionPrefix: config.subscriptionPrefix,
+  });
+  try {
+    return await (operation.undo ? undo(operator, move, ports) : perform(operator, move, ports, signal));
+  } catch (error) {
+    throw new Error(messageOf(error).replace(/force the (cut-over|undo)/, 'add --force'));
+  }
+}
+
+async function undo(operator: Operator, move: Moved, ports: CutoverPorts): Promise<'done' | 'unchanged'> {
+  const { isDryRun, operation } = operator;
+  const before = await undoCutover(ports, { isDryRun, isForced: operation.force });
+  if (before === undefined) {
+    operator.report(move, 'there is no cut-over to undo', { before: null });
+    return 'unchanged';
+  }
+  const again =
+    before === 'done' ? ', and get the messages again that they have acknowledged only on the destination' : '';
+  operator.report(
+    move,
+    `${isDryRun ? 'would lift' : 'lifted'} the fence. Producers and consumers continue on the source${again}`,
+    { before },
+  );
+  operator.announce('cutover --undo', move);
+  return 'done';
+}
+
+async function perform(operator: Operator, move: Moved, ports: CutoverPorts, signal: AbortSignal): Promise<'done'> {
+  const { isDryRun, operation } = operator;
+  const { topic, force, terminate } = operation;
+  const { state, store } = move;
+  if ((await state.membersOf(store)).length === 0) throw new Error('no process runs the move. Start isthmus run first');
+  if ((await state.paused(store)).size > 0)
+    throw new Error(`the move is paused. To continue: ${operator.suggest(['resume', topic])}`);
+  const result = await cutOver(ports, {
+    ...{ codecs: await defaultCodecs(), isDryRun, isForced: force, terminates: terminate, signal },
+    onStep: (text) => operator.progress(`${topic}: ${text}`),
+  });
+  const terminated = terminate && result.before !== 'terminated' ? 1 : 0;
+  operator.output.add({
+    from: move.from,
+    to: move.to,
+    as: move.as,
+    ...result,
+    before: result.before ?? null,
+    terminated,
+  });
+  for (const line of resultLines(result, move, isDryRun)) operator.report(move, line);
+  if (terminate)
+    operator.report(move, `${isDryRun ? 'would terminate' : 'terminated'} the source, which cannot be undone`);
+  operator.announce('cutover', move);
+  return 'done';
+}
+
+function* resultLines(result: CutoverResult, { to, as }: Moved, isDryRun: boolean): Iterable<string> {
+  const { before, compared, overridden, subscriptions, fencedMs = 0 } = result;
+  for (const reason of overridden) yield `forced: ${reason}`;
+  if (before === 'done' || before === 'terminated') {
+    yield 'the cut-over is done already';
+    if (compared > 0)
+      yield `${plural(compared, 'message')} reached the source after it. The copies may be out of order`;
+    return;
+  }
+  yield `${plural(compared, 'message')} compared${overridden.length === 0 ? ', all equal' : ''}`;
+  for (const { name, consumers, backlog, transfer } of subscriptions) {
+    const stop = consumers > 0 ? `, after its ${plural(consumers, 'consumer has', 'consumers have')} stopped` : '';
+    yield transfer === undefined
+      ? `would move the subscription ${name} with ${plural(backlog, 'entry', 'entries')} left${stop}`
+      : `the subscription ${name} continues with ${plural(transfer.remaining, 'message')}, and all later ones`;
+  }
+  if (subscriptions.length === 0) yield 'the source has no subscription to move';
+  yield isDryRun
+    ? 'would stop the producers of the source'
+    : `the producers of the source were stopped ${(fencedMs / 1_000).toFixed(1)} s ago. Start producers and consumers on ${as} on ${to} now`;
+}

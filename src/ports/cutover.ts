@@ -1,0 +1,53 @@
+/** One move, as its cut-over uses it. */
+import type { SegmentPlace } from '../core/comparison/index.js';
+import type { AuditPorts } from './audited-topic.js';
+import type { SubscriptionCluster } from './subscription-cluster.js';
+
+/**
+ * - `fencing`: the producers of the source are stopped, and the last messages are being copied.
+ * - `done`: the applications may use the destination. The producers of the source stay stopped.
+ * - `terminated`: the source accepts no message ever again.
+ */
+export type CutoverStage = 'fencing' | 'done' | 'terminated';
+
+/** Where a later comparison can continue, by segment id. */
+export interface VerifyMarks {
+  /** The source was compared up to these places. */
+  readonly source: ReadonlyMap<number, SegmentPlace>;
+  /** The copies of all later entries are stored after these places. */
+  readonly destination: ReadonlyMap<number, SegmentPlace>;
+}
+
+export interface CutoverRecord {
+  readonly stage: CutoverStage;
+  readonly marks: VerifyMarks;
+}
+
+/** A durable subscription of an application. */
+export interface MovedSubscription {
+  readonly name: string;
+  /** The number of connected consumers. */
+  readonly consumers: number;
+  /** The number of unacknowledged entries. */
+  readonly backlog: number;
+}
+
+/** The ports of a cut-over. The names of the two clusters differ, and that of the source is the one in the copies. */
+export interface CutoverPorts {
+  readonly source: SubscriptionCluster;
+  readonly destination: SubscriptionCluster;
+  readonly compared: Omit<AuditPorts, 'store'>;
+  /** The subscriptions of the source. */
+  subscriptions(): Promise<readonly MovedSubscription[]>;
+  /** Creates a subscription of the source on the destination, at its first message. An existing one keeps its position. */
+  createSubscription(name: string): Promise<void>;
+  /** Returns the stored record; undefined before the cut-over. */
+  load(): Promise<CutoverRecord | undefined>;
+  /**
+   * Stores a record, and does what its stage says; undefined lets the producers of the source continue. The destination keeps all
+   * its messages until the stage is `done`. The call is safe to repeat.
+   */
+  enter(record: CutoverRecord | undefined): Promise<void>;
+  /** Returns why a producer can send to the source now; undefined if the fence holds. */
+  whyUnfenced(): Promise<string | undefined>;
+}

@@ -1,0 +1,118 @@
+/**
+ * The cut-over of a move. Everything that takes long comes before the fence, so that producers stop only for the last messages:
+ * 1. Compare both topics, while the applications run.
+ * 2. Wait until the consumers have stopped, lock them out, and move their subscriptions. Later messages stay unacknowledged.
+ * 3. Compare the messages that have come meanwhile.
+ * 4. Fence the producers, and compare until no new message is found while the fence holds.
+ *
+ * Each step is safe to repeat. If step 4 fails, the fence is lifted, because no application uses the destination yet.
+ */
+import { IsthmusError, messageOf } from '../../core/errors.js';
+import { systemClock, withSignals } from '../../platform/index.js';
+import type { CutoverPorts, CutoverRecord, VerifyMarks } from '../../ports/index.js';
+import { CutoverRun } from './run.js';
+import { withMovedSubscriptions } from './subscriptions.js';
+import type { CutoverOptions, CutoverResult } from './types.js';
+
+const UNLIMITED = Number.POSITIVE_INFINITY;
+/** The fence is set when a comparison has taken less than this, or after `MAX_ROUNDS` of them. */
+const SHORT_ROUND_MS = 3_000;
+const MAX_ROUNDS = 5;
+/** How long producers stay stopped while the fence or the move makes no progress. */
+const FENCED_PATIENCE_MS = 30_000;
+/** A write can be under way when the fence is set, so the second comparison may find messages too. */
+const FENCED_ROUNDS = 3;
+const POLL_MS = 100;
+
+/**
+ * Makes the destination of a move ready for the producers and consumers of its source. The move has to run meanwhile. If the call
+ * rejects or is interrupted, another call completes the cut-over.
+ */
+export function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<CutoverResult> {
+  const { clock = systemClock, signal: given } = options;
+  return withSignals(given === undefined ? [] : [given], async (signal) => {
+    const run = new CutoverRun(ports, { ...options, clock, signal });
+    const record = await ports.load();
+    const isDone = record !== undefined && record.stage !== 'fencing';
+    const { marks, ...result } = await (isDone ? confirm(run, record) : perform(run, record));
+    if (options.terminates === true && options.isDryRun !== true) await ports.enter({ stage: 'terminated', marks });
+    return { before: record?.stage, compared: run.compared, overridden: run.overridden, ...result };
+  });
+}
+
+type Outcome = Pick<CutoverResult, 'subscriptions' | 'fencedMs'> & { readonly marks: VerifyMarks };
+
+async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined): Promise<Outcome> {
+  const { ports, options } = run;
+  const { clock, isDryRun } = options;
+  try {
+    run.report('comparing the source with the destination');
+    const first = await run.verify(interrupted?.marks, isDryRun ? 0 : UNLIMITED);
+    if (isDryRun) return { marks: first.marks, subscriptions: await ports.subscriptions() };
+    return await withMovedSubscriptions(run, async (subscriptions) => {
+      let { marks } = first;
+      run.report('comparing the latest messages');
+      for (let round = 0, tookMs = UNLIMITED; round < MAX_ROUNDS && tookMs > SHORT_ROUND_MS; round++) {
+        const begunAtMs = clock.now();
+        ({ marks } = await run.verify(marks, UNLIMITED));
+        tookMs = clock.now() - begunAtMs;
+      }
+      const fencedAtMs = clock.now();
+      run.report('stopping the producers');
+      await ports.enter({ stage: 'fencing', marks });
+      marks = await drain(run, marks);
+      const late = (await ports.subscriptions()).find(({ name }) => subscriptions.every((one) => one.name !== name));
+      if (late !== undefined) throw new Error(`the subscription ${late.name} was created during the cut-over`);
+      await ports.enter({ stage: 'done', marks });
+      return { marks, subscriptions, fencedMs: clock.now() - fencedAtMs };
+    });
+  } catch (error) {
+    if (isDryRun || !(await liftFence(ports, error))) throw error;
+    throw new IsthmusError('invalidOperation', `${messageOf(error)}. The producers can continue on the source`);
+  }
+}
+
+/** Returns false if there was no fence, or if the cut-over is done in spite of the failure. */
+async function liftFence(ports: CutoverPorts, cause: unknown): Promise<boolean> {
+  try {
+    if ((await ports.load())?.stage !== 'fencing') return false;
+    await ports.enter(undefined);
+    return true;
+  } catch (error) {
+    throw new Error(
+      `${messageOf(cause)}. The producers may be stopped, so repeat or undo the cut-over: ${messageOf(error)}`,
+    );
+  }
+}
+
+/** Repeats a cut-over that is done. The subscriptions stay as they are, because consumers use them on the destination. */
+async function confirm(run: CutoverRun, record: CutoverRecord): Promise<Outcome> {
+  const { stage } = record;
+  if (run.options.isDryRun) return { marks: (await run.verify(record.marks, 0)).marks, subscriptions: [] };
+  await run.ports.enter(record);
+  // A terminated source needs no fence.
+  const marks =
+    stage === 'done' ? await drain(run, record.marks) : (await run.verify(record.marks, FENCED_PATIENCE_MS)).marks;
+  await run.ports.enter({ stage, marks });
+  return { marks, subscriptions: [] };
+}
+
+/** Resolves when the fence holds, and all messages of the source have been compared with their copies. */
+async function drain(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks> {
+  const { ports, options } = run;
+  const { clock, signal } = options;
+  const limitMs = clock.now() + FENCED_PATIENCE_MS;
+  for (let reason = await ports.whyUnfenced(); reason !== undefined; reason = await ports.whyUnfenced()) {
+    if (clock.now() > limitMs) throw new Error(`the producers cannot be stopped: ${reason}`);
+    await clock.sleep(POLL_MS, signal);
+  }
+  run.report('comparing the last messages');
+  for (let round = 0, known = after; round < FENCED_ROUNDS; round++) {
+    const { marks, compared } = await run.verify(known, FENCED_PATIENCE_MS);
+    const reason = await ports.whyUnfenced();
+    if (reason !== undefined) throw new Error(`the fence has given way: ${reason}`);
+    if (compared === 0 && round > 0) return marks;
+    known = marks;
+  }
+  throw new Error('the source gets new messages in spite of the fence');
+}

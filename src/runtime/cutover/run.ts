@@ -1,0 +1,56 @@
+/** What the steps of one cut-over share. */
+import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
+import { IsthmusError } from '../../core/errors.js';
+import type { Clock, CutoverPorts, VerifyMarks } from '../../ports/index.js';
+import { verifyAfter } from '../audit/index.js';
+import type { CutoverOptions } from './types.js';
+
+export class CutoverRun {
+  /** The number of messages that were compared so far. */
+  compared = 0;
+  readonly overridden: string[] = [];
+  private step = '';
+
+  constructor(
+    readonly ports: CutoverPorts,
+    readonly options: CutoverOptions & { readonly clock: Clock; readonly signal: AbortSignal },
+  ) {}
+
+  readonly report = (step: string): void => {
+    if (step !== this.step) this.options.onStep?.(step);
+    this.step = step;
+  };
+
+  /** Throws, unless the cut-over is forced. */
+  object(reason: string): void {
+    if (this.options.isForced !== true)
+      throw new IsthmusError('invalidOperation', `${reason}. To go on anyway, force the cut-over`);
+    this.overridden.push(reason);
+  }
+
+  /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for the move to copy them. */
+  async verify(after: VerifyMarks | undefined, patienceMs: number): Promise<{ marks: VerifyMarks; compared: number }> {
+    const { clock, signal, codecs, isDryRun } = this.options;
+    const { result, marks } = await verifyAfter(
+      this.ports.compared,
+      { clock, signal, codecs, patienceMs, ttlMs: 0, senders: [], onEvent: () => undefined },
+      after,
+    );
+    const { compared, doubt, notCompared } = result;
+    const pending = notCompared.find(({ reason }) => reason === 'pending');
+    if (pending !== undefined && isDryRun !== true) {
+      throw new IsthmusError('invalidOperation', `the move has not copied ${pending.messages} messages in time`);
+    }
+    const objections = [
+      ...describeDifferences(result),
+      ...notCompared
+        .filter((one) => one !== pending && isInDoubt(one, []))
+        .map(({ messages, reason }) => `${messages} messages not compared (${reason})`),
+      ...(doubt === undefined ? [] : [doubt]),
+    ];
+    if (objections.length > 0)
+      this.object(`the destination is not known to equal the source: ${objections.join(', ')}`);
+    this.compared += compared;
+    return { marks, compared };
+  }
+}

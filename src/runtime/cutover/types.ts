@@ -1,0 +1,36 @@
+import type { Codecs } from '../../core/entry/index.js';
+import type { Clock, CutoverStage, MovedSubscription } from '../../ports/index.js';
+import type { PlannedTransfer } from '../subscriptions/index.js';
+
+export interface UndoOptions {
+  /** If true, nothing is changed. */
+  readonly isDryRun?: boolean;
+  /** If true, the call goes on although consumers will or may miss messages. */
+  readonly isForced?: boolean;
+  readonly clock?: Clock;
+  /** Ends the call. */
+  readonly signal?: AbortSignal;
+}
+
+export interface CutoverOptions extends UndoOptions {
+  readonly codecs: Codecs;
+  /** If true, the source is terminated at the end. That cannot be undone. */
+  readonly terminates?: boolean;
+  /** How long to wait until the consumers of the source have stopped, in milliseconds; default 10 minutes. */
+  readonly consumerWaitMs?: number;
+  /** Called with a sentence for operators when a step begins, or waits for something else than before. */
+  readonly onStep?: (text: string) => void;
+}
+
+export interface CutoverResult {
+  /** The stage before the call. */
+  readonly before: CutoverStage | undefined;
+  /** The number of messages that were compared. If the cut-over was done before, they have reached the source after it. */
+  readonly compared: number;
+  /** The subscriptions that were moved, or would be in a dry run. */
+  readonly subscriptions: readonly (MovedSubscription & { readonly transfer?: Omit<PlannedTransfer, 'apply'> })[];
+  /** How long the producers were stopped until the destination could be used, in milliseconds. Absent if this call has not stopped them. */
+  readonly fencedMs?: number;
+  /** The reasons to stop that `isForced` has overridden. */
+  readonly overridden: readonly string[];
+}

@@ -1,0 +1,163 @@
+/** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
+import type { Condition } from '../../core/health/index.js';
+import { detourOf } from '../../core/routing/index.js';
+import type { Move } from '../../core/selection/index.js';
+import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
+import type { Context } from './context.js';
+import { Direction } from './direction.js';
+import type { Leadership } from './leadership.js';
+import { Refused } from './obstacles.js';
+import { type Instance, Restarter } from './restarter.js';
+import type { RunningTopic } from './topic.js';
+import type { DirectionPlace, Obstacle, SupervisedTopicStatus } from './types.js';
+
+export interface MoveOwner {
+  readonly ready: ReadonlyMap<string, SupervisedCluster>;
+  leadership(cluster: string): Leadership | undefined;
+  /** The faults that the settings have for this move. */
+  conflicts(): readonly Finding[];
+  /** The move was stopped, and nothing of it runs any more. */
+  onIdle(): void;
+}
+
+export class MovedTopic implements RunningTopic {
+  private readonly place: DirectionPlace;
+  private readonly only: Direction;
+  private readonly opener: Restarter<Instance>;
+  private opened: OpenedMove | undefined;
+
+  constructor(
+    private readonly context: Context,
+    private current: Move,
+    private readonly owner: MoveOwner,
+  ) {
+    const { topic, from, to } = current;
+    this.place = { topic, from, to };
+    this.only = new Direction(context, this.place, {
+      directions: () => [[from, to]],
+      repaired: async () => undefined,
+      onRecreated: () => this.restart(),
+      onIdle: () => undefined,
+    });
+    this.opener = new Restarter(context, {
+      step: 'openMove',
+      place: this.place,
+      start: (signal) => this.open(signal),
+      onIdle: owner.onIdle,
+    });
+  }
+
+  get move(): Move {
+    return this.current;
+  }
+
+  get directions(): readonly Direction[] {
+    return [this.only];
+  }
+
+  get cutover(): CutoverPorts | undefined {
+    return this.opened?.cutover;
+  }
+
+  restart(): void {
+    if (!this.context.stopping.aborted) this.opener.restart();
+  }
+
+  /** `from` and `to` must stay the same. A change of `rate` does not interrupt the move. */
+  change(move: Move): void {
+    const textOf = (one: Move) => JSON.stringify({ ...one, rate: undefined });
+    const isSame = textOf(move) === textOf(this.current);
+    this.current = move;
+    if (isSame) this.reconcile();
+    else this.restart();
+  }
+
+  stop(): Promise<void> {
+    this.opener.stop();
+    return this.opener.stopped;
+  }
+
+  leadershipChanged({ sharesSegments }: SupervisedCluster): Promise<unknown> {
+    this.reconcile();
+    return sharesSegments ? Promise.resolve() : this.only.stopped;
+  }
+
+  private async open(signal: AbortSignal): Promise<Instance | undefined> {
+    const { context, owner, place, current } = this;
+    const [source, destination] = [owner.ready.get(place.from), owner.ready.get(place.to)];
+    // A cluster that is not ready has a problem of its own, and the move is restarted when that ends.
+    if (source?.openMove === undefined || destination === undefined) return undefined;
+    const conflicts = owner.conflicts();
+    if (conflicts.length > 0) throw new Refused(conflicts);
+    const opened = await source.openMove(current, destination, {
+      signal,
+      notify: (message) => context.emit({ type: 'notice', place, message }),
+      isLeader: () => owner.leadership(place.from)?.holds() === true,
+      onChanged: () => {
+        if (!signal.aborted) this.restart();
+      },
+    });
+    if (!('close' in opened)) throw new Refused(opened);
+    this.opened = opened;
+    this.reconcile();
+    return {
+      stop: async () => {
+        this.opened = undefined;
+        this.reconcile();
+        await this.only.stopped;
+        await opened.close();
+      },
+    };
+  }
+
+  private get runsHere(): boolean {
+    const { from } = this.place;
+    return this.owner.ready.get(from)?.sharesSegments === true || this.owner.leadership(from) !== undefined;
+  }
+
+  private reconcile(): void {
+    const { opened, runsHere } = this;
+    const { hash, rate = {} } = this.current;
+    const rest = { runsHere, rate, subscriptions: [], audit: undefined, options: { move: { hash } } };
+    this.only.change(opened && { source: opened.source, destination: opened.destination, ...rest });
+  }
+
+  wantedDirections(): ReturnType<RunningTopic['wantedDirections']> {
+    const { opened, place } = this;
+    return opened === undefined ? [place] : this.runsHere ? [{ ...place, source: opened.source }] : [];
+  }
+
+  detour(from: string, to: string): string | undefined {
+    const { nearCluster } = this.context.options;
+    return nearCluster === undefined ? undefined : detourOf(nearCluster, { from, to }, [[from, to]]);
+  }
+
+  direction(from: string, to: string): Direction | undefined {
+    return from === this.place.from && to === this.place.to ? this.only : undefined;
+  }
+
+  controller(): undefined {
+    return undefined;
+  }
+
+  conditions(): Iterable<Condition> {
+    return this.opened?.conditions?.() ?? [];
+  }
+
+  obstacles(): readonly Obstacle[] {
+    return [...this.opener.obstacles, ...this.only.obstacles];
+  }
+
+  status(): SupervisedTopicStatus {
+    const { topic, from, to, as } = this.current;
+    const { source, destination, stage } = this.opened ?? {};
+    const status = this.only.replicator?.status();
+    return {
+      topic,
+      move: { from, to, as, stage, source: source?.layout, destination: destination?.layout },
+      clusters: [],
+      directions: status === undefined ? [] : [{ from, status }],
+      subscriptions: [],
+    };
+  }
+}

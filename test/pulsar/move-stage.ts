@@ -1,0 +1,83 @@
+/** A cluster of Pulsar 4.0 beside the shared ones, with the Java clients of both versions. */
+import { classicApplications, scalableApplications } from '../../scripts/pulsar/applications.js';
+import { type Cluster, type Clusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
+import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
+import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { rest } from '../../scripts/pulsar/rest.js';
+import { Stage } from './stage.js';
+
+export class MoveStage {
+  private readonly processes: ReplicatorProcess[] = [];
+  private names = 0;
+
+  private constructor(
+    private readonly stage: Stage,
+    private readonly olds: Clusters,
+    readonly clients: ClassicClients,
+  ) {}
+
+  static async open(): Promise<MoveStage> {
+    return new MoveStage(...(await Promise.all([Stage.open(), openOldCluster(), ClassicClients.start()])));
+  }
+
+  /** Pulsar 4.0. */
+  get old(): Cluster {
+    return this.olds.all[0] as Cluster;
+  }
+
+  /** Pulsar 5.0. */
+  get new(): Cluster {
+    return this.stage.a.broker;
+  }
+
+  name(start: string): string {
+    return `${start}-${Date.now().toString(36)}${this.names++}`;
+  }
+
+  /** Creates a classic topic, and returns `tenant/namespace/name`. */
+  async classic(
+    cluster: Cluster,
+    partitions: number,
+    topic = `public/default/${this.name('source')}`,
+  ): Promise<string> {
+    await rest(cluster, 'PUT', `persistent/${topic}${partitions > 0 ? '/partitions' : ''}`, partitions || undefined);
+    return topic;
+  }
+
+  async scalable(segments: number): Promise<string> {
+    const topic = `public/default/${this.name('source')}`;
+    await rest(this.new, 'PUT', `scalable/${topic}?numInitialSegments=${segments}`, {});
+    return topic;
+  }
+
+  onClassic(cluster: Cluster, topic: string) {
+    return classicApplications(this.clients, cluster, topic);
+  }
+
+  onScalable(topic: string) {
+    return scalableApplications(this.stage.a.java, this.new, topic);
+  }
+
+  /** The configuration has only the clusters that the moves name. */
+  settings(moves: Record<string, { from: string; to: string; [setting: string]: unknown }>) {
+    const used = Object.values(moves).flatMap(({ from, to }) => [from, to]);
+    const clusters = [this.old, this.new].filter(({ name }) => used.includes(name));
+    return { clusters, more: { moves, stateNamespace: `public/${this.name('state')}` } };
+  }
+
+  async start(moves: Parameters<MoveStage['settings']>[0]): Promise<ReplicatorProcess> {
+    const process = await ReplicatorProcess.start(this.settings(moves));
+    this.processes.push(process);
+    return process;
+  }
+
+  async clear(): Promise<void> {
+    await Promise.all(this.processes.splice(0).map((process) => process.stop()));
+  }
+
+  async close(): Promise<void> {
+    await this.clear();
+    await Promise.all([this.clients.stop(), this.stage.close()]);
+    await this.olds.stop();
+  }
+}
