@@ -15,7 +15,7 @@ describe('a move under load, with two kills and a cut-over', () => {
     let isthmus: Awaited<ReturnType<MoveStage['start']>> | undefined;
     const start = async () => (isthmus = await stage.start({ [story.topic]: move }));
     const { subscriptions, sent, producersStoppedMs, output } = await runMoveStory({ ...story, start });
-    console.log(producersStoppedMs, sent, output, subscriptions, isthmus?.log);
+    console.log(producersStoppedMs, sent, output.split('\n').slice(0, 5).join('\n'), JSON.stringify(subscriptions));
     const exact = { lost: 0, doubled: 0, outOfOrder: 0, misplacedKeys: 0, splitKeys: 0 };
     expect(subscriptions).toMatchObject({ Key_Shared: exact, Shared: exact, Failover: exact });
     for (const { onSource, onDestination } of Object.values(subscriptions)) {
@@ -44,12 +44,12 @@ describe('a move under load, with two kills and a cut-over', () => {
     expect(counters?.rebatchedEntries).toBe(0);
   });
 
-  it('takes 3 partitions on Pulsar 5.0 into 5 on 4.0 under the same name', async () => {
-    const topic = await stage.classic(stage.new, 3);
-    const story = { topic, source: stage.onClassic(stage.new, topic), destination: stage.onClassic(stage.old, topic) };
+  it('takes 3 partitions on Pulsar 4.0 into 5 on 5.0 under the same name', async () => {
+    const topic = await stage.classic(stage.old, 3);
+    const story = { topic, source: stage.onClassic(stage.old, topic), destination: stage.onClassic(stage.new, topic) };
     await expectExact(
       { ...story, producer: { batching: 'byKey', batchDelayMs: 400 } },
-      { from: 'a', to: 'old', partitions: 5, hash: 'java' },
+      { from: 'old', to: 'a', partitions: 5, hash: 'java' },
     );
   });
 

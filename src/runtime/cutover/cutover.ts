@@ -20,8 +20,6 @@ const SHORT_ROUND_MS = 3_000;
 const MAX_ROUNDS = 5;
 /** How long producers stay stopped while the fence or the move makes no progress. */
 const FENCED_PATIENCE_MS = 30_000;
-/** A write can be under way when the fence is set, so the second comparison may find messages too. */
-const FENCED_ROUNDS = 3;
 const POLL_MS = 100;
 
 /**
@@ -102,17 +100,18 @@ async function drain(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks> 
   const { ports, options } = run;
   const { clock, signal } = options;
   const limitMs = clock.now() + FENCED_PATIENCE_MS;
-  for (let reason = await ports.whyUnfenced(); reason !== undefined; reason = await ports.whyUnfenced()) {
-    if (clock.now() > limitMs) throw new Error(`the producers cannot be stopped: ${reason}`);
-    await clock.sleep(POLL_MS, signal);
+  // A write can be under way when the fence is set, so the first comparison under a fence is never the last one.
+  for (let marks = after, wasFenced = false; ; ) {
+    let reason = await ports.whyUnfenced();
+    if (reason === undefined) {
+      run.report('comparing the last messages');
+      const round = await run.verify(marks, FENCED_PATIENCE_MS);
+      marks = round.marks;
+      reason = await ports.whyUnfenced();
+      if (reason === undefined && wasFenced && round.compared === 0) return marks;
+    }
+    wasFenced = reason === undefined;
+    if (clock.now() > limitMs) throw new Error(`the fence does not hold: ${reason ?? 'the source gets new messages'}`);
+    if (!wasFenced) await clock.sleep(POLL_MS, signal);
   }
-  run.report('comparing the last messages');
-  for (let round = 0, known = after; round < FENCED_ROUNDS; round++) {
-    const { marks, compared } = await run.verify(known, FENCED_PATIENCE_MS);
-    const reason = await ports.whyUnfenced();
-    if (reason !== undefined) throw new Error(`the fence has given way: ${reason}`);
-    if (compared === 0 && round > 0) return marks;
-    known = marks;
-  }
-  throw new Error('the source gets new messages in spite of the fence');
 }

@@ -2,7 +2,6 @@
  * Keeps the producers of a source stopped from its cut-over on. The fence is an exclusive producer on each partition or segment,
  * which ends with its connection. So a running process holds it, and not the command of the cut-over, and opens it again at once.
  */
-import { randomUUID } from 'node:crypto';
 import { messageOf } from '../../../core/errors.js';
 import type { Condition } from '../../../core/health/index.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
@@ -11,20 +10,15 @@ import { isClassic, objectOf } from '../admin/index.js';
 import type { AuditedCluster } from '../cluster/audited.js';
 import type { OpenTopic } from '../cluster/connect.js';
 import type { NamedDirection } from '../direction-names.js';
-import { type Producer, reasonOf } from '../protocol/index.js';
-import { openLink } from '../remote/producer.js';
 import { SegmentTopics } from '../remote/segment-topics.js';
 import { required } from '../requests.js';
+import { fenceNamePrefix, holdFence } from './fence-producer.js';
 import type { MoveRecords, StoredCutover } from './record.js';
 import { firstPages } from './topics.js';
 
 const RETRY_MS = 500;
 /** The interval between two searches for messages that have passed the fence. */
 const WATCH_MS = 10_000;
-
-function namePrefix(subscriptionPrefix: string): string {
-  return `${subscriptionPrefix}.fence.`;
-}
 
 /** Returns why a producer can send to a topic now, according to the statistics of the brokers. */
 export async function whyUnfenced(
@@ -39,7 +33,7 @@ export async function whyUnfenced(
       ? classic.partitions.get(segmentId)?.publishers
       : required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic).producers;
     const names = (Array.isArray(listed) ? listed : []).map((one) => String(objectOf(one).producerName));
-    const other = names.find((name) => !name.startsWith(namePrefix(subscriptionPrefix)));
+    const other = names.find((name) => !name.startsWith(fenceNamePrefix(subscriptionPrefix)));
     const place = `${classic ? 'partition' : 'segment'} ${segmentId}`;
     if (other !== undefined) return `the producer ${other} is connected to ${place}`;
     return names.length === 0 ? `no process of isthmus holds the fence of ${place}` : undefined;
@@ -50,7 +44,11 @@ export async function whyUnfenced(
 export class Fence {
   private record: StoredCutover | undefined;
   private isOutdated = true;
-  private readonly producers = new Map<string, Producer>();
+  /** The fences that are open or opening, by the Pulsar topic of their segment. They never reject. */
+  private readonly held = new Map<string, Promise<void>>();
+  private lifting = sharedAbortController();
+  /** Why the fence of a Pulsar topic could not be opened the last time. */
+  private readonly refusals = new Map<string, string>();
   private readonly changes = new Notifier();
   private readonly closing = sharedAbortController();
   private readonly topics: SegmentTopics;
@@ -117,8 +115,9 @@ export class Fence {
     await reading?.catch(() => undefined);
     const { record } = this;
     if (record === undefined) await this.lift();
-    else if (record.stage !== 'terminated' && this.isLeader()) await this.hold();
-    if (record?.stage === 'done' && this.isLeader()) await this.watch(record);
+    else if (record.stage !== 'terminated' && this.isLeader()) {
+      await this.hold().finally(() => (record.stage === 'done' ? this.watch(record) : undefined));
+    }
     await reading;
   }
 
@@ -139,34 +138,28 @@ export class Fence {
     const wanted = await Promise.all(
       (await this.topics.load()).active.map(({ segmentId }) => this.topics.of(segmentId)),
     );
-    const lacking = wanted.flatMap((topic) => (topic === undefined || this.producers.has(topic) ? [] : topic));
-    if (lacking.length === 0) return;
-    await this.topics.reload();
-    const openings = lacking.map(async (topic) => {
-      let isClosed = false;
-      const onClosed = () => {
-        isClosed = true;
-        this.producers.delete(topic);
-        this.changes.wake();
+    const lacking = wanted.flatMap((topic) => (topic === undefined || this.held.has(topic) ? [] : topic));
+    for (const topic of this.refusals.keys()) if (!wanted.includes(topic)) this.refusals.delete(topic);
+    const [refusal] = this.refusals.values();
+    if (lacking.length > 0) await this.topics.reload();
+    const { client, subscriptionPrefix } = cluster;
+    for (const topic of lacking) {
+      this.refusals.delete(topic);
+      const onEnd = (refused?: unknown) => {
+        this.held.delete(topic);
+        if (refused === undefined) this.changes.wake();
+        else this.refusals.set(topic, messageOf(refused));
       };
-      const name = `${namePrefix(cluster.subscriptionPrefix)}${randomUUID()}`;
-      const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed };
-      const opened = await openLink(
-        cluster.client,
-        { topic, name, access: 'exclusiveWithFencing', connection: 'control' },
-        events,
-      );
-      if (opened.type !== 'opened') throw new Error(`${topic}: ${reasonOf(opened)}`);
-      if (!isClosed) this.producers.set(topic, opened.producer);
-    });
-    await Promise.allSettled(openings);
-    await Promise.all(openings);
+      this.held.set(topic, holdFence({ client, topic, subscriptionPrefix }, this.lifting.signal).then(onEnd, onEnd));
+    }
+    if (refusal !== undefined) throw new Error(refusal);
   }
 
   private async lift(): Promise<void> {
-    const open = [...this.producers.values()];
-    this.producers.clear();
-    await Promise.all(open.map((producer) => producer.close()));
+    this.lifting.abort();
+    this.lifting = sharedAbortController();
+    await Promise.all(this.held.values());
+    this.refusals.clear();
   }
 
   private async watch({ marks }: StoredCutover): Promise<void> {

@@ -1,0 +1,63 @@
+/**
+ * Locks all other producers out of one partition or segment. A broker removes the producers that it has fenced a moment later, and
+ * then forgets that the new one is exclusive (seen on 4.0.8). So the fence is tried with an ordinary producer for some seconds,
+ * and is opened again if that one gets in.
+ */
+import { randomUUID } from 'node:crypto';
+import { deferred, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
+import { type Producer, type ProducerOptions, type PulsarClient, reasonOf } from '../protocol/index.js';
+import { openLink } from '../remote/producer.js';
+
+/** The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored. */
+const TRIALS_MS = [10, 40, 100, 250, 600, 1_500, 3_000];
+
+export function fenceNamePrefix(subscriptionPrefix: string): string {
+  return `${subscriptionPrefix}.fence.`;
+}
+
+export interface FencePlace {
+  readonly client: PulsarClient;
+  readonly topic: string;
+  readonly subscriptionPrefix: string;
+}
+
+/** Holds a fence until it has given way or the signal aborts, and then closes it. Rejects if it cannot be opened. */
+export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> {
+  const closed = new AbortController();
+  return withSignals([given, closed.signal], async (signal) => {
+    const fence = await open(place, 'exclusiveWithFencing', () => closed.abort());
+    if (typeof fence === 'string') throw new Error(`${place.topic}: ${fence}`);
+    if (await passesTrials(place, signal)) await aborted(signal);
+    if (!closed.signal.aborted) await fence.close();
+  });
+}
+
+async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boolean> {
+  for (const pauseMs of TRIALS_MS) {
+    await sleepOrAbort(systemClock, pauseMs, signal);
+    const intruder = signal.aborted ? '' : await open(place, 'shared', () => undefined);
+    if (typeof intruder === 'string') continue;
+    await intruder.close();
+    return false;
+  }
+  return true;
+}
+
+/** Returns the reason if the broker refuses. */
+async function open(
+  { client, topic, subscriptionPrefix }: FencePlace,
+  access: NonNullable<ProducerOptions['access']>,
+  onClosed: () => void,
+): Promise<Producer | string> {
+  const name = `${access === 'shared' ? `${subscriptionPrefix}.trial.` : fenceNamePrefix(subscriptionPrefix)}${randomUUID()}`;
+  const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed };
+  const opened = await openLink(client, { topic, name, access, connection: 'control' }, events);
+  return opened.type === 'opened' ? opened.producer : reasonOf(opened);
+}
+
+function aborted(signal: AbortSignal): Promise<unknown> {
+  const { promise, resolve } = deferred<unknown>();
+  if (signal.aborted) resolve(undefined);
+  else signal.addEventListener('abort', resolve, { once: true });
+  return promise;
+}
