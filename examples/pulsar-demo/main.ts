@@ -1,16 +1,18 @@
 /**
  * Replicates between two Pulsar 5.0.1 clusters while their layouts change and the program is killed twice. Pulsar's own
- * consumers must get every message once and in order. The program is installed from its package, as users get it. `PULSAR_A`
- * and `PULSAR_B` (`pulsar://host:port,http://host:port`) can name running clusters.
+ * consumers must get every message once and in order. Then it moves a classic topic from Pulsar 4.0 into a scalable one. The program
+ * is installed from its package, as users get it. `PULSAR_A`, `PULSAR_B` and `PULSAR_OLD` (`pulsar://host:port,http://host:port`)
+ * can name running clusters.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PulsarAdmin } from 'isthmus/adapters/pulsar';
-import { type Cluster, openClusters } from '../../scripts/pulsar/brokers.js';
+import { type Cluster, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
 import { javaTools } from '../../scripts/pulsar/java.js';
 import { JavaClients } from '../../scripts/pulsar/java-client.js';
 import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { CHECK, expectOk, subscribeCheck } from '../../scripts/pulsar/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
+import { showMove } from './move.js';
 
 const TOPIC = `public/default/demo-${Date.now().toString(36)}`;
 const MESSAGES = 5_000;
@@ -31,7 +33,17 @@ async function demo(): Promise<number> {
     const clusters = await step('starting two Pulsar 5.0.1 clusters', () => openClusters(2));
     try {
       const java = await step("starting Pulsar's own client", () => JavaClients.start());
-      return await onClusters(clusters.all, java).finally(() => java.stop());
+      try {
+        const replicated = await onClusters(clusters.all, java);
+        const old = await step(
+          'starting a Pulsar 4.0 cluster; the first time, Maven downloads its jars',
+          openOldCluster,
+        );
+        const moved = await showMove([...old.all, ...clusters.all], java, say).finally(() => old.stop());
+        return Math.max(replicated, moved);
+      } finally {
+        await java.stop();
+      }
     } finally {
       await clusters.stop();
     }

@@ -1,7 +1,7 @@
 /** The three clusters of a fault run, and its calls to their admin REST API. It uses no code of isthmus. */
 import { cpSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Broker, type Cluster, startNamed } from '../pulsar/brokers.js';
+import { type Broker, type Brokers, type Cluster, startNamed } from '../pulsar/brokers.js';
 import { startDeployments } from '../pulsar/deployments.js';
 import { CLUSTERS } from './schedule.js';
 
@@ -37,10 +37,20 @@ export interface Segment {
 /** With `twoBrokers`, the first cluster has two brokers behind a load balancer, ZooKeeper and a bookie. The others are standalone. */
 export async function startClusters(twoBrokers: boolean): Promise<RunClusters> {
   const options = { settings: SETTINGS };
-  const [deployments, standalones] = await Promise.all([
+  const starts = [
     startDeployments(twoBrokers ? 1 : 0, options),
     startNamed(CLUSTERS.slice(twoBrokers ? 1 : 0), () => options),
-  ]);
+  ] as const;
+  return runClusters(...(await Promise.all(starts)));
+}
+
+/** Starts `a` with Pulsar 4.0 and `b` with 5.0. Both create topics automatically, as brokers do by default. */
+export async function startMoveClusters(): Promise<RunClusters> {
+  const standalones = await startNamed(['a', 'b'], (index) => (index === 0 ? { version: 4 } : {}));
+  return runClusters({ all: [], stop: async () => undefined }, standalones);
+}
+
+function runClusters(deployments: Awaited<ReturnType<typeof startDeployments>>, standalones: Brokers): RunClusters {
   const servers = [
     ...deployments.all.flatMap((one) => [...one.brokers, one.bookie, one.zooKeeper]),
     ...standalones.all,

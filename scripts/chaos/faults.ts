@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { admin, NAMESPACE, type Segment, segmentsOf, TOPIC } from './clusters.js';
+import type { Fleet } from './fleet.js';
 import type { LinkFault, Way } from './link.js';
 import { POLICIES } from './policies.js';
 import { type Fault, KINDS, type Kind, otherClusters, pick, targetOf } from './schedule.js';
@@ -22,9 +23,10 @@ export interface Outcome {
 }
 
 /** Causes a fault, waits for `lasting`, and removes the fault. Returns a description, or rejects if it was refused. */
-type Action = (world: World, fault: Fault, lasting: () => Promise<void>) => Promise<string>;
+export type Action<Place = World> = (world: Place, fault: Fault, lasting: () => Promise<void>) => Promise<string>;
 
-const ACTIONS: Record<Kind, Action> = {
+/** The faults that do not depend on the topic. */
+export const FLEET_ACTIONS = {
   async killProcess(world, { cluster }, lasting) {
     await world.process(cluster).end('SIGKILL');
     await lasting();
@@ -35,17 +37,6 @@ const ACTIONS: Record<Kind, Action> = {
     world.process(cluster).signal('SIGSTOP');
     await lasting();
     world.process(cluster).signal('SIGCONT');
-    return `beside ${cluster}`;
-  },
-  async previousRelease(world, { cluster }, lasting) {
-    const { previous, current } = world.programs;
-    if (previous === undefined) throw new Error('the previous release is not installed');
-    const process = world.process(cluster);
-    await process.end('SIGTERM');
-    process.start(previous, true);
-    await lasting();
-    await process.end('SIGTERM');
-    process.start(current);
     return `beside ${cluster}`;
   },
   async killBroker(world, { cluster, choice }, lasting) {
@@ -69,6 +60,21 @@ const ACTIONS: Record<Kind, Action> = {
     const namespace = pick([NAMESPACE, NAMESPACE, 'public/isthmus'], choice);
     await admin(world.cluster(cluster), 'PUT', `namespaces/${namespace}/unload`);
     return `${namespace} on ${cluster}`;
+  },
+} satisfies Partial<Record<Kind, Action<Fleet>>>;
+
+export const ACTIONS: Record<Kind, Action> = {
+  ...FLEET_ACTIONS,
+  async previousRelease(world, { cluster }, lasting) {
+    const { previous, current } = world.programs;
+    if (previous === undefined) throw new Error('the previous release is not installed');
+    const process = world.process(cluster);
+    await process.end('SIGTERM');
+    process.start(previous, true);
+    await lasting();
+    await process.end('SIGTERM');
+    process.start(current);
+    return `beside ${cluster}`;
   },
   async split(world, { cluster, choice }) {
     const active = await activeSegments(world, cluster);
@@ -143,8 +149,9 @@ const ACTIONS: Record<Kind, Action> = {
  * Resolves when all faults have ended. A switch of the consumer may still run then, because it waits for the recovery. A fault
  * waits for the one before it on the same target, and is left out if the time for faults has passed by then.
  */
-export async function carryOut(
-  world: World,
+export async function carryOut<Place>(
+  world: Place,
+  actions: Partial<Record<Kind, Action<Place>>>,
   schedule: readonly Fault[],
   durationMs: number,
   onOutcome: (outcome: Outcome) => void,
@@ -156,9 +163,10 @@ export async function carryOut(
     const startMs = Date.now();
     const leftMs = () => beginMs + durationMs - Date.now();
     const lasting = () => sleep(Math.max(0, Math.min(fault.forMs, leftMs())));
-    const result = await (leftMs() < 0
-      ? Promise.reject(new Error('its target was busy until the end'))
-      : ACTIONS[fault.kind](world, fault, lasting)
+    const action = actions[fault.kind];
+    const result = await (leftMs() < 0 || action === undefined
+      ? Promise.reject(new Error(action ? 'its target was busy until the end' : 'this run has no such fault'))
+      : action(world, fault, lasting)
     ).then(
       (text) => ({ isDone: true, text }),
       (error) => ({ isDone: false, text: String(error).replaceAll('\n', ' ') }),
@@ -177,7 +185,7 @@ export async function carryOut(
   return { switched };
 }
 
-function onLink(faultOf: (ways: readonly Way[]) => LinkFault): Action {
+function onLink(faultOf: (ways: readonly Way[]) => LinkFault): Action<Fleet> {
   return async (world, { cluster, other, choice }, lasting) => {
     const link = world.process(cluster).linkTo(other);
     const fault = faultOf(pick(WAYS, choice));

@@ -5,7 +5,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../pulsar/ports.js';
-import { configOf, type RunCluster, TOPIC } from './clusters.js';
+import { NAMESPACE, type RunCluster, TOPIC } from './clusters.js';
 import { Link } from './link.js';
 
 const ROUTES = new URL('routes.mjs', import.meta.url).href;
@@ -32,6 +32,7 @@ export class IsthmusProcess {
   static async prepare(
     name: string,
     clusters: readonly RunCluster[],
+    shared: Readonly<Record<string, unknown>>,
     folder: string,
     near: boolean,
   ): Promise<IsthmusProcess> {
@@ -43,7 +44,7 @@ export class IsthmusProcess {
       for (const port of cluster.ports) routes[port] = await link.relayTo(port);
     }
     const { port } = await freePorts('port');
-    const config = { ...configOf(clusters), name: `beside-${name}`, http: { port } };
+    const config = { ...shared, name: `beside-${name}`, http: { port } };
     const write = (end: string, settings: object) =>
       writeFileSync(join(folder, `process-${name}${end}`), JSON.stringify(settings, undefined, 2));
     write('.json', { ...config, ...(near && { nearCluster: name }) });
@@ -75,7 +76,7 @@ export class IsthmusProcess {
       '--log',
       'json',
       '--trace',
-      TOPIC,
+      isPrevious ? TOPIC : `${NAMESPACE}/*`,
     ];
     const env = { ...process.env, CHAOS_ROUTES: JSON.stringify(this.routes) };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', log, log] });

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { javaTools } from '../pulsar/java.js';
 import { programOf } from '../releases.js';
+import { runMoves } from './move-run.js';
 import { HELP, type Options, parseOptions } from './options.js';
 import { buildProgram } from './program.js';
 import { runFaults } from './run.js';
@@ -27,11 +28,12 @@ async function main(args: readonly string[]): Promise<number> {
   const [tools, current, previous] = await Promise.all([
     javaTools(),
     buildProgram(programFolder, options.defects),
-    options.kinds.includes('previousRelease') ? programOf(PREVIOUS_RELEASE) : undefined,
+    options.kinds.includes('previousRelease') && !options.move ? programOf(PREVIOUS_RELEASE) : undefined,
   ]);
   mkdirSync(options.out, { recursive: true });
   const runs = options.seeds.map((seed) => {
     const folder = mkdtempSync(resolve(options.out, `seed-${seed}-`));
+    if (options.move) return runMoves({ ...options, seed, folder }, { current });
     return runFaults({ ...options, seed, folder }, tools, { current, previous });
   });
   return (await Promise.all(runs)).every((hasPassed) => hasPassed) ? 0 : 1;

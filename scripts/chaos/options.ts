@@ -13,6 +13,7 @@ export const HELP = `usage: npm run chaos -- [OPTIONS]
   --minutes M         how long producers write and faults occur. Default: 3
   --rate N            messages per second on each cluster. Default: 200
   --two-brokers       give cluster a two brokers behind a load balancer, with ZooKeeper and a bookie
+  --move              move three classic topics from Pulsar 4.0 to 5.0, and cut them over. Without --faults, all that apply
   --near              tell each process which cluster is beside it, with the setting nearCluster
   --faults KIND,...   only these kinds, or "none": ${ALL_KINDS.join(', ')}
   --without KIND,...  all kinds except these
@@ -27,6 +28,7 @@ export interface Options extends Omit<RunSettings, 'seed' | 'folder'> {
   readonly seeds: readonly number[];
   readonly defects: readonly Defect[];
   readonly out: string;
+  readonly move: boolean;
 }
 
 /** Throws an error that names the invalid value. */
@@ -44,6 +46,7 @@ export function parseOptions(args: readonly string[]): Options {
       defects: { type: 'string', default: 'none' },
       out: { type: 'string', default: 'chaos-runs' },
       'two-brokers': { type: 'boolean', default: false },
+      move: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
     },
   });
@@ -59,7 +62,10 @@ export function parseOptions(args: readonly string[]): Options {
     twoBrokers: values['two-brokers'],
     near: values.near,
     keep: values.keep,
+    move: values.move,
   };
+  if (options.move && options.twoBrokers)
+    throw new Error('--move has standalone brokers, so it excludes --two-brokers');
   const messages = options.seeds.length * options.minutes * 60 * options.rate * CLUSTERS.length;
   if (messages > MAX_MESSAGES) {
     throw new Error(

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JavaTools } from '../pulsar/java.js';
 import { type RunClusters, startClusters } from './clusters.js';
-import { carryOut, type Outcome } from './faults.js';
+import { ACTIONS, carryOut, type Outcome } from './faults.js';
+import type { Programs } from './fleet.js';
 import { groupBy, originalsOf } from './judge.js';
 import { delaysTo, drawRun } from './picture.js';
 import { CLUSTERS, drawSchedule, type Kind } from './schedule.js';
 import { judgeStatus, type StatusJudgement } from './status-judge.js';
 import { awaitConsumers, awaitGreen, awaitRecovery, type Verdict } from './verdict.js';
-import { type Programs, World } from './world.js';
+import { World } from './world.js';
 
 export interface RunSettings {
   readonly seed: number;
@@ -58,7 +59,7 @@ export async function runFaults(settings: RunSettings, tools: JavaTools, program
     beginMs = Date.now();
     const writing = CLUSTERS.map((cluster) => world.clients.call('write', cluster, rate));
     void sleep(durationMs).then(() => CLUSTERS.map((cluster) => world.clients.call('stopWriting', cluster)));
-    const { switched } = await carryOut(world, schedule, durationMs, (outcome) => {
+    const { switched } = await carryOut(world, ACTIONS, schedule, durationMs, (outcome) => {
       outcomes.push(outcome);
       const { fault, startMs, endMs, isDone, text } = outcome;
       const time = `${secondsOf(startMs - beginMs)} to ${secondsOf(endMs - beginMs)} s`;

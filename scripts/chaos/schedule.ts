@@ -56,7 +56,12 @@ export interface Fault {
  * Returns a fault every 2 to 7 s. They are drawn from a shuffled deck, so that a run of three minutes has all kinds. A card waits
  * while its target is occupied. All faults end within `durationMs`.
  */
-export function drawSchedule(seed: number, durationMs: number, kinds: readonly Kind[]): Fault[] {
+export function drawSchedule(
+  seed: number,
+  durationMs: number,
+  kinds: readonly Kind[],
+  clusters: readonly string[] = CLUSTERS,
+): Fault[] {
   const random = randomOf(seed);
   const between = (low: number, high: number) => Math.round((low + random() * (high - low)) * 1_000);
   const faults: Fault[] = [];
@@ -65,8 +70,8 @@ export function drawSchedule(seed: number, durationMs: number, kinds: readonly K
   for (let atMs = between(2, 7); atMs < durationMs; atMs += between(2, 7)) {
     const leftMs = Math.min(STORM_MS - (atMs % CYCLE_MS), durationMs - atMs);
     if (leftMs <= 0) continue;
-    const cluster = pick(CLUSTERS, random());
-    const other = pick(otherClusters(cluster), random());
+    const cluster = pick(clusters, random());
+    const other = pick(otherClusters(cluster, clusters), random());
     const isFree = (kind: Kind) => (busyUntilMs.get(targetOf({ kind, cluster, other })) ?? 0) <= atMs;
     if (!deck.some(isFree) && deck.length <= kinds.length) deck.push(...shuffledDeck(kinds, random));
     const kind = deck.find(isFree);
@@ -88,8 +93,8 @@ export function targetOf({ kind, cluster, other }: Pick<Fault, 'kind' | 'cluster
   return ['process', 'layout', 'policy'].includes(occupies) ? `${occupies} ${cluster}` : occupies;
 }
 
-export function otherClusters(cluster: string): string[] {
-  return CLUSTERS.filter((other) => other !== cluster);
+export function otherClusters(cluster: string, clusters: readonly string[] = CLUSTERS): string[] {
+  return clusters.filter((other) => other !== cluster);
 }
 
 /** Returns the item that a number in [0, 1) stands for. */

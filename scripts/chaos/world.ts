@@ -1,58 +1,39 @@
 /** Everything that runs during a fault run: clusters, isthmus processes and Pulsar's clients. */
-import { execFile } from 'node:child_process';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JavaTools } from '../pulsar/java.js';
 import { Clients } from './clients.js';
 import { admin, configOf, type RunCluster, type Segment, segmentsOf, segmentTopic, TOPIC } from './clusters.js';
+import { Fleet, type Programs } from './fleet.js';
 import { History } from './history.js';
-import { IsthmusProcess } from './isthmus-process.js';
 import { type Status, unownedSegments } from './owners.js';
 import { Sampler } from './sampler.js';
-
-/** The main files of the program. */
-export interface Programs {
-  readonly current: string;
-  readonly previous?: string | undefined;
-}
 
 const COMPRESSIONS = ['LZ4', 'ZSTD', 'NONE'];
 /** No consumer uses `keep`, so the brokers retain all messages for the judge. */
 const SUBSCRIPTIONS = ['keep', 'staying', 'moving'];
-/** The time limit for a step of the run itself. It is long, because the machine may be overloaded. */
-const STEP_MS = 300_000;
 
-export class World {
+export class World extends Fleet {
   readonly history = new History();
   readonly clients: Clients;
   readonly sampler: Sampler;
   /** The cluster on which the moving consumer is. */
   movingOn = 'a';
-  private readonly processes: IsthmusProcess[] = [];
-  private clusters: readonly RunCluster[] = [];
   /** The segments that have a reader, as `cluster id`. */
   private readonly read = new Set<string>();
-  private readonly closing = new AbortController();
 
   /** Starts the Java process, which compiles its source while the brokers start. */
-  constructor(
-    tools: JavaTools,
-    readonly programs: Programs,
-    private readonly folder: string,
-  ) {
+  constructor(tools: JavaTools, programs: Programs, folder: string) {
+    super(programs, folder);
     this.clients = new Clients(tools, folder, this.history);
     this.sampler = new Sampler(folder);
   }
 
   /** Creates the topic, and starts the processes, readers and consumers. */
   async open(clusters: readonly RunCluster[], near: boolean): Promise<void> {
-    this.clusters = clusters;
-    writeFileSync(join(this.folder, 'operator.json'), JSON.stringify(configOf(clusters), undefined, 2));
     await Promise.all(clusters.map((cluster, i) => this.openCluster(cluster, COMPRESSIONS[i] ?? 'NONE')));
-    for (const { name } of clusters)
-      this.processes.push(await IsthmusProcess.prepare(name, clusters, this.folder, near));
-    for (const process of this.processes) process.start(this.programs.current);
+    await this.start(clusters, configOf(clusters), near);
     void this.sampler.follow(this.processes, this.closing.signal);
     await this.clients.call('consume', this.movingOn, 'moving');
   }
@@ -93,19 +74,6 @@ export class World {
     await this.within(Promise.all(reading), 'a segment cannot be read');
   }
 
-  cluster(name: string): RunCluster {
-    return named(this.clusters, name);
-  }
-
-  /** The process beside a cluster. */
-  process(cluster: string): IsthmusProcess {
-    return named(this.processes, cluster);
-  }
-
-  get crashes(): string[] {
-    return this.processes.flatMap(({ crashes }) => crashes);
-  }
-
   /** Describes why the processes are not at rest. Empty if all answer, and each of them knows an owner for every segment. */
   async unrest(): Promise<string[]> {
     const layouts = new Map<string, readonly Segment[]>();
@@ -123,58 +91,9 @@ export class World {
     return [...new Set((await Promise.all(reasons)).flat())];
   }
 
-  /** Runs a command of isthmus on the operator's machine, whose links never fail. Rejects unless it ends with 0. */
-  command(...args: readonly string[]): Promise<string> {
-    const all = [this.programs.current, ...args, '--config', join(this.folder, 'operator.json')];
-    // A switch has no time limit here, because it waits until the faults are over if it must.
-    const options = {
-      timeout: args[0] === 'switch' ? 0 : STEP_MS,
-      killSignal: 'SIGKILL',
-      signal: this.closing.signal,
-    } as const;
-    const call = `isthmus ${args.join(' ')}`;
-    return new Promise((resolve, reject) => {
-      execFile(process.execPath, all, options, (error, stdout, stderr) => {
-        const end = error === null ? 0 : error.killed ? 'an interruption' : error.code;
-        const output = `${stdout}${stderr}`.trim();
-        if (!this.closing.signal.aborted) {
-          const text = `${new Date().toISOString()} ${call} ended with ${end}\n${output}\n\n`;
-          appendFileSync(join(this.folder, 'commands.log'), text);
-        }
-        if (error === null) resolve(call);
-        else reject(new Error(`${call} ended with ${end}: ${output.split('\n').at(-1)}`));
-      });
-    });
-  }
-
-  /** Repeats an attempt until it succeeds. Rejects with its last error at the time limit of a step. */
-  async retry<T>(attempt: () => Promise<T>): Promise<T> {
-    for (const endMs = Date.now() + STEP_MS; ; await sleep(1_000)) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (Date.now() > endMs || this.closing.signal.aborted) throw error;
-      }
-    }
-  }
-
-  /** Rejects with `failure` if the work has not ended at the time limit of a step. */
-  within<T>(work: Promise<T>, failure: string): Promise<T> {
-    const limit = sleep(STEP_MS, undefined, { ref: false }).then(() => {
-      throw new Error(`${failure} after ${STEP_MS / 1_000} s`);
-    });
-    return Promise.race([work, limit]);
-  }
-
-  async close(): Promise<void> {
-    this.closing.abort();
+  override async close(): Promise<void> {
+    const closed = super.close();
     this.clients.stop();
-    await Promise.all(this.processes.map((process) => process.close()));
+    await closed;
   }
-}
-
-function named<T extends { readonly name: string }>(items: readonly T[], name: string): T {
-  const item = items.find((one) => one.name === name);
-  if (item === undefined) throw new Error(`there is no cluster ${name}`);
-  return item;
 }

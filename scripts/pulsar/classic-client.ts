@@ -18,7 +18,10 @@ export interface ClassicProducerSettings extends Access {
   readonly keys?: number;
   readonly keyPrefix?: string;
   readonly ratePerSecond?: number;
+  /** The least size of a value; default 20. */
   readonly paddingBytes?: number;
+  /** If true, the messages have the schema of strings. */
+  readonly hasSchema?: boolean;
   readonly hash?: 'JavaStringHash' | 'Murmur3_32Hash';
   /** Default `mixed`, as in Pulsar: a batch has messages of several keys. */
   readonly batching?: 'mixed' | 'byKey' | 'none';

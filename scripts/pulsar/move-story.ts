@@ -59,9 +59,17 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
   const producing = source.produce({ ratePerSecond: 400, ...producer });
   producing.catch(() => undefined);
   try {
+    // Pulsar gives a whole batch to one Key_Shared consumer, so several of them need batches by key.
+    const consumersOf = ({ type }: ClassicConsumerSettings) =>
+      type === 'Key_Shared' && producer?.batching !== 'byKey' ? 1 : 2;
     const consuming = Promise.all(
       SUBSCRIPTIONS.map((one) =>
-        source.consume({ ...one, count: CONSUMED, leavesEach: one.type === 'Shared' ? 7 : 0 }),
+        source.consume({
+          ...one,
+          consumers: consumersOf(one),
+          count: CONSUMED,
+          leavesEach: one.type === 'Shared' ? 7 : 0,
+        }),
       ),
     );
     onStep('a producer and three subscriptions use the source, and the move begins');

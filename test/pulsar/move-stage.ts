@@ -30,6 +30,12 @@ export class MoveStage {
     return this.stage.a.broker;
   }
 
+  async namespace(...clusters: readonly Cluster[]): Promise<string> {
+    const namespace = `public/${this.name('moved')}`;
+    for (const cluster of clusters) await rest(cluster, 'PUT', `namespaces/${namespace}`);
+    return namespace;
+  }
+
   name(start: string): string {
     return `${start}-${Date.now().toString(36)}${this.names++}`;
   }
@@ -71,12 +77,8 @@ export class MoveStage {
     return process;
   }
 
-  async clear(): Promise<void> {
-    await Promise.all(this.processes.splice(0).map((process) => process.stop()));
-  }
-
   async close(): Promise<void> {
-    await this.clear();
+    await Promise.all(this.processes.map((process) => process.stop()));
     await Promise.all([this.clients.stop(), this.stage.close()]);
     await this.olds.stop();
   }

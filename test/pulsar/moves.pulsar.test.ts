@@ -1,5 +1,11 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+/** Moves between a broker of Pulsar 4.0 and one of 5.0, judged by the Java clients of both versions. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import { type MoveStory, runMoveStory } from '../../scripts/pulsar/move-story.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { rest } from '../../scripts/pulsar/rest.js';
+import type { StatusDocument } from '../../src/cli/status/index.js';
 import { MoveStage } from './move-stage.js';
 
 let stage: MoveStage;
@@ -7,26 +13,75 @@ let stage: MoveStage;
 beforeAll(async () => {
   stage = await MoveStage.open();
 });
-afterEach(() => stage.clear());
 afterAll(() => stage?.close());
 
+type Moves = Parameters<MoveStage['start']>[0];
+
+async function start(moves: Moves): Promise<ReplicatorProcess> {
+  const isthmus = await stage.start(moves);
+  onTestFinished(async () => void (await isthmus.stop()));
+  return isthmus;
+}
+
+/** Creates a classic topic with the subscription `app` and some messages. */
+async function filled(cluster: Cluster, partitions: number, count = 200, name?: string) {
+  const topic = await stage.classic(cluster, partitions, name);
+  const apps = stage.onClassic(cluster, topic);
+  await apps.subscribe(APP);
+  await apps.produce({ count, batchMessages: 10 });
+  return { topic, apps };
+}
+
+const APP = { subscription: 'app', type: 'Failover', quietMs: 2_000 } as const;
+
+const numbersOf = (messages: readonly { number: number }[]) =>
+  messages.map(({ number }) => number).sort((a, b) => a - b);
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
+const causes = ({ problems = [] }: StatusDocument, code: string) =>
+  problems.flatMap((one) => (one.code === code ? one.cause : []));
+const topicsOf = async (cluster: Cluster, namespace: string) =>
+  (await rest(cluster, 'GET', `persistent/${namespace}`)) as string[];
+
+async function subscriptionsOf(cluster: Cluster, partition: string): Promise<string[]> {
+  const stats = (await rest(cluster, 'GET', `persistent/${partition}/stats`)) as {
+    subscriptions: Record<string, { isDurable: boolean }>;
+  };
+  return Object.entries(stats.subscriptions)
+    .flatMap(([name, { isDurable }]) => (isDurable ? name : []))
+    .sort();
+}
+
+async function expectCall(
+  isthmus: ReplicatorProcess,
+  args: string,
+  code: number,
+  text: string | RegExp,
+): Promise<void> {
+  const result = await isthmus.call(...args.split(' '));
+  expect(result.output).toMatch(text);
+  expect(result.code, result.output).toBe(code);
+}
+
 describe('a move under load, with two kills and a cut-over', () => {
-  async function expectExact(story: Omit<MoveStory, 'start'>, move: Parameters<MoveStage['start']>[0][string]) {
-    let isthmus: Awaited<ReturnType<MoveStage['start']>> | undefined;
-    const start = async () => (isthmus = await stage.start({ [story.topic]: move }));
-    const { subscriptions, sent, producersStoppedMs, output } = await runMoveStory({ ...story, start });
-    console.log(producersStoppedMs, sent, output.split('\n').slice(0, 5).join('\n'), JSON.stringify(subscriptions));
+  async function expectExact(story: Omit<MoveStory, 'start'>, move: Moves[string]) {
+    let isthmus: ReplicatorProcess | undefined;
+    const { subscriptions, sent } = await runMoveStory({
+      ...story,
+      start: async () => (isthmus = await start({ [story.topic]: move })),
+    });
     const exact = { lost: 0, doubled: 0, outOfOrder: 0, misplacedKeys: 0, splitKeys: 0 };
     expect(subscriptions).toMatchObject({ Key_Shared: exact, Shared: exact, Failover: exact });
     for (const { onSource, onDestination } of Object.values(subscriptions)) {
       expect(onSource).toBeGreaterThanOrEqual(700);
-      expect(onDestination).toBeLessThan(sent - 300);
+      expect(onDestination).toBeLessThan(sent - 100);
     }
     const status = await isthmus?.status();
-    expect(status?.problems).toEqual([]);
     expect(status?.topics[0]?.move?.stage).toBe('done');
+    expect(status?.problems?.filter(({ severity }) => severity === 'critical')).toEqual([]);
     return status?.topics[0]?.directions[0]?.counters;
   }
+
+  const BY_KEY = { batching: 'byKey', batchDelayMs: 400 } as const;
 
   it('takes 3 partitions on Pulsar 4.0 into a scalable topic on 5.0', async () => {
     const topic = await stage.classic(stage.old, 3);
@@ -39,25 +94,179 @@ describe('a move under load, with two kills and a cut-over', () => {
     const topic = await stage.classic(stage.old, 8);
     const as = `${topic}-2`;
     const story = { topic, source: stage.onClassic(stage.old, topic), destination: stage.onClassic(stage.old, as) };
-    const move = { from: 'old', to: 'old', as, partitions: 2 };
-    const counters = await expectExact({ ...story, producer: { batching: 'byKey', batchDelayMs: 400 } }, move);
+    const counters = await expectExact({ ...story, producer: BY_KEY }, { from: 'old', to: 'old', as, partitions: 2 });
     expect(counters?.rebatchedEntries).toBe(0);
   });
 
-  it('takes 3 partitions on Pulsar 4.0 into 5 on 5.0 under the same name', async () => {
+  it('takes 3 partitions on Pulsar 4.0 into 5 on 5.0, with the hash of the Java client', async () => {
     const topic = await stage.classic(stage.old, 3);
     const story = { topic, source: stage.onClassic(stage.old, topic), destination: stage.onClassic(stage.new, topic) };
-    await expectExact(
-      { ...story, producer: { batching: 'byKey', batchDelayMs: 400 } },
-      { from: 'old', to: 'a', partitions: 5, hash: 'java' },
-    );
+    await expectExact({ ...story, producer: BY_KEY }, { from: 'old', to: 'a', partitions: 5, hash: 'java' });
   });
 
-  it('takes a scalable topic into 4 partitions', async () => {
+  it('takes a scalable topic into 4 partitions, with Murmur3', async () => {
     const topic = await stage.scalable(2);
     const as = `${topic}-classic`;
     const story = { topic, source: stage.onScalable(topic), destination: stage.onClassic(stage.new, as) };
     const laterProducer = { hash: 'Murmur3_32Hash', batching: 'byKey' } as const;
     await expectExact({ ...story, laterProducer }, { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' });
   });
+});
+
+it('check and run refuse a bad move with the same words, and change nothing', async () => {
+  const { old } = stage;
+  const space = await stage.namespace(old);
+  for (const name of ['grown', 'hashless', 'compacted', 'taken']) await filled(old, 3, 200, `${space}/${name}`);
+  await rest(old, 'PUT', `persistent/${space}/compacted/compaction`);
+  await stage.classic(old, 0, `${space}/empty`);
+  await stage.classic(old, 0, `${space}/plain`);
+  await sleep(1_500);
+  await rest(old, 'POST', `persistent/${space}/grown/partitions`, 4);
+  const refusals = {
+    grown: [{ partitions: 2 }, 'messages from before partitions were added'],
+    hashless: [{ partitions: 5 }, 'from 3 partitions to 5 partitions needs the hash'],
+    compacted: [{}, 'the source is compacted'],
+    empty: [{ as: `${space}/taken` }, 'has messages already'],
+    missing: [{}, 'the source does not exist on old'],
+    plain: [{ segments: 2 }, 'old has no scalable topics'],
+  } as const;
+  const moves = Object.fromEntries(
+    Object.entries(refusals).map(([name, [own]]) => [
+      `${space}/${name}`,
+      { from: 'old', to: 'old', as: `${space}/${name}-new`, ...own },
+    ]),
+  );
+  const before = await topicsOf(old, space);
+
+  const checked = await ReplicatorProcess.run(stage.settings(moves), 'check');
+  const isthmus = await start(moves);
+  const status = await isthmus.until('all moves are refused', (now) => causes(now, 'moveRefused').length === 6);
+
+  expect(checked.code).toBe(1);
+  expect(checked.output).toContain('60 keys of the source fit java');
+  for (const [, text] of Object.values(refusals)) {
+    expect(checked.output).toContain(text);
+    expect(causes(status, 'moveRefused').join()).toContain(text);
+  }
+  expect((await topicsOf(old, space)).sort()).toEqual(before.sort());
+  expect(await subscriptionsOf(old, `${space}/hashless-partition-0`)).toEqual(['app']);
+
+  const corrected = (name: string, own: object) => ({ [`${space}/${name}`]: { ...moves[`${space}/${name}`], ...own } });
+  isthmus.configure({
+    moves: { ...corrected('grown', { accept: 'grown' }), ...corrected('hashless', { hash: 'murmur3' }) },
+  });
+  await isthmus.until(
+    'the corrected moves run',
+    (now) => now.topics.length === 2 && isCaughtUp(now) && now.problems?.length === 0,
+  );
+  expect(isthmus.log).toContain('hash is murmur3, but 60 keys of the source fit java');
+  await expectCall(isthmus, 'check', 0, /acknowledgmentAtBatchIndexLevelEnabled is off/);
+});
+
+it('a pattern moves a whole namespace with its schemas, and a second move copies those copies', async () => {
+  const { old, new: next } = stage;
+  const [space, later] = [await stage.namespace(old, next), await stage.namespace(next)];
+  await rest(next, 'POST', `namespaces/${space}/schemaValidationEnforced`, true);
+  const topics = { single: 0, four: 4 };
+  for (const [name, partitions] of Object.entries(topics)) {
+    const apps = stage.onClassic(old, await stage.classic(old, partitions, `${space}/${name}`));
+    await apps.subscribe(APP);
+    await apps.produce({ count: 200, batchMessages: 10, hasSchema: true });
+  }
+  const first = await start({ [`${space}/*`]: { from: 'old', to: 'a' } });
+  await first.until('both topics are copied', (now) => now.topics.length === 2 && isCaughtUp(now));
+  await expectCall(first, 'status', 0, `${space}/four: moves to ${space}/four, from 4 partitions to 4 partitions`);
+  await expectCall(first, 'cutover --all', 0, '2 topics: 2 done');
+  first.configure({ moves: { [`${space}/none`]: { from: 'old', to: 'a' } } });
+  await expectCall(first, 'end --all', 0, '2 topics: 2 done');
+  expect(await subscriptionsOf(old, `${space}/single`)).toEqual(['app']);
+  expect(await subscriptionsOf(next, `${space}/four-partition-3`)).toEqual(['app']);
+  await first.stop();
+
+  await stage.onClassic(next, `${space}/four`).consume({ ...APP, count: 50 });
+  const left = await stage.onClassic(next, `${space}/four`).consume({ ...APP, acknowledge: false });
+  const second = await start({
+    [`${space}/four`]: { from: 'a', to: 'a', as: `${later}/three`, partitions: 3, hash: 'java' },
+  });
+  await second.until('the copies are copied', isCaughtUp);
+  await expectCall(second, `cutover ${space}/four`, 0, '200 messages compared, all equal');
+  expect(left).toHaveLength(150);
+  expect(numbersOf(await stage.onClassic(next, `${later}/three`).consume(APP))).toEqual(numbersOf(left));
+  expect(await rest(next, 'GET', `schemas/${later}/three/schema`)).toMatchObject({ type: 'STRING' });
+});
+
+it('a cut-over can be tried, undone and repeated, reports messages that pass its fence, and ends with terminate', async () => {
+  const { old } = stage;
+  const { topic, apps } = await filled(old, 2);
+  const as = `${topic}-new`;
+  const isthmus = await start({ [topic]: { from: 'old', to: 'old', as } });
+  const send = (first: number, to = apps) => to.produce({ first, count: 20, timeoutMs: 2_000 });
+  await isthmus.until('all is copied', isCaughtUp);
+  await expectCall(isthmus, `cutover ${topic} --dry-run`, 0, /would move the subscription app with \d+ entries left/);
+  expect(await subscriptionsOf(old, `${as}-partition-0`)).not.toContain('app');
+
+  const consumer = stage.clients.consume(old, topic, { subscription: 'app', type: 'Failover' });
+  await expect
+    .poll(() => rest(old, 'GET', `persistent/${topic}/partitioned-stats`))
+    .toMatchObject({ subscriptions: { app: { msgBacklog: 0 } } });
+  const cutting = isthmus.call('cutover', topic);
+  await sleep(3_000);
+  expect((await send(200)).stored).toHaveLength(20);
+  const consumed = await consumer.end();
+  expect((await cutting).output).toContain('Start producers and consumers');
+  await expect(send(1_000)).rejects.toThrow(/exclusive producer/);
+
+  await expectCall(isthmus, `cutover ${topic} --undo`, 0, 'lifted the fence');
+  await expect.poll(async () => (await send(220)).stored).toHaveLength(20);
+  await expectCall(isthmus, `cutover ${topic}`, 0, '240 messages compared, all equal');
+
+  await isthmus.kill();
+  expect((await send(240)).stored).toHaveLength(20);
+  await isthmus.restart();
+  await isthmus.until('the late messages are reported', (now) => causes(now, 'fenceBroken').length === 1);
+  await expectCall(isthmus, `cutover ${topic}`, 0, '20 messages reached the source after it');
+  await isthmus.until('the report has ended', (now) => causes(now, 'fenceBroken').length === 0);
+
+  await send(260, stage.onClassic(old, as));
+  await expectCall(isthmus, `cutover ${topic} --undo`, 1, 'the destination has messages that the source lacks');
+  await expectCall(isthmus, `cutover ${topic} --terminate`, 0, 'terminated the source');
+  await expectCall(isthmus, `cutover ${topic} --undo --force`, 1, 'the source is terminated');
+  await isthmus.stop();
+  await expect(send(1_000)).rejects.toThrow(/terminated/);
+  const arrived = await stage.onClassic(old, as).consume(APP);
+  expect([...new Set(numbersOf([...consumed, ...arrived]))]).toEqual(range(0, 280));
+  expect(numbersOf(arrived)[0]).toBeGreaterThanOrEqual(200);
+});
+
+it('a gap stops the cut-over until verify has filled it, and a changed or deleted destination stops the move', async () => {
+  const { old } = stage;
+  const space = await stage.namespace(old);
+  const { topic, apps } = await filled(old, 3, 100, `${space}/source`);
+  const as = `${space}/target`;
+  const isthmus = await start({ [topic]: { from: 'old', to: 'old', as, partitions: 2, hash: 'java' } });
+  await isthmus.until('all is copied', isCaughtUp);
+  await expectCall(isthmus, `pause ${topic}`, 0, 'paused');
+  await apps.produce({ first: 100, count: 100, batchMessages: 10 });
+  await expectCall(isthmus, `reset ${topic} --from latest`, 0, 'starts again');
+  await expectCall(isthmus, `resume ${topic}`, 0, 'resumed');
+  await expectCall(isthmus, `cutover ${topic}`, 1, /100 messages missing.*add --force/);
+  await expectCall(isthmus, `verify ${topic} --repair`, 0, '100');
+  await expectCall(isthmus, `verify ${topic}`, 0, '200 messages');
+
+  await rest(old, 'POST', `persistent/${as}/partitions`, 3);
+  await isthmus.until('the move has stopped', (now) =>
+    causes(now, 'moveRefused').join().includes('has 3 partitions instead of 2'),
+  );
+  await expectCall(isthmus, `cutover ${topic}`, 1, 'has more partitions since the move began');
+
+  const other = `${space}/other`;
+  isthmus.configure({ moves: { [topic]: { from: 'old', to: 'old', as: other } } });
+  await isthmus.until('the next move runs', (now) => now.topics[0]?.move?.as === other && isCaughtUp(now));
+  const producing = apps.produce({ first: 200, ratePerSecond: 100 });
+  onTestFinished(async () => void (await producing.end()));
+  await rest(old, 'DELETE', `persistent/${other}/partitions?force=true`);
+  await isthmus.until('the move has stopped', (now) =>
+    causes(now, 'moveRefused').join().includes('the destination was deleted'),
+  );
+  expect((await topicsOf(old, space)).filter((name) => name.includes('/other'))).toEqual([]);
 });

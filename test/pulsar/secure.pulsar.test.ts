@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, type Brokers, type Cluster, startBrokers } from '../../scripts/pulsar/brokers.js';
 import { JavaClients } from '../../scripts/pulsar/java-client.js';
-import { isConverged, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
 import { startTokenServer } from '../support/token-server.js';
@@ -113,6 +113,26 @@ it('with one role for data and one for layouts, topics are replicated in both di
   const written = await Promise.all(writing);
   await settle(stage, topic, replicator, BOTH);
   await expectEqual(stage, topic, written, 3_000);
+});
+
+it('a cut-over takes the right to produce from a role that has it on the source, and its undo gives it back', async () => {
+  const { broker } = stage.a;
+  const topic = `${SPACE}/moved-${Date.now().toString(36)}`;
+  const rights = () => rest(broker, 'GET', `persistent/${topic}/permissions`) as Promise<Record<string, string[]>>;
+  await rest(broker, 'PUT', `persistent/${topic}/partitions`, 2);
+  await rest(broker, 'POST', `persistent/${topic}/permissions/application`, ['produce', 'consume']);
+  await rest(broker, 'PUT', `persistent/${topic}/subscription/app`);
+  await stage.a.java.classicSend(`persistent://${topic}`, { count: 20 });
+  const isthmus = await replicate(topic, files(), { topics: [], moves: { [topic]: { from: 'a', to: 'b' } } });
+  await isthmus.until('all is copied', isCaughtUp);
+
+  expect(await isthmus.call('cutover', topic)).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('20 messages compared'),
+  });
+  expect((await rights()).application).toEqual(['consume']);
+  expect(await isthmus.call('cutover', topic, '--undo')).toMatchObject({ code: 0 });
+  expect((await rights()).application?.sort()).toEqual(['consume', 'produce']);
 });
 
 it('without permission to change layouts, the layouts stay different and batches are re-batched', async () => {

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,6 +19,7 @@ import org.apache.pulsar.client.api.HashingScheme;
 import org.apache.pulsar.client.api.Message;
 import org.apache.pulsar.client.api.Producer;
 import org.apache.pulsar.client.api.PulsarClient;
+import org.apache.pulsar.client.api.Schema;
 import org.apache.pulsar.client.api.SubscriptionInitialPosition;
 import org.apache.pulsar.client.api.SubscriptionType;
 import org.apache.pulsar.common.naming.TopicName;
@@ -47,17 +49,28 @@ final class Classic {
         return builder.operationTimeout((int) args.number("timeoutMs", 30_000), TimeUnit.MILLISECONDS).build();
     }
 
+    /** The padding is text of a few words, which LZ4 compresses to about half. */
+    private static byte[] valueOf(long number, int paddingBytes, Random random) {
+        StringBuilder text = new StringBuilder().append(number);
+        while (text.length() < paddingBytes) {
+            text.append(' ').append(Long.toString(random.nextInt(200) * 0x9e3779b97f4aL, 36));
+        }
+        return text.toString().getBytes(StandardCharsets.UTF_8);
+    }
+
     private Object produce(Args args) throws Exception {
         String batching = args.text("batching", "mixed");
         long first = args.number("first", 0);
         long end = first + args.number("count", Integer.MAX_VALUE);
         long keys = args.number("keys", 60);
         double rate = args.number("ratePerSecond", Integer.MAX_VALUE);
-        String padding = " " + "x".repeat((int) args.number("paddingBytes", 20));
+        int paddingBytes = (int) args.number("paddingBytes", 20);
+        Random random = new Random(first);
         List<Long> stored = Collections.synchronizedList(new ArrayList<>());
         long[] storedAtMs = new long[2];
         try (PulsarClient client = clientOf(args)) {
-            Producer<byte[]> producer = client.newProducer()
+            Schema<byte[]> schema = args.flag("hasSchema", false) ? Schema.AUTO_PRODUCE_BYTES(Schema.STRING) : Schema.BYTES;
+            Producer<byte[]> producer = client.newProducer(schema)
                     .topic(args.text("topic"))
                     .hashingScheme(HashingScheme.valueOf(args.text("hash", "JavaStringHash")))
                     .compressionType(CompressionType.valueOf(args.text("compression", "none").toUpperCase()))
@@ -75,7 +88,7 @@ final class Classic {
                 TimeUnit.NANOSECONDS.sleep(begunAtNs + (long) ((number - first) * 1e9 / rate) - System.nanoTime());
                 producer.newMessage()
                         .key(args.text("keyPrefix", "key-") + number * 7_919 % keys)
-                        .value((number + padding).getBytes(StandardCharsets.UTF_8))
+                        .value(valueOf(number, paddingBytes, random))
                         .sendAsync()
                         .thenRun(() -> {
                             stored.add(number);
