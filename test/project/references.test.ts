@@ -78,7 +78,7 @@ it('docs/errors.md has each error code with its comment', () => {
 
 it('docs/configuration.md has each setting of the schema, with its meaning and its default', () => {
   const tables = referenceTables();
-  expect([...tables.keys()].sort()).toEqual(['clusters', 'oauth2', 'program', 'topics']);
+  expect([...tables.keys()].sort()).toEqual(['clusters', 'moves', 'oauth2', 'program', 'topics']);
   for (const [name, rows] of tables) {
     expectGeneratedTable('docs/configuration.md', ['setting', 'meaning', 'default'], rows, name);
   }
