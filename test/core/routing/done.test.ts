@@ -74,10 +74,11 @@ function deliver(
     }
   };
   // Find the smallest entry size limit under which every message still fits into a part of its own.
-  const alone = messages.flatMap((m) => rebatch(batch([m]), source, remoteOf([0]), OPTIONS).map(partLength));
+  const alone = (remote: RemoteLayout) =>
+    messages.flatMap((m) => rebatch(batch([m]), source, remote, OPTIONS).map(partLength));
   const canCut = new Set(messages.map(bucketHashOf)).size === messages.length;
   for (const { remote, acknowledged, tight } of attempts) {
-    attempt(remote, acknowledged, tight && canCut ? Math.max(...alone) + 8 : FIVE_MIB);
+    attempt(remote, acknowledged, tight && canCut ? Math.max(...alone(remote)) + 8 : FIVE_MIB);
   }
   attempt(last, -1, FIVE_MIB);
   expect(rebatch(entry, source, last, { ...OPTIONS, done })).toEqual([]);

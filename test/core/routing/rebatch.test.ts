@@ -8,6 +8,7 @@ import {
   joinBuffers,
   type MessageFields,
   Outer,
+  PARTITION_PROPERTY,
   parseEntry,
   readBatch,
   restamp,
@@ -130,9 +131,11 @@ describe('rebatch, for all batches and layouts', () => {
   ]);
   const isPosition = ({ field, bytes }: RawField) =>
     field === Outer.properties && Buffer.from(bytes).includes(SOURCE_POSITION_PROPERTY);
+  const isPartition = ({ field, bytes }: RawField) =>
+    field === Outer.properties && Buffer.from(bytes).includes(PARTITION_PROPERTY);
   const keptOf = (entry: Entry) =>
     splitFields(entry.metadataBytes)
-      .filter((field) => !REWRITTEN.has(field.field) && !isPosition(field))
+      .filter((field) => !REWRITTEN.has(field.field) && !isPosition(field) && !isPartition(field))
       .map(({ bytes }) => hex(bytes));
   const signed = (id: bigint) => BigInt.asIntN(64, id);
 
@@ -176,6 +179,8 @@ describe('rebatch, for all batches and layouts', () => {
 
             expect(metadata.replicatedFrom).toBe('a');
             expect(splitFields(opened.metadataBytes).filter(isPosition)).toHaveLength(1);
+            const isClassic = remote.active[0]?.legacyTopicName !== undefined;
+            expect(splitFields(opened.metadataBytes).filter(isPartition)).toHaveLength(isClassic ? 1 : 0);
             expect(metadata.sourcePosition).toBe(`7:3:${part.position.part}`);
             expect(metadata.txn).toBeUndefined();
 
