@@ -1,9 +1,10 @@
 /** Explains why the destination lacks a message. A message without an explanation is missing. */
 import { entryKey, type SourcePosition } from '../entry/index.js';
-import { isLegacy, type Segment } from '../layout/index.js';
+import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import { type CursorRecord, hasReached, recordOf } from '../replication/index.js';
-import { contains } from '../ring/index.js';
-import type { KeptSegment, Original, Retention } from './retention.js';
+import { classicPartition, contains, type PartitionHash } from '../ring/index.js';
+import { needsHash, type PartitionHasher } from '../routing/index.js';
+import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';
 
 export type Absence = 'skipped' | 'expired' | 'deleted';
 
@@ -25,6 +26,9 @@ export function skippedIn(cursors: ReadonlyMap<number, CursorRecord>): ReadonlyS
 }
 
 interface Options {
+  readonly layout: Pick<Layout, 'segments'>;
+  readonly isMove?: boolean | undefined;
+  readonly partitionHash?: PartitionHash | undefined;
   readonly ttlMs: number;
   readonly nowMs: number;
   readonly skipped: ReadonlySet<string>;
@@ -32,6 +36,7 @@ interface Options {
 
 export class Absences {
   private recorded: AbsenceFacts['cursors'] | undefined;
+  private isLayoutKnown = false;
   private readonly hashes = new Map<Segment, readonly number[]>();
 
   constructor(
@@ -40,15 +45,17 @@ export class Absences {
   ) {}
 
   learn({ nowMs, cursors, destination, needsRecord }: AbsenceFacts): void {
-    const { ttlMs, skipped } = this.options;
-    this.options = { ttlMs, nowMs, skipped: new Set([...skipped, ...skippedIn(cursors)]) };
+    this.options = { ...this.options, nowMs, skipped: new Set([...this.options.skipped, ...skippedIn(cursors)]) };
+    this.isLayoutKnown = true;
     this.recorded = needsRecord ? cursors : undefined;
     this.retention.learn(destination);
     this.hashes.clear();
   }
 
   /** `keyHash` is the hash of the message's key, or -1 if it has no readable one. */
-  explain(original: Original, position: SourcePosition, keyHash: number): Absence | undefined {
+  explain(original: Original, position: SourcePosition, keyHash: number, hasher: PartitionHasher): Absence | undefined {
+    const partitions = this.partitionsOf(original.segment, (hash) => (hash === 'murmur3' ? keyHash : hasher(hash)));
+    if (partitions !== undefined) return this.explainAt(original, position, partitions);
     const hash = keyHash >>> 16;
     const { segment } = original;
     if (keyHash >= 0 && contains(segment.range, hash)) return this.explainAt(original, position, [hash]);
@@ -59,16 +66,36 @@ export class Absences {
 
   /** Returns the explanations that the messages of an entry can have, whatever their keys. */
   explainEntry(original: Original, position: SourcePosition): readonly (Absence | undefined)[] {
-    return this.hashesIn(original.segment).map((hash) => this.explainAt(original, position, [hash]));
+    const places = this.partitionsOf(original.segment) ?? this.hashesIn(original.segment);
+    return places.map((place) => this.explainAt(original, position, [place]));
   }
 
-  private explainAt(original: Original, position: SourcePosition, hashes: readonly number[]): Absence | undefined {
+  /** The partitions to which a message can have gone, or without `hasher` any message of the segment. Undefined if there are none. */
+  private partitionsOf(source: Segment, hasher?: PartitionHasher): readonly number[] | undefined {
+    const count = this.retention.partitions;
+    if (count === undefined) return undefined;
+    const { layout, isMove, partitionHash } = this.options;
+    const byNumber = [source.segmentId % count];
+    if (isMove && isPartition(source) && !needsHash(layout.segments.size, count)) return byNumber;
+    const hash = isMove ? partitionHash : 'murmur3';
+    const value = hash && this.isLayoutKnown ? hasher?.(hash) : undefined;
+    if (value === undefined) return Array.from({ length: count }, (_, partition) => partition);
+    return value < 0 ? byNumber : [hash === 'murmur3' ? classicPartition(value, count) : value % count];
+  }
+
+  /** `places` are the partitions of a classic destination, or segment hashes. */
+  private explainAt(original: Original, position: SourcePosition, places: readonly number[]): Absence | undefined {
     const { ttlMs, nowMs, skipped } = this.options;
     if (skipped.size > 0 && skipped.has(entryKey(position))) return 'skipped';
     if (ttlMs > 0 && original.publishedAtMs < nowMs - ttlMs) return 'expired';
     if (this.recorded && hasReached(recordOf(original.segment, this.recorded)?.incompleteUpTo, position))
       return undefined;
-    return hashes.some((hash) => this.retention.mayHaveDeleted(original, hash)) ? 'deleted' : undefined;
+    const { retention } = this;
+    const mayHaveDeleted = (place: number) =>
+      retention.partitions === undefined
+        ? retention.mayHaveDeleted(original, place)
+        : retention.mayPartitionHaveDeleted(original, place);
+    return places.some(mayHaveDeleted) ? 'deleted' : undefined;
   }
 
   private hashesIn(segment: Segment): readonly number[] {

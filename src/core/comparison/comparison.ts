@@ -7,7 +7,7 @@ import { type Codecs, type Entry, entryKey, parseEntry, type SourcePosition } fr
 import { IsthmusError } from '../errors.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
-import { contains, type SegmentHash } from '../ring/index.js';
+import { contains, type PartitionHash, type SegmentHash } from '../ring/index.js';
 import { Absences } from './absences.js';
 import { type Copy, CopyReader, eachComparedMessage } from './copies.js';
 import { IGNORED, Ledger } from './ledger.js';
@@ -24,6 +24,11 @@ export interface ComparisonOptions {
   readonly sinceMs?: number | undefined;
   /** True for a move, which also copies the entries that came from other clusters. */
   readonly isMove?: boolean | undefined;
+  /**
+   * The hash of a move, as in `MoveOptions`. Without it, a missing message counts as deleted if any partition of the destination
+   * can have deleted it.
+   */
+  readonly partitionHash?: PartitionHash | undefined;
   /** The layout of the source. */
   readonly layout: Pick<Layout, 'segments'>;
   readonly codecs: Codecs;

@@ -12,8 +12,8 @@ import {
 } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import { type StoredEntry, sourceOf } from '../replication/index.js';
-import type { SegmentHash } from '../ring/index.js';
-import { entryKeyHash, messageKeyHash } from '../routing/index.js';
+import type { PartitionHash, SegmentHash } from '../ring/index.js';
+import { entryKeyHash, entryPartitionHash, messageKeyHash, messagePartitionHash } from '../routing/index.js';
 
 /** A stored copy of a source entry, or of a part of it. */
 export interface Copy {
@@ -109,6 +109,15 @@ export function eachComparedMessage(
     }
   }
   eachMessage(entry, codecs, (checksum, keyHash) => visit(mix(shared, checksum), keyHash), segmentHash);
+}
+
+/** Returns a function that hashes the message at an index as a producer of a classic topic does. It opens a batch only once. */
+export function partitionHasherOf(entry: Entry, codecs: Codecs): (index: number, hash: PartitionHash) => number {
+  let opened: { readonly table: BatchTable | undefined } | undefined;
+  return (index, hash) => {
+    opened ??= { table: tableOf(entry, codecs) };
+    return opened.table ? messagePartitionHash(opened.table, index, hash) : entryPartitionHash(entry, hash);
+  };
 }
 
 /** One step of the hash FNV-1a, with the lowest 32 bits of a number instead of a byte. */

@@ -6,7 +6,7 @@ import type { HashRange } from '../ring/index.js';
 import type { Rectangle } from '../routing/index.js';
 import type { Absence } from './absences.js';
 import type { Comparison } from './comparison.js';
-import { CopyReader, eachComparedMessage } from './copies.js';
+import { CopyReader, eachComparedMessage, partitionHasherOf } from './copies.js';
 
 export interface Difference {
   /** The segment and the position of the entry in the source. */
@@ -77,11 +77,17 @@ export class Examination {
     const absent: AbsentMessage[] = [];
     const foreign = new Map(messages);
     let index = 0;
+    const hashOf = partitionHasherOf(entry, options.codecs);
     eachComparedMessage(entry, options, (checksum, keyHash) => {
       const count = messages.get(checksum) ?? 0;
       foreign.delete(checksum);
       if (count > 0) messages.set(checksum, count - 1);
-      else absent.push({ index, keyHash, reason: absences.explain(original, position, keyHash) });
+      else
+        absent.push({
+          index,
+          keyHash,
+          reason: absences.explain(original, position, keyHash, (hash) => hashOf(index, hash)),
+        });
       index++;
     });
     // A copy that matches no message of the entry is the changed copy of a message that has none.

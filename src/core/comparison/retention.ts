@@ -44,7 +44,7 @@ interface Copies {
 /** How far the clock of a producer may be ahead of the clock of the destination, in milliseconds. */
 const CLOCK_SKEW_MS = 60_000;
 
-function isPartition(segment: Segment): boolean {
+export function isPartition(segment: Segment): boolean {
   return isLegacy(segment) && segment.state === 'active';
 }
 
@@ -85,8 +85,6 @@ export class Retention {
   /** `hash` is the segment hash of the message's key. */
   mayHaveDeleted(original: Original, hash: number): boolean {
     const chain = this.kept.filter(({ segment }) => contains(segment.range, hash));
-    if (chain.length > 0 && chain.every(({ segment }) => isPartition(segment)))
-      return this.mayPartitionHaveDeleted(original);
     const start = chain.findLastIndex((kept, i) => this.isFirstPossible(original, kept, chain[i - 1]));
     if (start < 0) return true;
     for (const [i, kept] of chain.entries()) {
@@ -103,14 +101,18 @@ export class Retention {
     return true;
   }
 
-  /** The partition of a copy is not known here, unless the move keeps the partitions of its source together. */
-  private mayPartitionHaveDeleted(original: Original): boolean {
-    const { kept, source } = this;
-    const isByNumber = isPartition(original.segment) && source.segments.size % kept.length === 0;
-    return kept.some((one) => {
-      if (isByNumber && one.segment.segmentId !== original.segment.segmentId % kept.length) return false;
-      return !isAtOrAfter(one.copiesAfter, one.deletedUpTo) && !this.hasOlderCopy(one, original);
-    });
+  /** The number of partitions of a classic destination. Before `learn`, it is too low if the last ones have no copies. */
+  get partitions(): number | undefined {
+    const last = this.kept.at(-1)?.segment;
+    return last && isPartition(last) ? last.segmentId + 1 : undefined;
+  }
+
+  /** Like `mayHaveDeleted`, for a classic destination. */
+  mayPartitionHaveDeleted(original: Original, partition: number): boolean {
+    const kept = this.kept.find(({ segment }) => segment.segmentId === partition);
+    return (
+      kept === undefined || !(isAtOrAfter(kept.copiesAfter, kept.deletedUpTo) || this.hasOlderCopy(kept, original))
+    );
   }
 
   /** True if the copy cannot be in a segment before this one. */
