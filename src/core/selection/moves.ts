@@ -16,17 +16,25 @@ export const REPLICATED_SOURCE = Object.freeze({
 
 /** The move of a topic. A name overrides a pattern, and a longer pattern overrides a shorter one. */
 export function moveOf(moves: Moves, topic: string): Move | undefined {
-  const named = isPattern(topic) ? undefined : moves.get(topic);
-  if (named !== undefined) return { ...named, topic, as: named.as ?? topic };
-  const patterns = [...moves].filter(([entry]) => isPattern(entry) && matches(entry, topic));
-  const [longest] = patterns.sort(([a], [b]) => b.length - a.length);
-  if (longest === undefined) return undefined;
-  const [pattern, settings] = longest;
+  const entry = entryOf(moves, topic);
+  const settings = entry === undefined ? undefined : moves.get(entry);
+  if (entry === undefined || settings === undefined) return undefined;
   // A pattern leaves out destinations. Otherwise, `orders` to `orders-v2` would go on to `orders-v2-v2`.
-  if (arrivingAt(moves, settings.from, topic) !== undefined) return undefined;
-  const [start = '', end = ''] = pattern.split('*');
-  const matched = topic.slice(start.length, topic.length - end.length);
-  return { ...settings, topic, as: (settings.as ?? pattern).replace('*', () => matched) };
+  if (isPattern(entry) && arrivingAt(moves, settings.from, topic) !== undefined) return undefined;
+  return { ...settings, topic, as: renamed(topic, entry, settings.as ?? entry) };
+}
+
+/** The entry whose settings apply to a topic. Of two patterns of one length, the later one wins, as under `topics`. */
+function entryOf(moves: Moves, topic: string): string | undefined {
+  if (!isPattern(topic) && moves.has(topic)) return topic;
+  const patterns = [...moves.keys()].filter((entry) => isPattern(entry) && matches(entry, topic));
+  return patterns.sort((a, b) => a.length - b.length).at(-1);
+}
+
+/** Fills the `*` of `to` with the text that the `*` of `from` matches in a topic. */
+function renamed(topic: string, from: string, to: string): string {
+  const [start = '', end = ''] = from.split('*');
+  return to.replace('*', () => topic.slice(start.length, topic.length - end.length));
 }
 
 /** The namespaces of a cluster in which patterns select sources. */
@@ -58,6 +66,23 @@ export function moveConflict(moves: Moves, entry: string): string | undefined {
   }
   const before = arrivingAt(moves, from, entry);
   if (before !== undefined) return `it is the destination of ${before}: a move cannot begin where another one ends`;
-  const first = arrivingAt(moves, to, as);
-  return first === entry ? undefined : `${first} is moved to ${as} too: each move needs a destination of its own`;
+  for (const [other, { to: cluster, as: otherAs = other }] of moves) {
+    if (other === entry) break;
+    const shared = cluster === to ? overlapOf(as, otherAs) : undefined;
+    if (shared === undefined) continue;
+    // An entry that is overridden for the source of that destination sends nothing there.
+    if (entryOf(moves, renamed(shared, as, entry)) !== entry) continue;
+    if (entryOf(moves, renamed(shared, otherAs, other)) !== other) continue;
+    return `${other} is moved to ${shared} too: each move needs a destination of its own`;
+  }
+  return undefined;
+}
+
+/** The name or pattern of the topics that match both arguments, if there are any. */
+function overlapOf(a: string, b: string): string | undefined {
+  if (!isPattern(a)) return matches(b, a) ? a : undefined;
+  if (!isPattern(b)) return matches(a, b) ? b : undefined;
+  const [[startA = '', endA = ''], [startB = '', endB = '']] = [a.split('*'), b.split('*')];
+  const both = `${startA.length > startB.length ? startA : startB}*${endA.length > endB.length ? endA : endB}`;
+  return matches(a, both) && matches(b, both) ? both : undefined;
 }
