@@ -98,6 +98,8 @@ export class MovedTopic implements RunningTopic {
       },
     });
     if (!('close' in opened)) throw new Refused(opened);
+    // The adapter has checked settings that no longer apply, so no replicator may start with this move.
+    if (signal.aborted) return { stop: () => opened.close() };
     this.opened = opened;
     this.reconcile();
     return {
