@@ -125,8 +125,8 @@ export interface BudgetLine extends RateLimitReport {
 export interface MoveLine {
   /** The name of the destination. */
   readonly as: string;
-  /** `copying` before the cut-over. */
-  readonly stage: 'copying' | CutoverStage;
+  /** `copying` before the cut-over, and `unknown` while the move is not open. */
+  readonly stage: 'unknown' | 'copying' | CutoverStage;
 }
 
 export interface TopicLine {
@@ -222,22 +222,29 @@ function topicLine(
   return {
     topic,
     subscriptions,
-    ...(move && { move: { as: move.as, stage: move.stage ?? 'copying' } }),
+    ...(move && { move: { as: move.as, stage: stageOf(move) } }),
     convergence: move ? { state: 'unknown', reason: moveText(move) } : compareLayouts(...clusters),
     clusters: clusters.map((cluster) => clusterLine(cluster, process)),
     directions: directions.map((direction) => directionLine(topic, direction, process, suggest)),
   };
 }
 
-const STAGES = {
+function stageOf({ stage, source }: MoveStatus): MoveLine['stage'] {
+  return stage ?? (source === undefined ? 'unknown' : 'copying');
+}
+
+const STAGES: Readonly<Record<MoveLine['stage'], string>> = {
+  unknown: 'the move is not running, so its stage is unknown',
+  copying: 'applications use the source',
   fencing: 'a cut-over has stopped its producers',
   done: 'the cut-over is done, and can be undone',
   terminated: 'the cut-over is done, and the source is terminated',
 };
 
-function moveText({ as, source, destination, stage }: MoveStatus): string {
+function moveText(move: MoveStatus): string {
+  const { as, source, destination } = move;
   const shapes = source && destination ? `, from ${describeTopic(source)} to ${describeTopic(destination)}` : '';
-  return `moves to ${as}${shapes}; ${stage === undefined ? 'applications use the source' : STAGES[stage]}`;
+  return `moves to ${as}${shapes}; ${STAGES[stageOf(move)]}`;
 }
 
 function clusterLine({ cluster, layout, term, controller, failure }: ClusterView, process: string): ClusterLine {

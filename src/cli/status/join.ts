@@ -74,7 +74,7 @@ function joinTopic(same: Group<TopicLine>): TopicLine {
     ({ subscription, from, to }) => `${from}>${to} ${subscription}`,
   );
   return {
-    ...same[0],
+    ...(same.find(({ move }) => move?.stage !== 'unknown') ?? same[0]),
     subscriptions: subscriptions.map((lines) => lines.find(({ failure }) => failure !== undefined) ?? lines[0]),
     clusters: clusters.map(joinCluster),
     directions: directions.map(joinDirection),
