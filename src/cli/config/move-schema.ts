@@ -4,7 +4,7 @@ import { PARTITION_HASHES } from '../../core/ring/index.js';
 import { MAX_MOVE_SEGMENTS, type MoveSettings, type Rate, SOURCE_FLAWS } from '../../core/selection/index.js';
 import { clusterName, topicName, type Warn, withoutScheme } from './names.js';
 import { count } from './units.js';
-import { choice, group, one, optional, required, several, table } from './values.js';
+import { choice, group, type Kind, one, optional, required, several, table, Unfit } from './values.js';
 import { expand } from './variables.js';
 
 /** An entry of `moves`. `key` leads to it in the file. */
@@ -12,13 +12,33 @@ export interface MoveEntry {
   readonly key: string;
   readonly name: string;
   readonly settings: MoveSettings;
+  /** The kind of topic that a scheme in `as` names. */
+  readonly wantedKind: TopicKind | undefined;
+}
+
+type TopicKind = 'classic' | 'scalable';
+
+export function kindOf(name: string): TopicKind | undefined {
+  return name.startsWith('topic://') ? 'scalable' : name.startsWith('persistent://') ? 'classic' : undefined;
+}
+
+/** Like `topicName`, but keeps the scheme. */
+function destinationName(warn: Warn): Kind<string> {
+  const kind = topicName(warn);
+  return {
+    ...kind,
+    read(given) {
+      const name = kind.read(given);
+      return name instanceof Unfit ? name : given;
+    },
+  };
 }
 
 export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.ZodType<Rate>) {
   const shape = {
     from: required(one(clusterName(clusters)), { about: 'The cluster of the source' }),
     to: required(one(clusterName(clusters)), { about: 'The cluster of the destination. It may be that of the source' }),
-    as: optional(one(topicName(warn)), {
+    as: optional(one(destinationName(warn)), {
       about: "The name of the destination. Its `*` gets the text that the pattern's `*` has matched",
       absent: 'that of the source',
     }),
@@ -41,7 +61,12 @@ export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.Zod
   } satisfies { readonly [Name in keyof MoveSettings]-?: z.ZodType<MoveSettings[Name]> };
   return table(topicName(warn), group(shape), 0, '').transform((entries) =>
     Object.entries(entries).map(
-      ([key, settings]): MoveEntry => ({ key, name: withoutScheme(expand(key).text), settings }),
+      ([key, { as, ...rest }]): MoveEntry => ({
+        key,
+        name: withoutScheme(expand(key).text),
+        settings: as === undefined ? rest : { ...rest, as: withoutScheme(as) },
+        wantedKind: kindOf(as ?? ''),
+      }),
     ),
   );
 }

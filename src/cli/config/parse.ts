@@ -14,7 +14,7 @@ import {
 } from '../../core/selection/index.js';
 import { type ConfigDocument, isGroup, readDocument } from './document.js';
 import { ConfigError, errorOf, type Fault, type Path, shortened } from './faults.js';
-import type { MoveEntry } from './move-schema.js';
+import { kindOf, type MoveEntry } from './move-schema.js';
 import { translateSettings } from './old-settings.js';
 import { type ClusterConfig, configSchema, type GivenConfig, type TopicEntry } from './schema.js';
 import { readTextFile } from './text-file.js';
@@ -66,11 +66,15 @@ function read(text: string, file: string, checkMore: (config: Config) => readonl
   const schema = configSchema({
     folder: dirname(resolve(file)),
     clusters: Object.keys(isGroup(value.clusters) ? value.clusters : {}).map((name) => expand(name).text),
-    hasMoves: isGroup(value.moves) && Object.keys(value.moves).length > 0,
+    hasMoves: isGroup(value.moves),
     warn: (hint) => hints.add(hint),
   });
   const { data, error } = schema.safeParse(value);
-  if (error !== undefined) throw refusal(error.issues.flatMap((issue) => problemsOf(issue, [])));
+  if (error !== undefined) {
+    const isLastMoveGone = value.moves === null && value.topics === undefined;
+    const advice = isLastMoveGone ? [{ path: ['moves'], text: 'is empty; after the last move, write moves: {}' }] : [];
+    throw refusal([...error.issues.flatMap((issue) => problemsOf(issue, [])), ...advice]);
+  }
   const clusters = new Map(Object.entries(data.clusters).map(([name, cluster]) => [expand(name).text, cluster]));
   const { moves = [], ...rest } = data;
   const config: Config = {
@@ -151,6 +155,9 @@ function* topicConflicts(entries: readonly TopicEntry[], config: Config): Genera
     if (!isDeepStrictEqual(first.settings, entry.settings)) {
       yield { path, text: `is the same topic as ${first.key}, which has other settings; write it once` };
     }
+    if (config.clusters.size < 2 && entry.settings.directions?.length !== 0) {
+      yield { path, text: 'at least 2 clusters are needed to replicate it; only moves can do with one' };
+    }
     if (reserved.has(namespaceOf(name))) {
       yield { path, text: `${namespaceOf(name)} is the stateNamespace, which cannot be replicated` };
     }
@@ -163,8 +170,16 @@ function* topicConflicts(entries: readonly TopicEntry[], config: Config): Genera
 
 function* moveConflicts(entries: readonly MoveEntry[], config: Config): Generator<Problem> {
   const reserved = new Set([config, ...config.clusters.values()].map(({ stateNamespace }) => stateNamespace));
-  for (const { key, name, settings } of entries) {
+  for (const { key, name, settings, wantedKind } of entries) {
     const path = ['moves', key];
+    // Without `segments` or `partitions`, a new destination is of the same kind as the source.
+    const isClassic = settings.partitions !== undefined;
+    const kind = settings.segments !== undefined ? 'scalable' : isClassic ? 'classic' : kindOf(expand(key).text);
+    if (wantedKind !== undefined && wantedKind !== kind) {
+      const setting = wantedKind === 'scalable' ? 'segments' : 'partitions';
+      const text = `names a ${wantedKind} topic, but only ${setting} makes the destination one: set that, or remove the scheme`;
+      yield { path: [...path, 'as'], text };
+    }
     const first = entries.find((entry) => entry.name === name)?.key;
     const conflict =
       first === key ? moveConflict(config.moves ?? new Map(), name) : `is the same topic as ${first}; write it once`;

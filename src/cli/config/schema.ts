@@ -43,7 +43,10 @@ export interface Surroundings {
   readonly folder: string;
   /** The names of the clusters in the file. */
   readonly clusters: readonly string[];
-  /** True if the file has moves. It then needs no `topics`, and only one cluster. */
+  /**
+   * True if the file has `moves`. It then needs no `topics`, and only one cluster. `moves: {}` counts, because `isthmus end` needs
+   * a file without the move.
+   */
   readonly hasMoves?: boolean;
   readonly warn: Warn;
 }
@@ -250,7 +253,7 @@ function topicsSchema(settings: ReturnType<typeof topicSchema>, warn: Warn) {
 
 const NO_TOPICS = z
   .unknown()
-  .refine((given) => given === undefined || given === null || JSON.stringify(given).match(/^(\[]|{})$/), OTHER_FORM)
+  .refine((given = {}) => (Array.isArray(given) || isGroup(given)) && Object.keys(given).length === 0, OTHER_FORM)
   .transform((): TopicEntry[] => []);
 
 const HTTP = group({
