@@ -6,7 +6,7 @@ import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import {
   type AutoScalePolicy,
   type PausableMembers,
-  type PulsarAdmin,
+  PulsarAdmin,
   StateTopic,
 } from '../../src/adapters/pulsar/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
@@ -70,6 +70,7 @@ export function adminOf(
   const admin: Partial<PulsarAdmin> = {
     persistentTopics: async () => ({ type: 'ok', value: [STATE] }),
     scalableLayout: async () => ({ type: 'ok', value: topic.layout }),
+    layout: PulsarAdmin.prototype.layout,
     deleteSubscription: async (_, name) => (names.delete(name) ? done : { type: 'notFound', reason: 'there is none' }),
     autoScalePolicy: async () => ({ type: 'ok', value: policies[0] }),
     setAutoScalePolicy: async (_, policy) => {

@@ -1,7 +1,7 @@
 /** `isthmus switch`, with both clusters in memory. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { storeOf } from '../../src/adapters/pulsar/direction-names.js';
-import { type PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
+import { PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
 import { segmentTopic } from '../../src/adapters/pulsar/remote/segment-topics.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { replaceLost, switchConsumers, type TopicCluster } from '../../src/cli/switch.js';
@@ -75,6 +75,7 @@ class MemoryCluster {
       brokerConfiguration: async () => ({ type: 'unauthorized', reason: 'not a super-user' }),
       persistentTopics: async () => ({ type: 'ok', value: [STATE] }),
       scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
+      layout: PulsarAdmin.prototype.layout,
       read: async (path, parse) => {
         const msgBacklog = this.left[Number(/segments\/(\d+)/.exec(path)?.[1])];
         return { type: 'ok', value: parse({ subscriptions: { billing: { type: 'Exclusive', msgBacklog } } }) };

@@ -1,7 +1,7 @@
 /** Tests which evidence the adapter takes from a broker's answers. A fake broker gives the answers that each test chooses. */
 import { expect, it, vi } from 'vitest';
 import {
-  type PulsarAdmin,
+  PulsarAdmin,
   type PulsarClient,
   pulsarSubscriptions,
   type StateTopic,
@@ -28,6 +28,7 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
   const backlogs = () => new Map(onSegment === undefined ? [] : [[0, onSegment.msgBacklog]]);
   const admin: Partial<PulsarAdmin> = {
     scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
+    layout: PulsarAdmin.prototype.layout,
     subscriptions: async () => ({
       type: 'ok',
       value: new Map([['app', { type, backlogs: backlogs(), consumers: 0, uncovered: [], unavailable: [] }]]),

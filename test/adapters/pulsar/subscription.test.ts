@@ -1,6 +1,6 @@
 /** Tests how isthmus takes over a subscription that applications use. A fake broker gives the answers that each test chooses. */
 import { expect, it, vi } from 'vitest';
-import { lockSubscription, type PulsarAdmin } from '../../../src/adapters/pulsar/index.js';
+import { lockSubscription, PulsarAdmin } from '../../../src/adapters/pulsar/index.js';
 import { writeEntry } from '../../../src/core/entry/index.js';
 import { joinBuffers } from '../../../src/core/index.js';
 import { createLayout, splitSegment } from '../../../src/core/layout/index.js';
@@ -20,6 +20,7 @@ class Topic {
   lock(): Promise<LockedSubscription> {
     const admin: Partial<PulsarAdmin> = {
       scalableLayout: async () => ({ type: 'ok', value: this.layout }),
+      layout: PulsarAdmin.prototype.layout,
       subscriptions: async () => {
         const { backlogs, unavailable } = this;
         const orders = { type: 'STREAM', backlogs: new Map(backlogs), consumers: 0, uncovered: [], unavailable };

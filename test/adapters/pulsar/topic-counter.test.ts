@@ -12,7 +12,7 @@ it('TopicCounter keeps the entry and message counts of a segment after the segme
   const broker = new MemoryBroker();
   for (const segment of SEGMENTS) broker.create(segment);
   let layout = TWO;
-  const admin: Partial<PulsarAdmin> = { scalableLayout: async () => ({ type: 'ok', value: layout }) };
+  const admin: Partial<PulsarAdmin> = { layout: async () => ({ type: 'ok', value: layout }) };
   const counter = new TopicCounter({ client: broker.client(), admin: admin as PulsarAdmin, topic: TOPIC }, 'count');
   const { signal } = new AbortController();
   await counter.contents(signal);
