@@ -100,7 +100,7 @@ describe('MoveRecords', () => {
     expect([await records.begun(), await records.cutover()]).toEqual([undefined, undefined]);
   });
 
-  it('a listener hears of the record of another process, until it is removed', async () => {
+  it('a listener is called for the record of another process, until it is removed', async () => {
     const { connect } = cluster();
     const [writer, reader] = [connect().records, connect().records];
     let calls = 0;
