@@ -177,7 +177,7 @@ it('a pattern moves a whole namespace with its schemas, and a second move copies
   await first.until('both topics are copied', (now) => now.topics.length === 2 && isCaughtUp(now));
   await expectCall(first, 'status', 0, `${space}/four: moves to ${space}/four, from 4 partitions to 4 partitions`);
   await expectCall(first, 'cutover --all', 0, '2 topics: 2 done');
-  first.configure({ moves: { [`${space}/none`]: { from: 'old', to: 'a' } } });
+  first.configure({ moves: {} });
   await expectCall(first, 'end --all', 0, '2 topics: 2 done');
   expect(await subscriptionsOf(old, `${space}/single`)).toEqual(['app']);
   expect(await subscriptionsOf(next, `${space}/four-partition-3`)).toEqual(['app']);

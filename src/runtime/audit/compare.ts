@@ -77,7 +77,15 @@ export class Compare {
     const { cluster: from, segmentHash } = ports.source;
     const comparison = new Comparison({
       ...{ from, to: ports.destination.cluster, toNames: ports.toNames, sinceMs, layout: snapshot.layout },
-      ...{ codecs, segmentHash, ttlMs, nowMs: atMs, skipped: skippedIn(cursors), isMove: ports.move !== undefined },
+      ...{
+        codecs,
+        segmentHash,
+        ttlMs,
+        nowMs: atMs,
+        skipped: skippedIn(cursors),
+        isMove: ports.move !== undefined,
+        partitionHash: ports.move?.hash,
+      },
     });
     const readers = { source, destination: new TopicReader(ports.destination, options) };
     return new Compare(ports, options, readers, { ...snapshot, atMs }, comparison, cursors);

@@ -1,7 +1,7 @@
 /** Gives the remote layout of a move its partitioner, which depends on the layouts of both topics. */
 import { messageOf } from '../../core/errors.js';
 import type { Layout } from '../../core/layout/index.js';
-import { type MoveOptions, partitionCountOf, partitionerOf } from '../../core/routing/index.js';
+import { type MoveOptions, type Partitioner, partitionCountOf, partitionerOf } from '../../core/routing/index.js';
 import type { RemoteTopicLayout } from '../../ports/index.js';
 
 interface Layouts {
@@ -11,6 +11,7 @@ interface Layouts {
 
 export class MoveRouting {
   private known: Layouts = {};
+  private partitioner: Partitioner | undefined;
 
   constructor(private readonly options: MoveOptions) {}
 
@@ -22,9 +23,14 @@ export class MoveRouting {
     if (refusal !== undefined) return { refusal };
     this.known = { ...known, ...changed };
     const { source, remote } = this.known;
-    if (source === undefined || remote === undefined || (known.source && !changed.remote)) return {};
+    if (source === undefined || remote === undefined) return {};
     try {
-      return { layout: { ...remote, partitioner: partitionerOf(source, remote, this.options) } };
+      const partitioner = partitionerOf(source, remote, this.options);
+      if (this.partitioner === 'sourcePartition' && partitioner !== undefined && partitioner !== this.partitioner) {
+        return { refusal: 'the source has become a scalable topic, so its keys would change their partitions' };
+      }
+      this.partitioner = partitioner;
+      return known.source && !changed.remote ? {} : { layout: { ...remote, partitioner } };
     } catch (error) {
       return { refusal: messageOf(error) };
     }

@@ -58,7 +58,7 @@ class RunningSupervisor implements Supervisor {
   private stopped: Promise<void> | undefined;
 
   constructor({ clusters, clock = systemClock, random = systemRandom }: SupervisorPorts, options: SupervisorOptions) {
-    this.clusters = clustersByName(clusters, Object.keys(options.moves ?? {}).length > 0 ? 1 : 2);
+    this.clusters = clustersByName(clusters, options.moves === undefined ? 2 : 1);
     const selection = selectionOf(options, this.clusters);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
     this.slowPath = new SharedLimit(options.budget ?? {}, clock);

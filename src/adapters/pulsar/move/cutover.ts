@@ -4,7 +4,7 @@ import { PARTITION_HASHES } from '../../../core/ring/index.js';
 import type { Move } from '../../../core/selection/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { durableOnly } from '../admin/durable.js';
-import { isClassic, objectOf, type PulsarAdmin, type TopicSubscription } from '../admin/index.js';
+import { type AdminResult, isClassic, objectOf, type PulsarAdmin, type TopicSubscription } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../cluster/audited.js';
 import { directionNames, keeperOf, labelOf } from '../direction-names.js';
 import { required, topicRequests } from '../requests.js';
@@ -133,13 +133,14 @@ async function enter(
 ): Promise<void> {
   const keeper = keeperOf(subscriptionPrefix, move);
   const requests = topicRequests(to.admin, begun.destination.topic);
-  const { rights: taken = [] } = (await records.cutover()) ?? {};
+  const stored = await records.cutover();
+  const taken = stored?.rights ?? [];
   if (record === undefined) {
     await requests.ensureSubscription(keeper);
     await setProducing(from.admin, taken, true);
     return records.setCutover(undefined);
   }
-  const { topic, partitions } = begun.source;
+  const { topic } = begun.source;
   const found = await producerRights(from.admin, topic);
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),
@@ -150,9 +151,18 @@ async function enter(
   if (record.stage !== 'fencing' && (await requests.hasSubscription(keeper)))
     await requests.deleteSubscription(keeper, []);
   if (record.stage !== 'terminated') return;
-  const what = `terminating ${topic}`;
-  if (partitions !== undefined) return required(await from.admin.classic.terminate(topic, partitions > 0), what);
-  for (const segment of required(await from.admin.layout(topic), what).active) {
-    required(await from.admin.terminateSegment(topic, segment), what);
+  const result = await terminate(from.admin, begun.source);
+  // The first request is refused if any is, so nothing was terminated.
+  if (result.type === 'unauthorized' && stored?.stage === 'done')
+    await records.setCutover({ ...record, stage: 'done', rights });
+  required(result, `terminating ${topic}`);
+}
+
+async function terminate(admin: PulsarAdmin, { topic, partitions }: Begun['source']): Promise<AdminResult<void>> {
+  if (partitions !== undefined) return admin.classic.terminate(topic, partitions > 0);
+  for (const segment of required(await admin.layout(topic), `the layout of ${topic}`).active) {
+    const result = await admin.terminateSegment(topic, segment);
+    if (result.type !== 'ok') return result;
   }
+  return { type: 'ok', value: undefined };
 }

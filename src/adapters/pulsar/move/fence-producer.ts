@@ -5,7 +5,14 @@
  */
 import { randomUUID } from 'node:crypto';
 import { deferred, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
-import { type Producer, type ProducerOptions, type PulsarClient, reasonOf } from '../protocol/index.js';
+import {
+  type Producer,
+  type ProducerOptions,
+  type PulsarClient,
+  type Refusal,
+  reasonOf,
+  SERVER_ERROR,
+} from '../protocol/index.js';
 import { openLink } from '../remote/producer.js';
 
 /** The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored. */
@@ -21,12 +28,18 @@ export interface FencePlace {
   readonly subscriptionPrefix: string;
 }
 
-/** Holds a fence until it has given way or the signal aborts, and then closes it. Rejects if it cannot be opened. */
+/**
+ * Holds a fence until it has given way or the signal aborts, and then closes it. Rejects if it cannot be opened. A terminated topic
+ * counts as fenced.
+ */
 export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> {
   const closed = new AbortController();
   return withSignals([given, closed.signal], async (signal) => {
     const fence = await open(place, 'exclusiveWithFencing', () => closed.abort());
-    if (typeof fence === 'string') throw new Error(`${place.topic}: ${fence}`);
+    if ('type' in fence) {
+      if (fence.type === 'refused' && fence.code === SERVER_ERROR.topicTerminated) return void (await aborted(signal));
+      throw new Error(`${place.topic}: ${reasonOf(fence)}`);
+    }
     if (await passesTrials(place, signal)) await aborted(signal);
     if (!closed.signal.aborted) await fence.close();
   });
@@ -35,24 +48,23 @@ export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> 
 async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boolean> {
   for (const pauseMs of TRIALS_MS) {
     await sleepOrAbort(systemClock, pauseMs, signal);
-    const intruder = signal.aborted ? '' : await open(place, 'shared', () => undefined);
-    if (typeof intruder === 'string') continue;
+    const intruder = signal.aborted ? undefined : await open(place, 'shared', () => undefined);
+    if (intruder === undefined || 'type' in intruder) continue;
     await intruder.close();
     return false;
   }
   return true;
 }
 
-/** Returns the reason if the broker refuses. */
 async function open(
   { client, topic, subscriptionPrefix }: FencePlace,
   access: NonNullable<ProducerOptions['access']>,
   onClosed: () => void,
-): Promise<Producer | string> {
+): Promise<Producer | Refusal> {
   const name = `${access === 'shared' ? `${subscriptionPrefix}.trial.` : fenceNamePrefix(subscriptionPrefix)}${randomUUID()}`;
   const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed };
   const opened = await openLink(client, { topic, name, access, connection: 'control' }, events);
-  return opened.type === 'opened' ? opened.producer : reasonOf(opened);
+  return opened.type === 'opened' ? opened.producer : opened;
 }
 
 function aborted(signal: AbortSignal): Promise<unknown> {

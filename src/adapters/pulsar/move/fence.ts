@@ -83,7 +83,7 @@ export class Fence {
       const cause = `a cut-over has stopped the producers, and has not ended${this.failure ? `: ${this.failure}` : ''}`;
       yield { code: 'cutoverUnfinished', cause, ...about };
     }
-    if (this.stage !== 'done') return;
+    if (this.stage === undefined || this.stage === 'fencing') return;
     if (this.isPassed) {
       const cause = 'the source has got messages after the cut-over. They are copied, but may be out of order';
       yield { code: 'fenceBroken', cause, ...about };
@@ -101,7 +101,7 @@ export class Fence {
     while (!signal.aborted) {
       this.failure = await this.step().then(() => undefined, messageOf);
       if (this.isOutdated && this.failure === undefined) continue;
-      const isBusy = this.isOutdated || this.stage === 'fencing' || this.stage === 'done';
+      const isBusy = this.isOutdated || this.stage !== undefined;
       await (isBusy ? this.changes.changedWithin(systemClock, RETRY_MS, signal) : this.changes.changed(signal)).catch(
         () => undefined,
       );
@@ -115,8 +115,8 @@ export class Fence {
     await reading?.catch(() => undefined);
     const { record } = this;
     if (record === undefined) await this.lift();
-    else if (record.stage !== 'terminated' && this.isLeader()) {
-      await this.hold().finally(() => (record.stage === 'done' ? this.watch(record) : undefined));
+    else if (this.isLeader()) {
+      await this.hold().finally(() => (record.stage === 'fencing' ? undefined : this.watch(record)));
     }
     await reading;
   }
