@@ -64,3 +64,10 @@ it.each(['source', 'destination'] as const)('a move stops if its %s gets more pa
     `the ${end} has 3 partitions instead of 2, so the move cannot keep the order of keys`,
   );
 });
+
+it('a move stops if its source becomes a scalable topic', async () => {
+  const move = prepared(classicLayout(2), classicLayout(2), { hash: 'java' });
+  await until(() => move.copies().includes(1));
+  move.source.change(() => createLayout({ segments: 2, nowMs: 0 }));
+  expect(await failureOf(move.replicator)).toContain('the source has become a scalable topic');
+});
