@@ -10,6 +10,7 @@ const src = fileURLToPath(new URL('./src', import.meta.url));
 const LONG = [
   'deployments',
   'outages',
+  'moves',
   'switch',
   'limits',
   'losses',
