@@ -2,9 +2,11 @@
 import { type CursorRecord, IsthmusError } from 'isthmus';
 import { encodeMessage, parseSourcePosition } from 'isthmus/core';
 import { testCursorStore, testPeerChannel } from 'isthmus/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { answerPeers, StateTopic, statePeerChannel } from '../../../src/adapters/pulsar/state/index.js';
+import { Group } from '../../../src/adapters/pulsar/state/members.js';
+import { pauseKey } from '../../../src/adapters/pulsar/state/records.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
 import { MemoryBroker } from './memory-broker.js';
@@ -409,6 +411,50 @@ describe('state topic: members', () => {
     await expect.poll(() => state.join({ ...NAME, topic: 't999' }).share(5)).toBe(5);
     expect(broker.keys(TOPIC).filter((key) => key?.startsWith('member|'))).toHaveLength(1);
     await state.close();
+  });
+
+  it('an unchanged heartbeat updates no topic, and a pause updates only its own', async () => {
+    const broker = newBroker();
+    const state = stateOn(broker.client());
+    onTestFinished(() => state.close());
+    const names = Array.from({ length: 100 }, (_, i) => ({ topic: `t${i}`, remote: 'b' }));
+    const groups = names.map((name) => state.join(name));
+    const heartbeat = JSON.stringify({ version: 1, groups: ['t0|b'], intervalMs: 60_000 });
+    put(broker, 'member|other', heartbeat);
+    await expect.poll(() => groups[0]?.share(4)).toBe(2);
+    const update = vi.spyOn(Group.prototype, 'update');
+    onTestFinished(() => update.mockRestore());
+    for (let i = 0; i < 10; i++) put(broker, 'member|other', heartbeat);
+    for (const name of names) await state.pause(name);
+    expect(groups.every(({ paused }) => paused.has(undefined))).toBe(true);
+    expect(update).toHaveBeenCalledTimes(100);
+  });
+
+  it('a process that stops its heartbeats loses its share, and gets it back with an equal heartbeat', async () => {
+    const broker = newBroker();
+    const state = stateOn(broker.client(), { heartbeatMs: 100 });
+    onTestFinished(() => state.close());
+    const members = state.join(NAME);
+    const shares: number[] = [];
+    await expect.poll(() => members.share(4)).toBe(4);
+    members.onChange(() => shares.push(members.share(4)));
+    for (const length of [2, 4]) {
+      put(broker, 'member|other', JSON.stringify({ version: 1, groups: [STORE], intervalMs: 100 }));
+      await expect.poll(() => shares.length, { timeout: 5_000 }).toBe(length);
+    }
+    expect(shares).toEqual([2, 4, 2, 4]);
+  });
+
+  it('a pause that was stored while this process was disconnected applies after it has reconnected', async () => {
+    const broker = newBroker();
+    const client = broker.client();
+    const state = stateOn(client, { heartbeatMs: 100 });
+    onTestFinished(() => state.close());
+    const members = state.join(NAME);
+    await expect.poll(() => members.share(4)).toBe(4);
+    broker.cut(client);
+    put(broker, pauseKey(STORE, 3), JSON.stringify({ version: 1 }));
+    await expect.poll(() => [...members.paused], { timeout: 5_000 }).toEqual([3]);
   });
 
   it('while this process is disconnected, it does not count other processes as dead', async () => {

@@ -157,6 +157,7 @@ export class StoreFold {
 }
 
 export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near'> {
+  /** Stays the same object for as long as the heartbeats of the process are equal. */
   readonly groups: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;
   /** Time when this process has received the last heartbeat, by its own clock. */
@@ -169,13 +170,17 @@ function memberOf({ groups, refused, ...rest }: Heartbeat, heardMs: number): Liv
 
 export class StateFold implements LogFollower<CursorWrite> {
   readonly members = new Map<string, LiveMember>();
+  /** How often the state was cleared for a replay of the state topic. */
+  resets = 0;
   private readonly stores = new Map<string, StoreFold>();
   private readonly refused = new Map<string, UnreadableRecord>();
+  /** The last readable heartbeat of each process. It lists all topics of the process, so an equal one is not parsed again. */
+  private readonly heartbeats = new Map<string, Uint8Array>();
 
   constructor(
     private readonly clock: Clock,
-    /** Called after each heartbeat, and when replication of a topic or segment is paused or resumed. */
-    private readonly onChange: () => void,
+    /** Called after each heartbeat, and with the key of a store when its topic or segment is paused or resumed. */
+    private readonly onChange: (store?: string) => void,
     private readonly calls: Pick<StateCalls, 'fold' | 'reset'>,
   ) {}
 
@@ -194,8 +199,10 @@ export class StateFold implements LogFollower<CursorWrite> {
   }
 
   reset(): void {
+    this.resets++;
     this.stores.clear();
     this.members.clear();
+    this.heartbeats.clear();
     this.refused.clear();
     this.calls.reset();
   }
@@ -209,7 +216,9 @@ export class StateFold implements LogFollower<CursorWrite> {
     try {
       key = parseKey(text);
       if (key === undefined) return WRITTEN;
+      if (key.type === 'member' && this.renew(key.process, payload)) return WRITTEN;
       const verdict = this.apply(text, key, parseValue(payload));
+      if (key.type === 'member' && payload.length > 0) this.heartbeats.set(key.process, new Uint8Array(payload));
       // An unreadable bundle may have fenced the writer, so no cursor counts as written while there is one.
       const [blocker] = payload.length === 0 ? [] : (blockers?.values() ?? []);
       return blocker ?? verdict;
@@ -221,8 +230,18 @@ export class StateFold implements LogFollower<CursorWrite> {
     }
   }
 
+  /** Notes that a process is alive if its heartbeat equals its last one. Returns false for any other heartbeat. */
+  private renew(process: string, payload: Uint8Array): boolean {
+    const [member, last] = [this.members.get(process), this.heartbeats.get(process)];
+    if (member === undefined || last === undefined || Buffer.compare(last, payload) !== 0) return false;
+    this.members.set(process, { ...member, heardMs: this.clock.now() });
+    this.onChange();
+    return true;
+  }
+
   private apply(text: string, key: RecordKey, value: unknown): CursorWrite {
     if (key.type === 'member') {
+      this.heartbeats.delete(key.process);
       if (value === undefined) this.members.delete(key.process);
       else this.members.set(key.process, memberOf(parseHeartbeat(value), this.clock.now()));
       this.onChange();
@@ -240,7 +259,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     if (key.type === 'pause') {
       if (value === undefined) store.paused.delete(key.segmentId);
       else store.paused.add(key.segmentId);
-      this.onChange();
+      this.onChange(key.store);
       return WRITTEN;
     }
     if (key.type === 'subscription') {

@@ -35,6 +35,11 @@ export class Presence {
   /** True once a heartbeat was stored. The fold then has all earlier records, so it knows all live processes. */
   private isLoaded = false;
   private near: Heartbeat['near'];
+  /**
+   * Identifies the replay and the heartbeats of the other live processes for which all groups were updated. Without it, each
+   * heartbeat and each pause would visit every group.
+   */
+  private basis: readonly unknown[] = [];
 
   constructor(private readonly options: PresenceOptions) {}
 
@@ -48,7 +53,11 @@ export class Presence {
         if (this.groups.delete(key)) this.beatSoon();
       };
       const group = new Group(key, process, clock, leave, placement);
-      if (this.isLoaded && log.isFollowing) group.update(fold.members, fold.store(key).paused);
+      if (this.isLoaded && log.isFollowing) {
+        // A process may have become silent since the last update. All groups must agree on that, because it may come back.
+        this.updateGroups();
+        group.update(fold.members, fold.store(key).paused);
+      }
       return group;
     });
   }
@@ -69,11 +78,20 @@ export class Presence {
     await synced.then(() => log.append(memberKey(process), undefined)).catch(() => undefined);
   }
 
-  /** Updates the live processes and pauses of each group. Does nothing while disconnected, because no records arrive then. */
-  updateGroups(): void {
-    const { log, fold } = this.options;
+  /**
+   * Updates the live processes and pauses of the groups. `paused` is the key of a group whose pauses have changed. Does nothing
+   * while disconnected, because no records arrive then.
+   */
+  updateGroups(paused?: string): void {
+    const { log, fold, clock, process } = this.options;
     if (!this.isLoaded || !log.isFollowing) return;
-    for (const [key, group] of this.groups) group.update(fold.members, fold.store(key).paused);
+    const nowMs = clock.now();
+    const others = [...fold.members].filter(([name, member]) => name !== process && !isSilent(member, nowMs));
+    const basis = [fold.resets, ...others.map(([, { groups }]) => groups)];
+    const isSame = basis.length === this.basis.length && basis.every((part, i) => part === this.basis[i]);
+    this.basis = basis;
+    if (!isSame) for (const [key, group] of this.groups) group.update(fold.members, fold.store(key).paused);
+    else if (paused !== undefined) this.groups.get(paused)?.update(fold.members, fold.store(paused).paused);
   }
 
   private beatSoon(): void {
@@ -105,7 +123,8 @@ export class Presence {
     this.beatAtMs = clock.now();
     const { near } = this;
     const groups = [...this.groups.keys()];
-    const refused = groups.filter((key) => this.groups.get(key)?.isRefused);
+    const refused: string[] = [];
+    for (const [key, group] of this.groups) if (group.isRefused) refused.push(key);
     const heartbeat: Heartbeat = {
       groups,
       intervalMs: heartbeatMs,

@@ -125,14 +125,17 @@ export function cursorStoreOf(key: string): string | undefined {
 }
 
 /** Returns the payload of a record. It is empty for a record that deletes its key. */
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder('utf-8', { fatal: true });
+
 export function formatValue(value: object | undefined): Uint8Array {
-  return new TextEncoder().encode(value === undefined ? '' : JSON.stringify({ version: VERSION, ...value }));
+  return ENCODER.encode(value === undefined ? '' : JSON.stringify({ version: VERSION, ...value }));
 }
 
 export function parseValue(payload: Uint8Array): unknown {
   if (payload.length === 0) return undefined;
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(payload));
+    return JSON.parse(DECODER.decode(payload));
   } catch {
     return refuse(`a value of ${payload.length} bytes`, 'JSON is needed');
   }

@@ -67,7 +67,7 @@ export class StateTopic {
       },
       clock,
     );
-    this.fold = new StateFold(clock, () => this.presence.updateGroups(), this.calls);
+    this.fold = new StateFold(clock, (store) => this.presence.updateGroups(store), this.calls);
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
     const onBeat = () => {
       this.calls.answerAll();
