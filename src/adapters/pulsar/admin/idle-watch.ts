@@ -2,7 +2,7 @@
  * Watches all idle subscriptions of a cluster with one timer, and with one request per broker and minute. A consumer cannot do
  * this job, because brokers never deliver markers and aborted transactions, although these count as backlog.
  */
-import { Notifier, systemClock } from '../../../platform/index.js';
+import { deferred, orAborted, systemClock } from '../../../platform/index.js';
 
 /** A broker's statistics of the Pulsar topic that stores a segment. */
 export interface TopicActivity {
@@ -10,6 +10,14 @@ export interface TopicActivity {
   readonly messages: number;
   /** The names of the subscriptions without a backlog. */
   readonly caughtUp: readonly string[];
+}
+
+/** A call of `whileIdle` that has not returned. */
+interface Waiter {
+  readonly topics: readonly string[];
+  readonly subscription: string;
+  readonly before: string;
+  readonly resolve: (counts: string) => void;
 }
 
 /** By default, brokers update their report at this interval. */
@@ -24,7 +32,8 @@ const PAUSE_MS = 15 * 60_000;
 export class IdleWatch {
   private report: ReadonlyMap<string, TopicActivity> = new Map();
   private readonly watched = new Set<string>();
-  private readonly updated = new Notifier();
+  /** A report resumes only the calls whose topics have changed, so an idle topic allocates nothing that lasts. */
+  private readonly waiters = new Set<Waiter>();
   private pausedUntilMs = 0;
 
   /** `read` returns the reports of all brokers that answer, by topic name. It must not reject. */
@@ -35,13 +44,25 @@ export class IdleWatch {
    * Returns the message counts of the topics, which the next call must pass as `before`.
    */
   async whileIdle(topics: readonly string[], subscription: string, before: string, signal: AbortSignal) {
-    for (; ; await this.updated.changed(signal)) {
-      if (this.watched.size === 0) setTimeout(() => void this.update(), INTERVAL_MS).unref();
-      for (const topic of topics) this.watched.add(topic);
-      const found = topics.map((topic) => this.report.get(topic));
-      const counts = found.map((one) => one?.messages).join();
-      if (counts !== before || !found.every((one) => one?.caughtUp.includes(subscription))) return counts;
+    const { promise, resolve } = deferred<string>();
+    const waiter = { topics, subscription, before, resolve };
+    const counts = this.check(waiter);
+    if (counts !== undefined) return counts;
+    this.waiters.add(waiter);
+    try {
+      return await orAborted(promise, signal);
+    } finally {
+      this.waiters.delete(waiter);
     }
+  }
+
+  /** Watches the topics until the next report. Returns their message counts, unless the last report shows them as idle. */
+  private check({ topics, subscription, before }: Waiter): string | undefined {
+    if (this.watched.size === 0) setTimeout(() => void this.update(), INTERVAL_MS).unref();
+    for (const topic of topics) this.watched.add(topic);
+    const found = topics.map((topic) => this.report.get(topic));
+    const counts = found.map((one) => one?.messages).join();
+    return counts === before && found.every((one) => one?.caughtUp.includes(subscription)) ? undefined : counts;
   }
 
   private async update(): Promise<void> {
@@ -50,6 +71,9 @@ export class IdleWatch {
     const used = [...this.watched].filter((topic) => this.report.has(topic)).length;
     if (isWanted && used <= this.report.size * MIN_SHARE) this.pausedUntilMs = systemClock.now() + PAUSE_MS;
     this.watched.clear();
-    this.updated.wake();
+    for (const waiter of this.waiters) {
+      const counts = this.check(waiter);
+      if (counts !== undefined) waiter.resolve(counts);
+    }
   }
 }

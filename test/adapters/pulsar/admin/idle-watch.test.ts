@@ -46,6 +46,23 @@ it('a topic is polled if it has a backlog, has new messages, or is missing in th
   expect((await pass(2)).polled).toEqual(['t1', 't3']);
 });
 
+it('a report does not resume the call of a topic that is still idle, and an abort ends the call', async () => {
+  const topics = Array.from({ length: 20 }, (_, i) => `t${i}`);
+  const watch = new IdleWatch(async () => new Map(topics.map((topic) => [topic, IDLE])));
+  const stopping = new AbortController();
+  await watch.whileIdle(topics, 'pin', '', stopping.signal);
+  await vi.advanceTimersByTimeAsync(60_000);
+  const counts = await watch.whileIdle(topics, 'pin', '', stopping.signal);
+  const listen = vi.spyOn(stopping.signal, 'addEventListener');
+  const waiting = watch.whileIdle(topics, 'pin', counts, stopping.signal);
+  await vi.advanceTimersByTimeAsync(10 * 60_000);
+  expect(listen).toHaveBeenCalledTimes(1);
+  stopping.abort(new Error('stopped'));
+  await expect(waiting).rejects.toThrow('stopped');
+  await vi.advanceTimersByTimeAsync(2 * 60_000);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
 it.each([
   ['few topics are idle', 19, 19, 0],
   ['the brokers refuse the report', 20, 0, 1],
