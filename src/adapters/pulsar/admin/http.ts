@@ -63,7 +63,10 @@ export class AdminHttp {
     let last: AdminAnswer = { type: 'unanswered', reason: '', isLate: false };
     const origins = [...this.origins.slice(this.first), ...this.origins.slice(0, this.first)];
     for (const origin of origins) {
-      const limit = AbortSignal.timeout(timeoutMs);
+      // `AbortSignal.timeout` would keep its timer after the answer, and thousands of them burden the garbage collector.
+      const late = new AbortController();
+      const limit = late.signal;
+      const timer = setTimeout(() => late.abort(), timeoutMs).unref();
       try {
         const { status, text } = await this.redirects.follow(origin, call, limit);
         this.first = this.origins.indexOf(origin);
@@ -72,6 +75,8 @@ export class AdminHttp {
         if (call.signal?.aborted) throw error;
         last = { type: 'unanswered', reason: `${origin.host}: ${messageOf(error)}`, isLate: limit.aborted };
         if (call.isOnce) break;
+      } finally {
+        clearTimeout(timer);
       }
     }
     return last;
