@@ -53,7 +53,8 @@ export class StandbyGauges {
     gauge.nextPollAtMs = Number.POSITIVE_INFINITY;
     const ask = async () => {
       const askedAtMs = clock.now();
-      const backlogs = this.gauges.get(key) === gauge ? await gauge.source.backlogs?.(to) : undefined;
+      const isWanted = this.gauges.get(key) === gauge && !this.stopping.aborted;
+      const backlogs = isWanted ? await gauge.source.backlogs?.(to) : undefined;
       if (backlogs === undefined) return;
       gauge.segments = new Map(
         Array.from(backlogs, ([segmentId, entries]) => {
@@ -65,8 +66,9 @@ export class StandbyGauges {
       );
       gauge.answeredAtMs = clock.now();
     };
-    // After a failure, the last answer expires, and the lag is unknown.
-    await this.requests.run(ask, this.stopping).catch(() => undefined);
+    // After a failure, the last answer expires, and the lag is unknown. The queue does not get the signal, because Node searches
+    // all listeners of a signal for each new one, and thousands of directions can wait.
+    await this.requests.run(ask).catch(() => undefined);
     gauge.nextPollAtMs = clock.now() + POLL_MS;
   }
 }
