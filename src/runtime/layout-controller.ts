@@ -281,7 +281,9 @@ class TopicController implements LayoutController {
     const before = this.state.layout;
     const { state, effects } = stepController(this.state, event);
     this.state = state;
-    this.happened.wake();
+    // Without sealed segments, only a new layout or new members can change what is drained.
+    const hasSealed = state.layout.segments.size > state.layout.active.length;
+    if (hasSealed || state.layout !== before || event.type === 'members') this.happened.wake();
     if (state.layout !== before) this.events.emit({ type: 'layout', layout: state.layout });
     this.perform(effects);
   }
