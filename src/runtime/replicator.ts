@@ -8,6 +8,7 @@ import { IsthmusError, messageOf, show } from '../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../core/layout/index.js';
 import {
   areParentsDrained,
+  copyOfCounters,
   countLoss,
   FirstNewSegment,
   hasOmissions,
@@ -223,7 +224,7 @@ class TopicReplicator implements Replicator {
       ...(failure === undefined ? {} : { failure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       segments,
-      counters: structuredClone(this.counters),
+      counters: copyOfCounters(this.counters),
       ...(losses.length === 0 ? {} : { losses }),
       pinnedSegments: own
         .filter(

@@ -79,7 +79,7 @@ export class BacklogWatch {
   /** `publishedAtMs` is the publish time of the oldest entry that was read and is not on the remote. */
   status(publishedAtMs: number | undefined): BacklogStatus {
     const { entries: backlog, failure } = this;
-    const known = backlog === undefined ? failure && { backlogFailure: failure } : { backlog };
+    const known = backlog === undefined ? (failure ? { backlogFailure: failure } : {}) : { backlog };
     if (this.segment.report().state === 'drained') return { ...known };
     const { waitedMs, stillMs, completeAgoMs } = this.figures();
     const nowMs = timeOfDay(this.clock);
@@ -88,12 +88,11 @@ export class BacklogWatch {
     // A publish time can be much too old: it comes from the clock of a producer, and a copy keeps that of its original.
     const lagMs = Math.max(waitedMs, Math.min(nowMs - sinceMs, completeAgoMs ?? Number.POSITIVE_INFINITY));
     const isKnown = backlog !== undefined || lagMs > 0 || (failure === undefined && this.segment.isIdle());
-    return {
-      ...known,
-      ...(isKnown ? { lagMs } : {}),
-      ...(stillMs === 0 ? {} : { stillMs }),
-      ...(completeAgoMs === undefined ? {} : { completeBeforeMs: nowMs - completeAgoMs }),
-    };
+    const status: { -readonly [Field in keyof BacklogStatus]: BacklogStatus[Field] } = Object.assign({}, known);
+    if (isKnown) status.lagMs = lagMs;
+    if (stillMs !== 0) status.stillMs = stillMs;
+    if (completeAgoMs !== undefined) status.completeBeforeMs = nowMs - completeAgoMs;
+    return status;
   }
 
   private figures() {

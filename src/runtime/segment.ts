@@ -194,10 +194,12 @@ export class SegmentDriver {
   }
 
   status(): SegmentStatus {
-    const { unsettledSinceMs, ...report } = this.machine.report();
+    const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
     return {
+      // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
+      segmentId,
       ...report,
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
       ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),

@@ -1,7 +1,7 @@
 /** Finds everything that is wrong at one moment. */
 import type { ProblemCode } from './codes.js';
 import { directionConditions } from './direction-conditions.js';
-import type { HealthFacts, ObstacleFacts, TopicFacts } from './facts.js';
+import type { DirectionFacts, HealthFacts, ObstacleFacts, TopicFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition } from './types.js';
 
@@ -29,6 +29,12 @@ export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
   }
   for (const direction of facts.directions) yield* directionConditions(direction, facts.nowMs);
   for (const topic of facts.topics) yield* topicConditions(topic);
+}
+
+/** True if the facts of a topic and of its directions show any condition. A judgement needs no other topics. */
+export function hasConditions(topic: TopicFacts, directions: readonly DirectionFacts[], nowMs: number): boolean {
+  const isAny = (conditions: Iterable<Condition>) => conditions[Symbol.iterator]().next().done !== true;
+  return isAny(topicConditions(topic)) || directions.some((one) => isAny(directionConditions(one, nowMs)));
 }
 
 /** An obstacle of an unknown step counts as one that blocks replication. */

@@ -74,6 +74,12 @@ export function newCounters(): ReplicatorCounters {
   };
 }
 
+/** Returns a copy that later counting does not change. `structuredClone` takes too long for the status of thousands of topics. */
+export function copyOfCounters(counters: ReplicatorCounters): ReplicatorCounters {
+  const { duplicates, skipped, held } = counters;
+  return { ...counters, duplicates: { ...duplicates }, skipped: { ...skipped }, held: { ...held } };
+}
+
 export function count<Name extends string>(counts: { [name in Name]?: number }, name: Name): void {
   counts[name] = (counts[name] ?? 0) + 1;
 }

@@ -1,5 +1,6 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
 export {
+  copyOfCounters,
   type DuplicateCause,
   type HoldReason,
   newCounters,

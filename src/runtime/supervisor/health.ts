@@ -4,8 +4,10 @@ import {
   type DirectionFacts,
   type Health,
   type HealthState,
+  hasConditions,
   judgeHealth,
   lagOfSegments,
+  type Problem,
 } from '../../core/health/index.js';
 import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { Context } from './context.js';
@@ -21,8 +23,8 @@ const PAUSE_MS = 500;
 const MAX_SHARE = 0.005;
 const MAX_PAUSE_MS = 30_000;
 
-/** The parts of the status that are facts. */
-export type SupervisorFacts = Omit<SupervisorStatus, keyof Health>;
+/** The parts of the status that are facts, except for the topics. */
+export type SupervisorFacts = Omit<SupervisorStatus, keyof Health | 'topics'>;
 
 export class HealthMonitor {
   private state: HealthState = new Map();
@@ -51,7 +53,7 @@ export class HealthMonitor {
       }
       this.hasNews = false;
       const begunAtMs = clock.now();
-      if (!stopping.aborted) callHost('the status', () => void this.status());
+      if (!stopping.aborted) callHost('the status', () => this.check());
       pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_SHARE));
     }
   }
@@ -65,19 +67,47 @@ export class HealthMonitor {
 
   /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
   status(): SupervisorStatus {
-    const { clock, emit, stopping } = this.context;
     const facts = this.facts();
-    const audits = facts.topics.flatMap((topic) => topic.audits ?? []);
-    if (!this.isRunning || stopping.aborted) return { problems: [], lags: [], audits, ...facts };
-    const directions = facts.topics.flatMap((topic) => this.directionsOf(topic));
+    const topics = Array.from(this.topics.byName.values(), (topic) => topic.status());
+    const audits = topics.flatMap((topic) => topic.audits ?? []);
+    if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
+    const directions = topics.flatMap((topic) => this.directionsOf(topic));
+    const problems = this.judge(facts, topics, directions);
+    return { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, topics, ...facts };
+  }
+
+  /**
+   * Judges like `status`, but drops the facts of each healthy topic at once. If the facts of thousands of topics were kept until
+   * the end, they would survive into the old generation of the heap, where collecting them costs more than building them.
+   */
+  private check(): void {
+    const nowMs = timeOfDay(this.context.clock);
+    const topics: SupervisedTopicStatus[] = [];
+    const directions: DirectionFacts[] = [];
+    for (const topic of this.topics.byName.values()) {
+      const status = topic.status();
+      const own = this.directionsOf(status);
+      if (!hasConditions(status, own, nowMs)) continue;
+      topics.push(status);
+      directions.push(...own);
+    }
+    this.judge(this.facts(), topics, directions);
+  }
+
+  private judge(
+    facts: SupervisorFacts,
+    topics: readonly SupervisedTopicStatus[],
+    directions: readonly DirectionFacts[],
+  ): readonly Problem[] {
+    const { clock, emit } = this.context;
     this.gauges.sweep();
     const obstacles = facts.obstacles.map(withWhere);
-    const all = { ...facts, obstacles, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
+    const all = { ...facts, obstacles, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
     const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
     this.state = state;
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
     for (const problem of began) emit({ type: 'problem', change: 'began', problem });
-    return { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, ...facts };
+    return problems;
   }
 
   private reported(): readonly Condition[] {

@@ -199,7 +199,6 @@ class RunningSupervisor implements Supervisor {
         isReady: topics.ready.has(cluster),
         isLeader: this.leaderships.has(cluster),
       })),
-      topics: Array.from(topics.byName.values(), (topic) => topic.status()),
       obstacles: [
         ...[...this.preparations, ...this.policyReaders].flatMap(({ obstacles }) => obstacles),
         ...topics.obstacles(),

@@ -33,6 +33,16 @@ it.each<[string | undefined, Directions, string[]]>([
   },
 );
 
+it('the periodic check reports the problem of one topic among healthy ones, without a call of status', async () => {
+  const topics = { [TOPIC]: { directions: BOTH }, 'public/default/healthy': { directions: FORTH } };
+  const { supervisor, advance, eventsOf } = supervise(clustersOf(), { topics, nearCluster: 'b' });
+  await advance(70_000);
+  expect(eventsOf('problem')).toMatchObject([
+    { change: 'began', problem: { code: 'farFromSource', place: { topic: TOPIC, from: 'a', to: 'b' } } },
+  ]);
+  await supervisor.stop();
+});
+
 it('a nearCluster that is not among the clusters is refused', () => {
   expect(() => supervise(clustersOf(), { topics: {}, nearCluster: 'd' })).toThrow(
     'nearCluster: there is no cluster "d": use a, b, c',
