@@ -5,7 +5,7 @@ import { cpuSeconds } from './cpu.js';
 import type { ReplicatorProcess } from './replicator-process.js';
 
 export const NAMESPACE = 'public/idle';
-const START_LIMIT_MS = 1_200_000;
+export const START_LIMIT_MS = 1_200_000;
 /** The warm-up time and the measurement time. Each spans the longest polling interval of an idle topic. */
 export const SETTLE_MS = 330_000;
 export const MEASURED_MS = 300_000;
@@ -17,10 +17,14 @@ export function topicCount(text: string): number {
 }
 
 /** Waits until every topic is replicated in both directions. The status of many topics is large, so it is read less often. */
-export async function untilAllRun(program: ReplicatorProcess, topics: number): Promise<void> {
+export async function untilAllRun(
+  program: ReplicatorProcess,
+  topics: number,
+  firstDelayMs = 3 * Math.max(1_000, topics),
+): Promise<void> {
   const endMs = performance.now() + START_LIMIT_MS;
-  for (;;) {
-    await sleep(3 * Math.max(1_000, topics));
+  for (let delayMs = firstDelayMs; ; delayMs = 3 * Math.max(1_000, topics)) {
+    await sleep(delayMs);
     const status = await program.status().catch(() => undefined);
     const segments = (status?.topics ?? []).flatMap(({ directions }) => directions.flatMap((one) => one.segments));
     const running = segments.filter(({ state }) => state === 'running').length;

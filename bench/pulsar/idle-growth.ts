@@ -7,7 +7,16 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import { cpuSeconds } from './cpu.js';
-import { MEASURED_MS, NAMESPACE, residentMb, SETTLE_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
+import {
+  MEASURED_MS,
+  NAMESPACE,
+  residentMb,
+  SETTLE_MS,
+  START_LIMIT_MS,
+  topicCount,
+  untilAllRun,
+  usage,
+} from './idle-cost.js';
 import { ReplicatorProcess } from './replicator-process.js';
 
 const [count = '10000', profileFolder] = process.argv.slice(2);
@@ -35,7 +44,10 @@ try {
     const begunMs = performance.now();
     const program = new ReplicatorProcess({ clusters, namespace: NAMESPACE, ...(profileFolder && { profileFolder }) });
     programs.push(program);
-    await untilAllRun(program, topics);
+    // Building the status of all topics takes seconds, so it is read only when the clusters have seen every reader.
+    const allRead = Promise.all(servers.slice(-clusters.length).map((server) => once(server, 'message')));
+    await Promise.race([allRead, sleep(START_LIMIT_MS, undefined, { ref: false })]);
+    await untilAllRun(program, topics, 1_000);
     seconds.push((performance.now() - begunMs) / 1_000);
     startCpu.push((await cpuSeconds(program.pid)) ?? Number.NaN);
   }
