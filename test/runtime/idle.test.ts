@@ -16,10 +16,15 @@ async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
   const [source, remote] = [a.source('b'), b.remote('a', { dedup: 'readBack' })];
   const pin = remote.pin as RemotePin;
   const clock = new HandClock();
+  const delay = { ms: 0 };
+  const backlog = async (id: number) => {
+    if (delay.ms > 0) await clock.sleep(delay.ms, new AbortController().signal);
+    return source.backlog(id);
+  };
   let asked = { backlog: 0, end: 0 };
   const replicator = createReplicator(
     {
-      source: { ...source, ...watch, backlog: (id) => source.backlog(id).finally(() => asked.backlog++) },
+      source: { ...source, ...watch, backlog: (id) => backlog(id).finally(() => asked.backlog++) },
       remote: { ...remote, pin: { ...pin, ...watch, end: (id) => pin.end(id).finally(() => asked.end++) } },
       cursors: a.cursors('b'),
       clock,
@@ -39,7 +44,7 @@ async function idleReplicator(watch: Pick<EntrySource, 'whileIdle'>) {
   replicator.start();
   a.append(0, entry);
   await pass(400);
-  return { a, b, pin, clock, pass, replicator };
+  return { a, b, pin, clock, delay, pass, replicator };
 }
 
 it('while its host watches an idle topic, a replicator sends no requests and sets no timers', async () => {
@@ -77,6 +82,16 @@ it('after an entry, the polls slow down gradually, so that a marker which follow
   expect((await pass(60)).backlog).toBeGreaterThan(0);
   await pass(400);
   expect((await pass(600)).backlog).toBe(2);
+});
+
+it('if every answer is late, an idle replicator repeats each poll once, and then waits as usual', async () => {
+  const { delay, pass } = await idleReplicator({});
+  delay.ms = 20_000;
+  const { backlog } = await pass(600);
+  expect(backlog).toBeGreaterThanOrEqual(2);
+  expect(backlog).toBeLessThanOrEqual(4);
+  delay.ms = 0;
+  await pass(40);
 });
 
 it('if the watch of the host fails, an idle replicator polls slowly', async () => {

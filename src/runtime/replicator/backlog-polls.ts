@@ -81,14 +81,17 @@ export class BacklogPolls {
     const watch: Pick<EntrySource, 'whileIdle'> = source.whileIdle ? { whileIdle: (idle) => this.whileIdle(idle) } : {};
     for (;;) {
       signal.throwIfAborted();
+      const isRepeated = this.begunAtMs !== undefined;
       const askedAtMs = clock.now();
       this.begunAtMs ??= askedAtMs;
       const unclaimed = this.unclaimed();
       for (const id of this.others.keys()) if (!unclaimed.includes(id)) this.others.delete(id);
       const own = Array.from(drivers.values(), (driver) => driver.backlog.refresh());
       await Promise.all([...own, ...unclaimed.map((id) => this.askOther(id))]);
-      // A late answer describes the past, so ask again at once.
-      if (clock.now() - askedAtMs > OVERDUE_MS) continue;
+      // A late answer describes the past, so ask again at once. An idle topic does that only once. Otherwise, thousands of topics
+      // that poll together would keep the queue of requests so long that every answer is late.
+      const isLate = clock.now() - askedAtMs > OVERDUE_MS;
+      if (isLate && !(isRepeated && pacing.isIdle())) continue;
       this.begunAtMs = undefined;
       await pacing.interval(intervalMs, signal, watch);
     }

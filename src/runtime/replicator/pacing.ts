@@ -13,7 +13,7 @@ export class Pacing {
   constructor(
     private readonly clock: Clock,
     /** Returns true if all entries are replicated, and no segment waits for another process. */
-    private readonly isIdle: () => boolean,
+    readonly isIdle: () => boolean,
   ) {}
 
   /** Call this on traffic or a new layout. It ends the longer waits. */
