@@ -35,6 +35,7 @@ export class IdleWatch {
   /** A report resumes only the calls whose topics have changed, so an idle topic allocates nothing that lasts. */
   private readonly waiters = new Set<Waiter>();
   private pausedUntilMs = 0;
+  private wasUseful = false;
 
   /** `read` returns the reports of all brokers that answer, by topic name. It must not reject. */
   constructor(private readonly read: () => Promise<ReadonlyMap<string, TopicActivity>>) {}
@@ -69,7 +70,10 @@ export class IdleWatch {
     const isWanted = this.watched.size >= MIN_TOPICS && systemClock.now() >= this.pausedUntilMs;
     this.report = isWanted ? await this.read() : new Map();
     const used = [...this.watched].filter((topic) => this.report.has(topic)).length;
-    if (isWanted && used <= this.report.size * MIN_SHARE) this.pausedUntilMs = systemClock.now() + PAUSE_MS;
+    const isUseful = used > this.report.size * MIN_SHARE;
+    // One report that fails, for example by a timeout, must not make all topics poll for the whole pause.
+    if (isWanted && !isUseful && !this.wasUseful) this.pausedUntilMs = systemClock.now() + PAUSE_MS;
+    this.wasUseful = isUseful;
     this.watched.clear();
     for (const waiter of this.waiters) {
       const counts = this.check(waiter);

@@ -46,6 +46,17 @@ it('a topic is polled if it has a backlog, has new messages, or is missing in th
   expect((await pass(2)).polled).toEqual(['t1', 't3']);
 });
 
+it('after one failed report, the next one is requested a minute later, and the polls end', async () => {
+  const { report, pass } = watching(30, 30);
+  await pass(3);
+  const complete = new Map(report);
+  report.clear();
+  expect((await pass(1)).polled).toHaveLength(30);
+  for (const [topic, activity] of complete) report.set(topic, activity);
+  await pass(2);
+  expect(await pass(10)).toEqual({ reports: 10, polled: [] });
+});
+
 it('a report does not resume the call of a topic that is still idle, and an abort ends the call', async () => {
   const topics = Array.from({ length: 20 }, (_, i) => `t${i}`);
   const watch = new IdleWatch(async () => new Map(topics.map((topic) => [topic, IDLE])));
