@@ -7,17 +7,13 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import { cpuSeconds } from './cpu.js';
-import {
-  MEASURED_MS,
-  NAMESPACE,
-  residentMb,
-  SETTLE_MS,
-  START_LIMIT_MS,
-  topicCount,
-  untilAllRun,
-  usage,
-} from './idle-cost.js';
+import { NAMESPACE, residentMb, START_LIMIT_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
 import { ReplicatorProcess } from './replicator-process.js';
+
+/** The simulated clusters give reports on their topics, so the polls of a topic end about two minutes after its start. */
+const SETTLE_MS = 180_000;
+/** The work of a topic at rest repeats every minute. */
+const MEASURED_MS = 240_000;
 
 const [count = '10000', profileFolder] = process.argv.slice(2);
 const counts = [Math.ceil(topicCount(count) / 10), topicCount(count)];
