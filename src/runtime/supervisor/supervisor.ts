@@ -201,7 +201,6 @@ class RunningSupervisor implements Supervisor {
         isReady: topics.ready.has(cluster),
         isLeader: this.leaderships.has(cluster),
       })),
-      topics: topics.all().map((topic) => topic.status()),
       obstacles: [
         ...[...this.preparations, ...this.policyReaders].flatMap(({ obstacles }) => obstacles),
         ...topics.obstacles(),

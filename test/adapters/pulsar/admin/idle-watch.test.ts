@@ -46,6 +46,34 @@ it('a topic is polled if it has a backlog, has new messages, or is missing in th
   expect((await pass(2)).polled).toEqual(['t1', 't3']);
 });
 
+it('after one failed report, the next one is requested a minute later, and the polls end', async () => {
+  const { report, pass } = watching(30, 30);
+  await pass(3);
+  const complete = new Map(report);
+  report.clear();
+  expect((await pass(1)).polled).toHaveLength(30);
+  for (const [topic, activity] of complete) report.set(topic, activity);
+  await pass(2);
+  expect(await pass(10)).toEqual({ reports: 10, polled: [] });
+});
+
+it('a report does not resume the call of a topic that is still idle, and an abort ends the call', async () => {
+  const topics = Array.from({ length: 20 }, (_, i) => `t${i}`);
+  const watch = new IdleWatch(async () => new Map(topics.map((topic) => [topic, IDLE])));
+  const stopping = new AbortController();
+  await watch.whileIdle(topics, 'pin', '', stopping.signal);
+  await vi.advanceTimersByTimeAsync(60_000);
+  const counts = await watch.whileIdle(topics, 'pin', '', stopping.signal);
+  const listen = vi.spyOn(stopping.signal, 'addEventListener');
+  const waiting = watch.whileIdle(topics, 'pin', counts, stopping.signal);
+  await vi.advanceTimersByTimeAsync(10 * 60_000);
+  expect(listen).toHaveBeenCalledTimes(1);
+  stopping.abort(new Error('stopped'));
+  await expect(waiting).rejects.toThrow('stopped');
+  await vi.advanceTimersByTimeAsync(2 * 60_000);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
 it.each([
   ['few topics are idle', 19, 19, 0],
   ['the brokers refuse the report', 20, 0, 1],
