@@ -68,13 +68,14 @@ export function scalableApplications(java: JavaCluster, cluster: Cluster, topic:
       };
       return Object.assign(sending, { end });
     },
-    async consume({ subscription, type, count, quietMs, acknowledge = true }) {
+    async consume({ subscription, type, count, quietMs, atLeast, acknowledge = true }) {
       const consumer = await (type === 'Shared'
         ? java.queueConsumer(name, subscription)
         : java.streamConsumer(name, subscription));
+      const first = atLeast ? (await consumer.read({ acknowledge, count: atLeast })).messages : [];
       const { messages } = await consumer.read({ acknowledge, ...(count && { count }), ...(quietMs && { quietMs }) });
       await consumer.close();
-      return messages.map(({ key = '', hex = '', segmentId }) => ({
+      return [...first, ...messages].map(({ key = '', hex = '', segmentId }) => ({
         number: Number.parseInt(Buffer.from(hex, 'hex').toString(), 10),
         key,
         partition: segmentId,

@@ -50,6 +50,8 @@ export interface ClassicConsumerSettings extends Access {
   /** The consumers stop after this number of messages, after this time without one, or when `end` is called. */
   readonly count?: number;
   readonly quietMs?: number;
+  /** Until this number of messages has come, the consumers wait for a minute instead of `quietMs`. */
+  readonly atLeast?: number;
   /** Default true. */
   readonly acknowledge?: boolean;
   /** Messages whose number is a multiple of this stay unacknowledged, and are not returned. */

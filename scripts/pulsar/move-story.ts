@@ -51,7 +51,7 @@ const SUBSCRIPTIONS: readonly ClassicConsumerSettings[] = [
 /** The consumers stop after this number of messages on the source, so that each subscription has a backlog. */
 const CONSUMED = 700;
 const LATER_MESSAGES = 600;
-const QUIET_MS = 4_000;
+const QUIET_MS = 3_000;
 
 export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
   const { topic, source, destination, producer, laterProducer, onStep = () => undefined } = story;
@@ -94,14 +94,15 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
     });
     const stored = [...before.stored, ...after.stored];
     const verdicts = SUBSCRIPTIONS.map(async (one, i) => {
+      const consumed = onSource[i] ?? [];
       // The source has its own repeats if a batch was acknowledged in part.
       const [left, arrived] = await Promise.all([
-        source.consume({ ...one, consumers: 1, quietMs: QUIET_MS, acknowledge: false }),
-        destination.consume({ ...one, quietMs: QUIET_MS }),
+        source.consume({ ...one, consumers: 1, quietMs: QUIET_MS, atLeast: before.stored.length - consumed.length, acknowledge: false }),
+        destination.consume({ ...one, quietMs: QUIET_MS, atLeast: stored.length - consumed.length }),
       ]);
       return [
         one.type,
-        judge(one, { stored, firstLater: before.next, onSource: onSource[i] ?? [], left, arrived }),
+        judge(one, { stored, firstLater: before.next, onSource: consumed, left, arrived }),
       ] as const;
     });
     const subscriptions = Object.fromEntries(await Promise.all(verdicts));

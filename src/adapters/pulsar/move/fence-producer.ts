@@ -26,6 +26,8 @@ export interface FencePlace {
   readonly client: PulsarClient;
   readonly topic: string;
   readonly subscriptionPrefix: string;
+  /** The cut-over has asked the broker to terminate the topic. */
+  readonly mayBeTerminated: boolean;
 }
 
 /**
@@ -35,9 +37,11 @@ export interface FencePlace {
 export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> {
   const closed = new AbortController();
   return withSignals([given, closed.signal], async (signal) => {
+    // A terminated topic remembers a fence that it has refused, and then tells all producers that it is busy instead of terminated.
+    if (place.mayBeTerminated && isTerminated(await tryToProduce(place))) return void (await aborted(signal));
     const fence = await open(place, 'exclusiveWithFencing', () => closed.abort());
     if ('type' in fence) {
-      if (fence.type === 'refused' && fence.code === SERVER_ERROR.topicTerminated) return void (await aborted(signal));
+      if (isTerminated(fence)) return void (await aborted(signal));
       throw new Error(`${place.topic}: ${reasonOf(fence)}`);
     }
     if (await passesTrials(place, signal)) await aborted(signal);
@@ -48,12 +52,19 @@ export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> 
 async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boolean> {
   for (const pauseMs of TRIALS_MS) {
     await sleepOrAbort(systemClock, pauseMs, signal);
-    const intruder = signal.aborted ? undefined : await open(place, 'shared', () => undefined);
-    if (intruder === undefined || 'type' in intruder) continue;
-    await intruder.close();
-    return false;
+    if (!signal.aborted && (await tryToProduce(place)) === undefined) return false;
   }
   return true;
+}
+
+/** Opens an ordinary producer, and closes it again. */
+async function tryToProduce(place: FencePlace): Promise<Refusal | undefined> {
+  const trial = await open(place, 'shared', () => undefined);
+  return 'type' in trial ? trial : void (await trial.close());
+}
+
+function isTerminated(refusal: Refusal | undefined): boolean {
+  return refusal?.type === 'refused' && refusal.code === SERVER_ERROR.topicTerminated;
 }
 
 async function open(

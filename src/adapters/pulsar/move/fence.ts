@@ -150,7 +150,8 @@ export class Fence {
         if (refused === undefined) this.changes.wake();
         else this.refusals.set(topic, messageOf(refused));
       };
-      this.held.set(topic, holdFence({ client, topic, subscriptionPrefix }, this.lifting.signal).then(onEnd, onEnd));
+      const place = { client, topic, subscriptionPrefix, mayBeTerminated: this.stage === 'terminated' };
+      this.held.set(topic, holdFence(place, this.lifting.signal).then(onEnd, onEnd));
     }
     if (refusal !== undefined) throw new Error(refusal);
   }

@@ -128,7 +128,8 @@ final class Classic {
                 int index = turn % consumers.size();
                 Message<byte[]> message = consumers.get(index).receive(1, TimeUnit.MILLISECONDS);
                 if (message == null) {
-                    if (System.currentTimeMillis() - lastAtMs > args.number("quietMs", Long.MAX_VALUE)) {
+                    long quietMs = received.size() < args.number("atLeast", 0) ? 60_000 : args.number("quietMs", Long.MAX_VALUE);
+                    if (System.currentTimeMillis() - lastAtMs > quietMs) {
                         break;
                     }
                     continue;
