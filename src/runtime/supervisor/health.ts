@@ -22,6 +22,8 @@ const PAUSE_MS = 500;
 /** With very many topics, the monitor waits longer, so that it uses at most this share of the time. */
 const MAX_SHARE = 0.005;
 const MAX_PAUSE_MS = 30_000;
+/** The periodic check lets other work run after this number of topics. A leader that is blocked for long loses its lease. */
+const SLICE_TOPICS = 250;
 
 /** The parts of the status that are facts, except for the topics. */
 export type SupervisorFacts = Omit<SupervisorStatus, keyof Health | 'topics'>;
@@ -30,6 +32,7 @@ export class HealthMonitor {
   private state: HealthState = new Map();
   private isRunning = false;
   private hasNews = false;
+  private judgements = 0;
   private readonly news = new Notifier();
   private readonly gauges: StandbyGauges;
 
@@ -53,7 +56,7 @@ export class HealthMonitor {
       }
       this.hasNews = false;
       const begunAtMs = clock.now();
-      if (!stopping.aborted) callHost('the status', () => this.check());
+      if (!stopping.aborted) await callHost('the status', () => this.check())?.catch(() => undefined);
       pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_SHARE));
     }
   }
@@ -80,11 +83,16 @@ export class HealthMonitor {
    * Judges like `status`, but drops the facts of each healthy topic at once. If the facts of thousands of topics were kept until
    * the end, they would survive into the old generation of the heap, where collecting them costs more than building them.
    */
-  private check(): void {
-    const nowMs = timeOfDay(this.context.clock);
+  private async check(): Promise<void> {
+    const { clock, stopping } = this.context;
+    const { judgements } = this;
+    const nowMs = timeOfDay(clock);
     const topics: SupervisedTopicStatus[] = [];
     const directions: DirectionFacts[] = [];
-    for (const topic of this.topics.all()) {
+    for (const [i, topic] of this.topics.all().entries()) {
+      if ((i + 1) % SLICE_TOPICS === 0) await sleepOrAbort(clock, 1, stopping);
+      // A call of `status` has judged newer facts meanwhile.
+      if (stopping.aborted || this.judgements !== judgements) return;
       const status = topic.status();
       const own = this.directionsOf(status);
       if (!hasConditions(status, own, nowMs)) continue;
@@ -100,6 +108,7 @@ export class HealthMonitor {
     directions: readonly DirectionFacts[],
   ): readonly Problem[] {
     const { clock, emit } = this.context;
+    this.judgements++;
     this.gauges.sweep();
     const obstacles = facts.obstacles.map(withWhere);
     const all = { ...facts, obstacles, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };

@@ -61,7 +61,7 @@ export class LayoutLeader {
     this.restarter = new Restarter(context, {
       step: 'control',
       place: this.place,
-      start: (signal) => this.start(signal),
+      start: async (signal) => this.plan?.leadership.starts.run(() => this.start(signal), signal),
       onIdle: () => {
         for (const { done } of this.repairs.splice(0)) done();
         listener.onIdle();

@@ -1,6 +1,6 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
 import { checkInteger, messageOf } from '../../core/errors.js';
-import { Backoff, deferred, orAborted } from '../../platform/index.js';
+import { Backoff, ConcurrencyLimit, deferred, orAborted } from '../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 
@@ -12,6 +12,8 @@ export interface Leadership {
   readonly holds: () => boolean;
   /** Exchanges messages with the layout controllers of the other clusters. */
   readonly channel: PeerChannel;
+  /** A new leader starts the controllers of all topics. They take turns, so that other requests to the cluster get through. */
+  readonly starts: ConcurrencyLimit;
   /**
    * Returns a term that is higher than that of every earlier controller on this cluster. Otherwise, peers would ignore the
    * controller of a recreated topic, whose layout epoch starts over.
@@ -28,6 +30,7 @@ export interface Candidate {
 
 /** The number of controller terms of one lease. Each start of a layout controller, of any topic, uses the next one. */
 const CONTROLLERS_PER_LEASE = 2 ** 20;
+const STARTS_AT_ONCE = 32;
 const RETRY = { initialMs: 500, maxMs: 10_000 };
 
 /** Leads the cluster whenever this process gets its lease, until the supervisor stops. Never rejects. */
@@ -63,7 +66,13 @@ async function leadAlone({ channel, onChange }: Candidate, { clock }: Context): 
     last = Math.max(last + 1, Math.floor(clock.timeOfDay?.() ?? clock.now()));
     return last;
   };
-  await onChange({ term: undefined, holds: () => true, channel, nextControllerTerm });
+  await onChange({
+    term: undefined,
+    holds: () => true,
+    channel,
+    starts: new ConcurrencyLimit(STARTS_AT_ONCE),
+    nextControllerTerm,
+  });
 }
 
 /** Leads until the lease ends, and returns when everything that needed it has stopped. */
@@ -81,7 +90,8 @@ async function leadWith(lease: ClusterLease, cluster: string, candidate: Candida
   const holds = () => !isOver && (lease.holds?.() ?? true);
   const stopAnswering = lease.answerPeers?.(candidate.handler);
   context.emit({ type: 'leading', cluster, term });
-  void candidate.onChange({ term, holds, channel: candidate.channel, nextControllerTerm });
+  const starts = new ConcurrencyLimit(STARTS_AT_ONCE);
+  void candidate.onChange({ term, holds, channel: candidate.channel, starts, nextControllerTerm });
   const reason = await orAborted(ended, context.stopping).catch(() => undefined);
   isOver = true;
   const stopped = candidate.onChange(undefined);

@@ -269,7 +269,7 @@ describe('invalid moves', () => {
     expect(() => supervise([a.ports({ openMove }), b.ports()], options)).toThrow('needs a cluster with `listTopics`');
   });
 
-  it('one cluster is refused if there are no moves', () => {
-    expect(() => new Adapter().start({}, {}, [])).toThrow('at least 2 are needed');
+  it('one cluster is refused without the option moves', () => {
+    expect(() => supervise([new TestCluster('a').ports()], { topics: {} })).toThrow('at least 2 are needed');
   });
 });

@@ -107,5 +107,5 @@ export function supervise(clusters: readonly SupervisedCluster[], options: Super
   const eventsOf = <Type extends SupervisorEvent['type']>(type: Type) =>
     events.filter((event): event is SupervisorEvent & { type: Type } => event.type === type);
   const obstacles = () => supervisor.status().obstacles.map(({ where, what }) => `${where}: ${what}`);
-  return { supervisor, eventsOf, obstacles, advance: (ms = 900) => timeline.advance(ms) };
+  return { supervisor, eventsOf, obstacles, now: clock.now, advance: (ms = 900) => timeline.advance(ms) };
 }
