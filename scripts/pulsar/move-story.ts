@@ -56,7 +56,7 @@ const QUIET_MS = 3_000;
 export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
   const { topic, source, destination, producer, laterProducer, onStep = () => undefined } = story;
   for (const one of SUBSCRIPTIONS) await source.subscribe(one);
-  const producing = source.produce({ ratePerSecond: 400, ...producer });
+  const producing = source.produce({ ratePerSecond: 200, ...producer });
   producing.catch(() => undefined);
   try {
     // Pulsar gives a whole batch to one Key_Shared consumer, so several of them need batches by key.
@@ -97,13 +97,16 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
       const consumed = onSource[i] ?? [];
       // The source has its own repeats if a batch was acknowledged in part.
       const [left, arrived] = await Promise.all([
-        source.consume({ ...one, consumers: 1, quietMs: QUIET_MS, atLeast: before.stored.length - consumed.length, acknowledge: false }),
+        source.consume({
+          ...one,
+          consumers: 1,
+          quietMs: QUIET_MS,
+          atLeast: before.stored.length - consumed.length,
+          acknowledge: false,
+        }),
         destination.consume({ ...one, quietMs: QUIET_MS, atLeast: stored.length - consumed.length }),
       ]);
-      return [
-        one.type,
-        judge(one, { stored, firstLater: before.next, onSource: consumed, left, arrived }),
-      ] as const;
+      return [one.type, judge(one, { stored, firstLater: before.next, onSource: consumed, left, arrived })] as const;
     });
     const subscriptions = Object.fromEntries(await Promise.all(verdicts));
     return { sent: stored.length, producersStoppedMs: after.firstAtMs - before.lastAtMs, output, subscriptions };

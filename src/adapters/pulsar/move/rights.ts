@@ -10,7 +10,7 @@ import type { TakenRight } from './record.js';
 export async function producerRights(admin: PulsarAdmin, source: string): Promise<readonly TakenRight[]> {
   const policies = await admin.namespacePolicies(namespaceOf(plainName(source)));
   if (policies.type === 'unauthorized') return [];
-  const byTopic = valuesOf(valuesOf(required(policies, `the rights on ${source}`).auth_policies).destination_auth_map);
+  const byTopic = valuesOf(valuesOf(required(policies, `the rights on ${source}`).auth_policies).destination_auth);
   return Object.entries(byTopic).flatMap(([topic, roles]) => {
     if (topic.replace(/-partition-\d+$/, '') !== source) return [];
     return Object.entries(valuesOf(roles)).flatMap(([role, actions]) =>
