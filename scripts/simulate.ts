@@ -2,6 +2,7 @@
  * Runs simulations, one for each seed: `npm run simulate -- --seeds N --first S --clusters M`. `--hosts`, `--remotes`, `--steps`
  * and `--faults crash,cut` are the options of `simulate`. If a simulation breaks an invariant, prints a short schedule of events
  * that breaks it too. `--trace` prints each step of each simulation, after its virtual time in milliseconds.
+ * `--scenario move` moves a topic instead of replicating it, and `--scenario cutover` also cuts the move over.
  * `--supervisor` simulates two supervisors with several topics instead; it takes `--seeds`, `--first`, `--steps` and `--trace`.
  * `--health` takes the same options, and checks that the status and the list of problems tell the truth.
  */
@@ -24,6 +25,7 @@ const { values } = parseArgs({
     steps: { type: 'string', default: '60' },
     hosts: { type: 'string', default: 'mixed' },
     remotes: { type: 'string', default: 'mixed' },
+    scenario: { type: 'string', default: 'replication' },
     faults: { type: 'string' },
     trace: { type: 'boolean', default: false },
     health: { type: 'boolean', default: false },
@@ -57,6 +59,7 @@ const report = await simulate({
   steps,
   hosts: values.hosts as NonNullable<SimulateOptions['hosts']>,
   remotes: values.remotes as NonNullable<SimulateOptions['remotes']>,
+  scenario: values.scenario as NonNullable<SimulateOptions['scenario']>,
   ...(values.faults === undefined ? {} : { faults: values.faults.split(',').filter(Boolean) as SimulationFault[] }),
   ...(values.trace ? { onTrace: console.log } : {}),
   onWorld: (soFar) => show(soFar, false),

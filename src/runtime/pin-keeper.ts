@@ -50,9 +50,9 @@ export class PinKeeper {
     this.finished.add(segment.segmentId);
   }
 
-  /** Removes the pin if the stored cursors allow it. Returns true if it is gone. */
-  async release(source: Layout): Promise<boolean> {
-    const isUnused = async () => isPinUnused(source, finalRecords(await this.cursors.load()));
+  /** Removes the pin if the stored cursors allow it. Returns true if it is gone. `mayTerminate` is as in `isPinUnused`. */
+  async release(source: Layout, mayTerminate = false): Promise<boolean> {
+    const isUnused = async () => isPinUnused(source, finalRecords(await this.cursors.load()), mayTerminate);
     if ((await this.pin.release?.(isUnused)) !== true) return false;
     this.movedTo.clear();
     return true;

@@ -21,8 +21,10 @@ export async function isRebuilt(
   const last = await source.lastPosition(segmentId);
   if (last === undefined || comparePositions(last, settled) < 0) return true;
   const entryAfter = async (position: SourcePosition | undefined): Promise<StoredEntry | undefined> => {
-    const { entries } = await source.read(segmentId, position, { maxEntries: 1, maxBytes: 1, signal });
-    return entries[0];
+    // Without `reportsGaps`, the read would wait for a new entry if the source has deleted all its entries.
+    const options = { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true };
+    const { entries, gap } = await source.read(segmentId, position, options);
+    return gap === undefined || comparePositions(gap.upTo, settled) >= 0 ? entries[0] : entryAfter(gap.upTo);
   };
   const first = await entryAfter(acknowledged);
   if (first === undefined || comparePositions(first.position, settled) > 0) return false;

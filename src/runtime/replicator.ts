@@ -161,10 +161,11 @@ class TopicReplicator implements Replicator {
     if (this.ownership.followOthers) this.run(undefined, this.ownership.followOthers(signal));
     const { pin } = this.ports.remote;
     const { cursors, remote, remoteLayout } = this.context;
+    const isMove = this.routing !== undefined;
     if (pin)
       this.run(
         undefined,
-        keepPin(pin, this.options.pinDelayMs ?? 5_000, { ...this.host, cursors, remote, remoteLayout }),
+        keepPin(pin, this.options.pinDelayMs ?? 5_000, { ...this.host, cursors, remote, remoteLayout, isMove }),
       );
   }
 

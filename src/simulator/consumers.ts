@@ -3,14 +3,13 @@
  * change and replicators die. Some moves are interrupted, and begin again. Checks that consumers get every message, and get none
  * twice because of a move.
  */
-import { formatSourcePosition, parseEntry, readBatch, type SourcePosition } from '../core/entry/index.js';
-import type { Acknowledgement, DeliveredEntry, LockedSubscription, StoredEntry } from '../ports/index.js';
+import type { SourcePosition } from '../core/entry/index.js';
 import { planTransfer } from '../runtime/index.js';
 import { BrokenInvariant } from './broken-invariant.js';
 import { type HappeningType, happen, picked } from './replication-happenings.js';
 import type { ReplicationWorld } from './replication-world.js';
 import { isSettled } from './settling.js';
-import type { Topic } from './topic.js';
+import { bitsOf, namesOn, Subscription } from './subscription.js';
 
 const MOVES = 4;
 
@@ -20,92 +19,7 @@ const MOST_HAPPENINGS = 12;
 const [BUSY_MS, QUIET_MS] = [10, 200];
 const LIMIT_MS = 60_000;
 
-/** The bit mask of an entry whose messages are all unacknowledged. No simulated batch has more than 64 messages. */
-const ALL = -1n;
-
 class Interrupted extends Error {}
-
-interface Delivery {
-  readonly segmentId: number;
-  readonly entry: StoredEntry;
-  /** Identifiers of the messages in the entry. All copies of a message have the same identifier. */
-  readonly names: readonly string[];
-  readonly left: readonly string[];
-}
-
-class Subscription implements LockedSubscription {
-  /** A bit for each message of an entry, which is set while the message is not acknowledged. */
-  private readonly bits = new Map<StoredEntry, bigint>();
-  private readonly names = new Map<StoredEntry, readonly string[]>();
-
-  constructor(
-    private readonly world: ReplicationWorld,
-    readonly topic: Topic,
-    /** Simulates the latency of a call to the broker. Throws to interrupt the subscription transfer. */
-    private readonly call: () => Promise<void>,
-  ) {}
-
-  get cluster(): string {
-    return this.topic.cluster;
-  }
-
-  async ends(): Promise<ReadonlyMap<number, SourcePosition>> {
-    await this.call();
-    const ends = new Map<number, SourcePosition>();
-    for (const [id, { lastPosition }] of this.topic.logs) if (lastPosition !== undefined) ends.set(id, lastPosition);
-    return ends;
-  }
-
-  async read(visit: (segmentId: number, entry: DeliveredEntry) => void): Promise<void> {
-    await this.call();
-    for (const { segmentId, entry, left } of this.deliveries()) {
-      const bits = this.bits.get(entry);
-      if (left.length > 0) visit(segmentId, bits === undefined ? entry : { ...entry, ackSet: [bits] });
-    }
-  }
-
-  async acknowledge(segmentId: number, { upTo, entries }: Acknowledgement): Promise<void> {
-    await this.call();
-    const log = this.topic.logs.get(segmentId);
-    for (const entry of log?.entries.slice(0, log.indexAfter(upTo)) ?? []) this.keep(entry, 0n);
-    for (const { position, ackSet: [bits = 0n] = [] } of entries) {
-      const entry = log?.entries[log.indexAfter(position) - 1];
-      if (entry !== undefined) this.keep(entry, bits);
-    }
-  }
-
-  /** Acknowledges all messages of an entry, except those whose bit is set in the mask `bits`. */
-  keep(entry: StoredEntry, bits: bigint): void {
-    this.bits.set(entry, (this.bits.get(entry) ?? ALL) & bits);
-  }
-
-  async close(): Promise<void> {}
-
-  deliveries(): readonly Delivery[] {
-    return [...this.topic.logs].flatMap(([segmentId, { entries }]) =>
-      entries.map((entry) => {
-        const names = this.names.get(entry) ?? this.namesIn(entry);
-        this.names.set(entry, names);
-        const bits = this.bits.get(entry) ?? ALL;
-        return { segmentId, entry, names, left: names.filter((_, index) => (bits >> BigInt(index)) & 1n) };
-      }),
-    );
-  }
-
-  private namesIn({ position, bytes }: StoredEntry): readonly string[] {
-    const { world, cluster } = this;
-    const entry = parseEntry(bytes);
-    const { numMessagesInBatch, encrypted, markerType, publishTimeMs } = entry.metadata;
-    if (markerType !== undefined) return [];
-    if (numMessagesInBatch !== undefined && !encrypted) {
-      return readBatch(entry, world.codecs).map(({ payload }) => Buffer.from(payload).toString());
-    }
-    const original = world.truth.copyAt(cluster, position) ?? { cluster, position };
-    // Identify a message by position and publish time, because a rebuilt cluster reuses positions.
-    const name = `${original.cluster} ${formatSourcePosition(original.position)} of ${publishTimeMs}`;
-    return Array.from({ length: numMessagesInBatch ?? 1 }, (_, index) => `${name} ${index}`);
-  }
-}
 
 /**
  * Moves consumers between clusters several times. Runs only for every fourth seed, because it is slow, and only if entries have
@@ -201,15 +115,7 @@ class Consumers {
         if (isInOrder && this.pick() % 8 === 0) stopped.add(segmentId);
         if (isInOrder ? !stopped.has(segmentId) : this.pick() % 2 === 0) this.consumed.add(name);
       }
-      this.home.keep(
-        entry,
-        BigInt(
-          `0b0${names
-            .map((name) => Number(!this.consumed.has(name)))
-            .reverse()
-            .join('')}`,
-        ),
-      );
+      this.home.keep(entry, bitsOf(names, this.consumed));
     }
   }
 
@@ -249,13 +155,4 @@ class Consumers {
       this.world.clock.schedule(ms, resolve);
     });
   }
-}
-
-/** The acknowledged and the unacknowledged messages on a cluster. A message that is stored twice can be in both sets. */
-function namesOn(subscription: Subscription) {
-  const [acknowledged, unacknowledged] = [new Set<string>(), new Set<string>()];
-  for (const { names, left } of subscription.deliveries()) {
-    for (const name of names) (left.includes(name) ? unacknowledged : acknowledged).add(name);
-  }
-  return { acknowledged, left: unacknowledged };
 }

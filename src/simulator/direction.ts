@@ -7,6 +7,7 @@ import type { VirtualClock } from '../testing/index.js';
 import type { Claims } from './claims.js';
 import type { Connection, ConnectionHost } from './connection.js';
 import type { SegmentLog } from './log.js';
+import type { MoveRules } from './moves/rules.js';
 import type { SentMessages } from './naming.js';
 import type { Process, ProcessHost } from './process.js';
 import type { SimulationSchedule } from './schedule.js';
@@ -65,6 +66,8 @@ export interface World {
   readonly codecs: Codecs;
   readonly clock: VirtualClock;
   readonly truth: Truth;
+  /** Undefined unless the topic is moved. */
+  readonly move: MoveRules | undefined;
   random(): number;
   delayMs(): number;
   /** Increments the statistics counter with this name. */

@@ -1,6 +1,6 @@
 /** The invariants of the replication to one remote: they check what processes send, store, acknowledge and report. */
 import { comparePositions, isSameEntry } from '../core/dedup/index.js';
-import { formatSourcePosition, parseEntry, type SourcePosition } from '../core/entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
 import { hasReached } from '../core/replication/index.js';
 import type { CursorRecord, Send } from '../ports/index.js';
 import { Connection } from './connection.js';
@@ -197,8 +197,7 @@ export class LinkChecks implements DirectionChecks {
     const checked = process.checkedCheckpoints.get(sourceSegmentId);
     for (const [segmentId, at] of checkpoints) {
       const log = remote.logs.get(segmentId);
-      // Do not check the checkpoints of legacy segments, because replicators never read those segments back.
-      if (log === undefined || remote.partitions.has(segmentId)) continue;
+      if (log === undefined) continue;
       const end = log.indexAfter(at);
       for (let i = Math.max(log.trimmed, log.indexAfter(checked?.get(segmentId))); i < end; i++) {
         const copied = this.truth.copyAt(remote.cluster, log.entries[i]?.position as SourcePosition);
@@ -250,7 +249,7 @@ export class LinkChecks implements DirectionChecks {
   /** Returns why a duplicate on the remote breaks an invariant; undefined if the duplicate is allowed. */
   forbidsRepeat(repeat: Repeat): string | undefined {
     const { incidents, link } = this;
-    const { entry, before, segmentId } = repeat;
+    const { before, segmentId } = repeat;
     // Duplicates are allowed if a remote segment was sealed in the middle of a chunked message, because the replicator then
     // resends from the first chunk.
     const isAfterChunk = link.supports.dedup === 'window' && this.naming.allows(repeat);
@@ -258,10 +257,6 @@ export class LinkChecks implements DirectionChecks {
     const isReadBack = link.supports.dedup === 'readBack';
     // Duplicates are allowed if checkpoints or the pin were lost, because read-back can then miss existing copies.
     if (isReadBack && (incidents.hasLostCheckpoints || incidents.hasLostPin)) return undefined;
-    // Messages of a batch may be duplicated in a legacy segment, because replicators do not read such segments back to find
-    // existing copies.
-    const isInPartition = isReadBack && before.some((id) => link.remote.partitions.has(id));
-    if (isInPartition && parseEntry(entry.bytes).metadata.numMessagesInBatch !== undefined) return undefined;
     if (before.includes(segmentId)) return 'it is in this segment already';
     if (isReadBack) return 'it could have been read back';
     const { remote } = link;

@@ -71,7 +71,7 @@ export class SimulatedDirection implements Direction {
     const { remotes, failStop, ttlMs, seed } = world.schedule;
     this.supports = { dedup: remotes, failStop };
     const restMs = remotes === 'readBack' ? REST_MS[Math.abs(seed) % REST_MS.length] : undefined;
-    this.options = { ...OPTIONS, ttlMs, restMs, codecs: world.codecs };
+    this.options = { ...OPTIONS, ttlMs, restMs, codecs: world.codecs, move: world.move?.options };
     if (restMs !== undefined) remote.released.add(source.cluster);
     this.checks = new LinkChecks(this, world.truth, this.incidents, (process) => process === this.present);
   }
@@ -227,6 +227,8 @@ export class SimulatedDirection implements Direction {
     if (entry === undefined) return;
     // A refusal that was lifted must not need an operator.
     if (reason === 'rejected' && !entry.refusedBy.has(this.remote.cluster)) return this.count('refusalLifted');
+    if (reason === 'encryptedBatch' && this.world.move?.isByNumber)
+      return this.broken(`verbatim: ${worker.name} holds an encrypted batch, although the partition counts divide`);
     if (!entry.excused.has(this.remote.cluster)) this.count('skipped');
     entry.excused.set(this.remote.cluster, 'skipped');
     if (worker.replicator.skip(segmentId, position)) return;

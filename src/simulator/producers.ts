@@ -9,15 +9,28 @@ import {
   encodeMessage,
   joinBuffers,
   type OuterFields,
+  PARTITION_PROPERTY,
+  SOURCE_POSITION_PROPERTY,
 } from '../core/entry/index.js';
 import { findActiveSegment, isLegacy, type Segment } from '../core/layout/index.js';
 import { bucketIndex, classicPartition, contains, hashKey } from '../core/ring/index.js';
+import { isClassic } from './classic-layouts.js';
 import type { World } from './direction.js';
 import type { SegmentLog } from './log.js';
 import type { Topic } from './topic.js';
 import type { Message, SourceEntry } from './truth.js';
 
+/** The kinds of entries that only the source of a move gets. */
+export type MoveEntryKind =
+  /** A batch that an earlier replication or move has written, with the origin fields of a whole copy or of a part. */
+  | 'replicatedBatch'
+  /** A batch that exceeds the size limit of the destination. Each of its keys fits. */
+  | 'largeBatch'
+  /** A batch with an empty key, and with ordering keys that have no partition key. The clients route these differently. */
+  | 'oddBatch';
+
 export type EntryKind =
+  | MoveEntryKind
   | 'single'
   /** A batch whose keys all belong to the same bucket. */
   | 'batch'
@@ -59,6 +72,9 @@ interface Key {
 
 const keyOf = (text: string): Key => ({ text, hash: hashKey(text) });
 const KEYS = Array.from({ length: 40 }, (_, i) => keyOf(`k${i}`));
+/** The hashes of the clients differ only for keys that are long or not ASCII. */
+const MOVE_KEYS = KEYS.map(({ text }, i) => keyOf(`${['', 'customer-', 'Müller ', '😀'][i % 4]}${text}`));
+const LARGE_PAYLOAD_BYTES = 400;
 /** Size of the key pool for most messages. It is small, so that each key has many messages and reordering is detected. */
 const USUAL_KEYS = 10;
 const ZERO_KEYS = ['z198787', 'z199471', 'z244742', 'z259478'].map(keyOf);
@@ -66,6 +82,13 @@ const ORDERING_KEYS = ['o1', 'o2', 'o3'].map((text) => new TextEncoder().encode(
 
 /** The key of a message; empty if it has none. */
 type Written = Partial<Key>;
+
+interface BatchOptions {
+  readonly encrypted?: boolean;
+  readonly withOuterKey?: boolean;
+  readonly fields?: Partial<OuterFields>;
+  readonly payloadBytes?: number;
+}
 
 interface OpenChunks {
   readonly uuid: string;
@@ -97,7 +120,7 @@ export class LocalProducers {
 
   /** Writes one entry, unless its segment accepts no writes. The random number `pick` selects the key, size and codec. */
   write(kind: EntryKind, pick: number): SourceEntry | undefined {
-    const key = KEYS[pick % USUAL_KEYS] as Key;
+    const key = this.keys[pick % USUAL_KEYS] as Key;
     const other = Math.floor(pick / USUAL_KEYS);
     const segment = this.segmentOf(kind === 'zeroBatch' ? (ZERO_KEYS[pick % ZERO_KEYS.length] as Key) : key);
     const isStamped = !isLegacy(segment);
@@ -118,8 +141,10 @@ export class LocalProducers {
         return this.batch(segment, [key, {}, ...this.inSegment(segment, 2, pick), {}], pick, isStamped);
       case 'unkeyed':
         return this.single(segment, {}, {});
-      case 'ordered':
-        return this.single(segment, { ...key, orderingKey: pickedOf(ORDERING_KEYS, other) }, {});
+      case 'ordered': {
+        const ordered = { ...key, orderingKey: pickedOf(ORDERING_KEYS, other) };
+        return this.single(this.partitionOf(ordered) ?? segment, ordered, {});
+      }
       case 'orderedBatch': {
         const keys = this.inSegment(segment, 3, pick);
         return this.batch(
@@ -132,7 +157,9 @@ export class LocalProducers {
       case 'encrypted':
         return this.single(segment, key, { encryptionKeys: [{ key: 'k', value: bytesOf('v') }] });
       case 'encryptedBatch':
-        return this.batch(segment, this.neighbours(segment, key, 1 + (other % 3)), pick, isStamped, true);
+        return this.batch(segment, this.neighbours(segment, key, 1 + (other % 3)), pick, isStamped, {
+          encrypted: true,
+        });
       case 'stray':
         return this.stray(segment, pick);
       case 'chunk':
@@ -143,37 +170,77 @@ export class LocalProducers {
       case 'marker':
         return this.foreign(segment, { markerType: 13 });
       case 'replicated':
+        if (this.world.move !== undefined) return this.single(segment, key, this.origin(other % 2));
         return this.foreign(segment, { replicatedFrom: 'elsewhere', partitionKey: key.text });
+      case 'replicatedBatch':
+        return this.batch(segment, this.inSegment(segment, 4, pick), pick, true, { fields: this.origin(other % 3) });
+      case 'largeBatch': {
+        const keys = [...new Set(this.inSegment(segment, 5, pick)), {}];
+        return this.batch(segment, keys, pick, isStamped, { payloadBytes: LARGE_PAYLOAD_BYTES });
+      }
+      case 'oddBatch': {
+        const empty = this.segmentOf(keyOf('')) === segment ? [keyOf('')] : [];
+        const ordered = ORDERING_KEYS.map((orderingKey) => ({ orderingKey }));
+        return this.batch(segment, [...empty, ...ordered, key, {}], pick, isStamped);
+      }
       case 'listed': {
         const remotes = this.remotes.filter((_, i) => ((other >> i) & 1) === 1);
-        return this.single(segment, key, { replicateTo: remotes.length > 0 ? remotes : ['elsewhere'] }, remotes);
+        const replicateTo = remotes.length > 0 ? remotes : ['elsewhere'];
+        return this.single(segment, key, { replicateTo }, this.world.move === undefined ? remotes : undefined);
       }
     }
   }
 
-  private segmentOf({ hash }: Key): Segment {
+  writeTo(segment: Segment): void {
+    this.single(segment, {}, {});
+  }
+
+  private get keys(): readonly Key[] {
+    return this.world.move === undefined ? KEYS : MOVE_KEYS;
+  }
+
+  /** The origin fields of a copy: from Pulsar's replicator (0), a whole one from isthmus (1), or a part from the remote (2). */
+  private origin(kind: number): Partial<OuterFields> {
+    if (kind === 0) return { replicatedFrom: 'elsewhere' };
+    const position = `1:${this.sequenceId}`;
+    if (kind === 1) return { replicatedFrom: 'elsewhere', properties: [[SOURCE_POSITION_PROPERTY, position]] };
+    return {
+      replicatedFrom: this.remotes[0],
+      properties: [
+        [PARTITION_PROPERTY, 'java:0/1'],
+        [SOURCE_POSITION_PROPERTY, `${position}:65535`],
+      ],
+    };
+  }
+
+  private segmentOf(key: Key): Segment {
     const { layout } = this.topic;
-    const [first] = layout.active;
-    if (first !== undefined && isLegacy(first))
-      return pickedOf(layout.active, classicPartition(hash, layout.active.length));
-    return findActiveSegment(layout, hash >>> 16);
+    if (!isClassic(layout)) return findActiveSegment(layout, key.hash >>> 16);
+    return this.partitionOf(key) ?? pickedOf(layout.active, classicPartition(key.hash, layout.active.length));
+  }
+
+  /** The partition that the hash of a move demands for a message; undefined if there is no such rule. */
+  private partitionOf(keys: Written): Segment | undefined {
+    const { layout } = this.topic;
+    const index = isClassic(layout) ? this.world.move?.partitionOf(keys, layout.active.length) : undefined;
+    return index === undefined ? undefined : layout.segments.get(index);
   }
 
   /** Picks `size` keys that belong to a segment, possibly with repeats. */
   private inSegment(segment: Segment, size: number, pick: number): Key[] {
-    const keys = KEYS.filter((key) => this.segmentOf(key) === segment);
+    const keys = this.keys.filter((key) => this.segmentOf(key) === segment);
     return keys.length === 0 ? [] : Array.from({ length: size }, (_, i) => pickedOf(keys, pick + i * 7));
   }
 
   private neighbours(segment: Segment, key: Key, size: number): Key[] {
     const bucketOf = ({ hash }: Key) => bucketIndex(segment.entryBucketSplits, hash & 0xffff);
-    const keys = KEYS.filter((other) => this.segmentOf(other) === segment && bucketOf(other) === bucketOf(key));
+    const keys = this.keys.filter((other) => this.segmentOf(other) === segment && bucketOf(other) === bucketOf(key));
     return Array.from({ length: size }, (_, i) => (i === 0 ? key : pickedOf(keys, i * 3 + size)));
   }
 
   private zeroBatch(segment: Segment, pick: number): SourceEntry | undefined {
     const keys = ZERO_KEYS.filter((key) => this.segmentOf(key) === segment);
-    return this.batch(segment, [...keys, ...keys], pick, !isLegacy(segment), false, false);
+    return this.batch(segment, [...keys, ...keys], pick, !isLegacy(segment), { withOuterKey: false });
   }
 
   private stray(segment: Segment, pick: number): SourceEntry | undefined {
@@ -198,19 +265,19 @@ export class LocalProducers {
 
   private batch(
     segment: Segment,
-    keys: readonly Written[],
+    wanted: readonly Written[],
     pick: number,
     isStamped: boolean,
-    encrypted = false,
-    withOuterKey = true,
+    { encrypted = false, withOuterKey = true, fields = {}, payloadBytes = 0 }: BatchOptions = {},
   ): SourceEntry | undefined {
+    const keys = wanted.filter((key) => (this.partitionOf(key) ?? segment) === segment);
     const log = this.logOf(segment);
     if (log === undefined || keys.length === 0) return undefined;
     const messages = keys.map((key) => this.message(segment, key));
     const records = messages.map(({ id }, i) => {
       const { text, orderingKey } = keys[i] as Written;
       return batchMessage({
-        payload: bytesOf(`${id}`),
+        payload: bytesOf(`${id}`.padEnd(payloadBytes)),
         ...(text === undefined ? {} : { partitionKey: text }),
         ...(orderingKey === undefined ? {} : { orderingKey }),
         sequenceId: this.sequenceId,
@@ -218,6 +285,7 @@ export class LocalProducers {
     });
     const outer = {
       ...this.outer(withOuterKey ? (keys[0] as Written) : {}),
+      ...fields,
       ...(encrypted ? { encryptionKeys: [{ key: 'k', value: bytesOf('v') }] } : {}),
     };
     const compression = pick % 3 === 0 && this.world.codecs.lz4 !== undefined ? 'lz4' : 'none';
@@ -265,10 +333,12 @@ export class LocalProducers {
 
   private message(segment: Segment, { text, hash = -1, orderingKey }: Written): Message {
     const { topic, world } = this;
-    const line = text ?? `segment ${segment.segmentId}`;
+    // The Go client takes an empty key for none.
+    const isKeyed = text !== undefined && (text !== '' || world.move?.move.hash !== 'go');
+    const line = isKeyed ? text : `segment ${segment.segmentId}`;
     const ordering = orderingKey === undefined ? '' : `/${Buffer.from(orderingKey)}`;
     const bucket = (orderingKey === undefined ? (text === undefined ? 0 : hash) : hashKey(orderingKey)) & 0xffff;
-    return world.truth.message(`${topic.cluster}/${line}${ordering}`, hash, bucket);
+    return world.truth.message(`${topic.cluster}/${line}${ordering}`, hash, bucket, { text, orderingKey });
   }
 
   private outer({ text, orderingKey }: Written): OuterFields {

@@ -5,6 +5,7 @@ import type { OpenResult, RemoteTopic, StoredEntry } from '../ports/index.js';
 import { Connection, type Sender } from './connection.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
 import { followLayout, KnownTopic } from './layout-stream.js';
+import { MOVE_ENTRY_BYTES } from './moves/rules.js';
 import { createPin, pinPort } from './pin-port.js';
 import { Outage } from './process.js';
 
@@ -25,7 +26,7 @@ export function remotePort(link: Direction, process: ReplicatorProcess): RemoteT
   const { pin, hold } = pinPort(link, process, known);
   return {
     cluster: remote.cluster,
-    maxEntryBytes: MAX_ENTRY_BYTES,
+    maxEntryBytes: link.world.move === undefined ? MAX_ENTRY_BYTES : MOVE_ENTRY_BYTES,
     supports,
     layouts: (signal) => followLayout(process, remote, () => known.seen().remoteLayout(), signal),
     async open(from, segmentId, onResult) {

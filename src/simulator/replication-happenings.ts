@@ -16,11 +16,11 @@ import {
   stall,
   tear,
 } from './link-faults.js';
-import type { EntryKind } from './producers.js';
+import type { EntryKind, MoveEntryKind } from './producers.js';
 import type { ReplicationWorld } from './replication-world.js';
 
 /** The kinds of entries that producers write, and how often each is chosen relative to the others. */
-export const WRITES: { readonly [kind in EntryKind]: number } = {
+export const WRITES: { readonly [kind in Exclude<EntryKind, MoveEntryKind>]: number } = {
   single: 10,
   batch: 8,
   wideBatch: 7,
@@ -39,6 +39,19 @@ export const WRITES: { readonly [kind in EntryKind]: number } = {
   marker: 1,
   listed: 1,
   replicated: 1,
+};
+
+/** Like `WRITES`, for the source of a move. */
+export const MOVE_WRITES: { readonly [kind in EntryKind]: number } = {
+  ...WRITES,
+  wideBatch: 14,
+  mixedBatch: 5,
+  chunk: 6,
+  listed: 2,
+  replicated: 2,
+  replicatedBatch: 5,
+  largeBatch: 4,
+  oddBatch: 4,
 };
 
 interface Event {

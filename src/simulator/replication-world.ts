@@ -21,6 +21,7 @@ import { isClassic, legacyLayout, migratedLayout } from './classic-layouts.js';
 import type { World } from './direction.js';
 import { endLedger, hasLedgers } from './ledgers.js';
 import { SimulatedDirection } from './link.js';
+import { MoveRules } from './moves/rules.js';
 import { type EntryKind, LocalProducers } from './producers.js';
 import type { SimulationSchedule, SimulationSettings } from './schedule.js';
 import { Timeline } from './timeline.js';
@@ -42,6 +43,7 @@ export abstract class ReplicationWorld implements World {
   readonly topics: readonly Topic[];
   readonly links: readonly SimulatedDirection[];
   readonly truth: Truth;
+  readonly move: MoveRules | undefined;
   readonly counts = new Map<string, number>();
   private readonly producers: readonly LocalProducers[];
   private readonly draw: () => number;
@@ -52,12 +54,14 @@ export abstract class ReplicationWorld implements World {
     readonly schedule: SimulationSchedule,
     private readonly settings: SimulationSettings,
   ) {
-    const { seed, segments, buckets, classic, directions } = schedule;
+    const { seed, segments, buckets, classic, directions, move } = schedule;
     this.codecs = { lz4: PLAIN, ...settings.codecs };
     this.timeline = new Timeline(schedule.tellsTogether);
     this.draw = seededRandom(seed);
     this.createdAtMs = this.clock.nowMs;
+    this.move = move && new MoveRules(move, segments, (what) => this.count(what));
     this.truth = new Truth({
+      move: this.move,
       codecs: this.codecs,
       forbidsRepeat: (repeat) => this.linkOf(repeat).checks.forbidsRepeat(repeat),
       sourceRange: (cluster, segmentId) => this.topic(cluster)?.ranges.get(segmentId),
@@ -66,7 +70,8 @@ export abstract class ReplicationWorld implements World {
     this.topics = segments.map((count, i) => {
       const { nowMs } = this.clock;
       const options = { segments: count, buckets: buckets[i] ?? 1, nowMs };
-      return new Topic(NAMES[i] as string, i === classic ? legacyLayout(count, nowMs) : createLayout(options));
+      const isLegacy = i === classic || [move?.from, move?.to][i] === 'classic';
+      return new Topic(NAMES[i] as string, isLegacy ? legacyLayout(count, nowMs) : createLayout(options));
     });
     const sources = directions === 'all' ? this.topics : this.topics.slice(0, 1);
     this.links = sources.flatMap((source) =>
@@ -125,6 +130,11 @@ export abstract class ReplicationWorld implements World {
       const messages = entry.messages.map(({ id, line }) => `${id}:${line}`).join(' ');
       return `${entry.cluster}/${segmentId} writes ${position.ledgerId}:${position.entryId} ${kind} ${messages}`;
     });
+  }
+
+  /** Lets a local producer write a message without a key to a segment. */
+  writeTo(cluster: number, segment: Segment): void {
+    this.producers[cluster]?.writeTo(segment);
   }
 
   /** Changes the layout of a cluster. Ignores invalid changes. */

@@ -13,6 +13,16 @@ export interface SimulationHappening {
   readonly afterMs: number;
 }
 
+/** A move of the first cluster's topic to that of the second. The numbers of partitions are those of `segments`. */
+export interface SimulatedMove {
+  readonly from: 'classic' | 'scalable';
+  readonly to: 'classic' | 'scalable';
+  /** The hash by which the applications choose the partition of a classic topic. */
+  readonly hash: 'java' | 'go' | 'murmur3';
+  /** If true, an operator cuts the move over after the last event. */
+  readonly cutsOver: boolean;
+}
+
 /** The settings and the events of one simulation. */
 export interface SimulationSchedule {
   /** The seed for all random choices of the simulated network, hosts and processes. */
@@ -39,6 +49,8 @@ export interface SimulationSchedule {
   readonly delayMs: number;
   /** The TTL of entries in milliseconds; 0 if they do not expire. */
   readonly ttlMs: number;
+  /** Present if the topic is moved instead of replicated. */
+  readonly move?: SimulatedMove;
   readonly happenings: readonly SimulationHappening[];
 }
 

@@ -73,6 +73,19 @@ export async function checkVerbatim(world: ReplicationWorld): Promise<void> {
   if (opened > 0) throw new BrokenInvariant(`verbatim: ${opened} payloads were opened, although all entries fit`);
 }
 
+/**
+ * Checks that a move reports its losses while the source is idle. Then writes to every partition, because a pin stays before the
+ * copies of entries that the source has discarded until the cursor has passed a later entry.
+ */
+export async function checkIdleMove(world: ReplicationWorld): Promise<void> {
+  await world.timeline.advance(2 * RETRY_MS);
+  await world.settle();
+  checkReported(world);
+  if (!world.links.some(({ losses }) => losses.hasDiscarded)) return;
+  for (const segment of world.topicAt(0).layout.active) world.writeTo(0, segment);
+  await world.settle();
+}
+
 /** Prunes all sealed segments. Throws `BrokenInvariant` if a replicator still needs one of them after many attempts. */
 export async function collectGarbage(world: ReplicationWorld): Promise<void> {
   let kept: string | undefined;
@@ -123,7 +136,10 @@ function firstSealed({ cluster, layout }: Topic): string | undefined {
   return sealed === undefined ? undefined : `sealed segment ${sealed.segmentId} of ${cluster}`;
 }
 
-function firstPinned({ source, remote, supports }: SimulatedDirection): string | undefined {
+function firstPinned({ source, remote, supports, options }: SimulatedDirection): string | undefined {
+  // Nothing moves the pin after the source is terminated, so only a pin that can be released goes away.
+  const isTerminated = [...source.logs.values()].every(({ sealed }) => sealed);
+  if (isTerminated && options.restMs === undefined) return undefined;
   if (supports.dedup === 'window' || remote.released.has(source.cluster)) return undefined;
   const pins = remote.pin(source.cluster);
   const log = [...remote.logs.values()].find((one) => one.indexAfter(pins.get(one.segmentId)) < one.entries.length);

@@ -102,7 +102,9 @@ function seedsOf({ seeds = 100, firstSeed = 1 }: SimulateOptions): readonly numb
   return Array.from({ length: seeds }, (_, i) => firstSeed + i);
 }
 
-function checkOptions({ clusters = 2, steps = 0, faults = [] }: SimulateOptions): void {
+function checkOptions({ clusters = 2, steps = 0, faults = [], scenario = 'replication' }: SimulateOptions): void {
+  if (!['replication', 'move', 'cutover'].includes(scenario))
+    throw new IsthmusError('invalidArgument', `scenario is ${show(scenario)}: replication, move or cutover`);
   checkInteger('clusters', clusters, 2, MAX_CLUSTERS);
   checkInteger('steps', steps, 0, 10_000);
   const unknown = faults.find((fault) => !isFault(fault));

@@ -9,7 +9,8 @@ export interface SimulationFailure {
   readonly seed: number;
   /**
    * The invariant that was broken: `loss`, `order`, `affinity`, `loops`, `duplicates`, `verbatim`, `cursor`, `drained`,
-   * `checkpoint`, `reading`, `budget`, `progress`, `garbage`, `convergence`, `theorem` or `ids`; `error` if production code has thrown.
+   * `checkpoint`, `reading`, `budget`, `progress`, `garbage`, `convergence`, `theorem`, `ids`, `consumers` or `cutover`;
+   * `error` if production code has thrown.
    */
   readonly invariant: string;
   readonly message: string;
@@ -90,7 +91,7 @@ export function describeFailure({ seed, invariant, schedule, shortest }: Simulat
   return [
     `seed ${seed} breaks ${invariant}: ${shortest.message}`,
     `in a world of ${Object.entries(world)
-      .map(([name, value]) => `${name} ${String(value)}`)
+      .map(([name, value]) => `${name} ${name === 'move' ? JSON.stringify(value) : String(value)}`)
       .join(', ')},`,
     `${happenings.length} of ${schedule.happenings.length} happenings are enough:`,
     ...lines,

@@ -8,14 +8,23 @@ import {
   happenToController,
   REQUESTS,
 } from './controller-happenings.js';
+import { HARMLESS, simulateCutover } from './cutover/index.js';
 import { FreeWorld } from './free-world.js';
-import { CHANGES, FAULTS, type HappeningType, happen, WRITES } from './replication-happenings.js';
+import { MoveWorld } from './moves/world.js';
+import { CHANGES, FAULTS, type HappeningType, happen, MOVE_WRITES, WRITES } from './replication-happenings.js';
 import type { SimulationHappening, SimulationSchedule, SimulationSettings } from './schedule.js';
-import { checkReported, checkVerbatim, collectGarbage } from './settling.js';
+import { checkIdleMove, checkReported, checkVerbatim, collectGarbage } from './settling.js';
 import { simulateSwitches } from './switching/index.js';
 
 /** Relative frequencies of the changes to a topic that bypass its layout controller. */
 const OUTSIDE_CHANGES = { split: 1, merge: 1, rebucket: 1, rollover: 1, sealEarly: 2, coarsen: 1, prune: 3, trim: 2 };
+
+const MOVE_ENDS = [
+  { from: 'classic', to: 'classic' },
+  { from: 'classic', to: 'classic' },
+  { from: 'classic', to: 'scalable' },
+  { from: 'scalable', to: 'classic' },
+] as const;
 
 /** How long the simulation continues after the last event, in milliseconds, so that delayed faults can still occur. */
 const LAST_MS = 150;
@@ -49,10 +58,16 @@ export interface SimulationScheduleOptions {
    * How simulated remotes avoid duplicates: by dedup state (`window`), by read-back (`readBack`), or either (`mixed`, default).
    */
   readonly remotes?: SimulationSchedule['remotes'] | 'mixed';
+  /**
+   * What the clusters do; default `replication`. With `move`, the topic of one cluster is moved to another, and at least one of the
+   * two is classic. With `cutover`, an operator also cuts that move over. Both ignore `clusters` and `hosts`.
+   */
+  readonly scenario?: 'replication' | 'move' | 'cutover';
 }
 
 /** Generates random schedules. */
 export function arbSimulationSchedule(options: SimulationScheduleOptions = {}): fc.Arbitrary<SimulationSchedule> {
+  if (options.scenario === 'move' || options.scenario === 'cutover') return arbMoveSchedule(options);
   const { clusters = 2, steps = 60, faults = SIMULATION_FAULTS, hosts = 'mixed', remotes = 'mixed' } = options;
   const ofEach = <T>(value: fc.Arbitrary<T>) => fc.array(value, { minLength: clusters, maxLength: clusters });
   const counts = (max: number) => ofEach(fc.integer({ min: 1, max }));
@@ -81,6 +96,40 @@ export function arbSimulationSchedule(options: SimulationScheduleOptions = {}): 
     ttlMs: fc.constantFrom(0, 0, 0, 400),
     happenings: fc.array(arbHappening(weights, clusters), { maxLength: steps, size: 'max' }),
   });
+}
+
+function arbMoveSchedule(options: SimulationScheduleOptions): fc.Arbitrary<SimulationSchedule> {
+  const { steps = 60, faults = SIMULATION_FAULTS, scenario } = options;
+  const cutsOver = scenario === 'cutover';
+  const allowed = faults.filter((fault) => Object.hasOwn(FAULTS, fault));
+  const weights = Object.entries({
+    ...MOVE_WRITES,
+    ...weightsOf(CHANGES),
+    ...Object.fromEntries(allowed.map((fault) => [fault, ALL_FAULTS[fault].weight])),
+  }).filter(([type]) => !cutsOver || HARMLESS.some((one) => one === type));
+  const remotes = options.remotes ?? 'mixed';
+  const settings = fc.record({
+    // Remotes that detect duplicates are rare, because no classic topic of Pulsar does.
+    remotes: fc.constantFrom(
+      ...(remotes === 'mixed' ? (['readBack', 'readBack', 'readBack', 'window'] as const) : [remotes]),
+    ),
+    segments: fc.tuple(fc.constantFrom(1, 2, 3, 4, 6), fc.constantFrom(1, 2, 3, 5)),
+    ends: fc.constantFrom(...MOVE_ENDS),
+    hash: fc.constantFrom('java' as const, 'go' as const, 'murmur3' as const),
+    happenings: fc.array(arbHappening(Object.fromEntries(weights), 2), { maxLength: steps, size: 'max' }),
+  });
+  return fc.tuple(arbSimulationSchedule({ hosts: 'none', steps: 0 }), settings).map(
+    ([base, { ends, hash, happenings, ...rest }]): SimulationSchedule => ({
+      ...base,
+      ...rest,
+      classic: -1,
+      directions: 'first',
+      ttlMs: cutsOver ? 0 : base.ttlMs,
+      move: { ...ends, hash, cutsOver },
+      // Only the source has producers.
+      happenings: happenings.map((one) => (Object.hasOwn(MOVE_WRITES, one.type) ? { ...one, at: 0 } : one)),
+    }),
+  );
 }
 
 function weightsOf(kinds: Readonly<Record<string, { readonly weight: number }>>): Record<string, number> {
@@ -112,8 +161,8 @@ export async function runSimulation(
   schedule: SimulationSchedule,
   settings: SimulationSettings = {},
 ): Promise<SettledWorld> {
-  const { hosts, begunMs, happenings } = schedule;
-  const world = new (hosts.length === 0 ? FreeWorld : ClusterWorld)(schedule, settings);
+  const { hosts, begunMs, happenings, move } = schedule;
+  const world = new (move ? MoveWorld : hosts.length === 0 ? FreeWorld : ClusterWorld)(schedule, settings);
   const { timeline } = world;
   await timeline.advance(begunMs);
   for (const { type, at, pick, afterMs } of happenings) {
@@ -121,16 +170,20 @@ export async function runSimulation(
     if (world instanceof ClusterWorld && isControllers(type)) happenToController(world, { type, at, pick });
     else happen(world, { type: type as HappeningType, at, pick });
   }
+  if (move?.cutsOver) await simulateCutover(world);
   await timeline.advance(LAST_MS);
   world.calm();
   await world.settle();
-  await checkVerbatim(world);
-  await moveConsumers(world);
+  if (move === undefined) {
+    await checkVerbatim(world);
+    await moveConsumers(world);
+  } else await checkIdleMove(world);
   await collectGarbage(world);
   // Pruning has changed the layouts, so wait for convergence again and repeat the final checks.
   await world.settle();
   checkReported(world);
-  if (Math.abs(schedule.seed) % 16 === 2) await simulateSwitches(schedule.seed, (what) => world.count(what));
+  if (move === undefined && Math.abs(schedule.seed) % 16 === 2)
+    await simulateSwitches(schedule.seed, (what) => world.count(what));
   return { counts: world.counts, steps: world.clock.steps };
 }
 

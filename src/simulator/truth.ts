@@ -17,6 +17,8 @@ import {
 import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../core/ring/index.js';
 import type { StoredEntry } from '../ports/index.js';
 import { BrokenInvariant } from './broken-invariant.js';
+import type { Keys } from './moves/client-hashes.js';
+import type { MoveRules } from './moves/rules.js';
 
 /** One message that a local producer wrote. */
 export interface Message {
@@ -28,6 +30,7 @@ export interface Message {
   /** The hash of the partition key; -1 without a key. */
   readonly keyHash: number;
   readonly bucketHash: number;
+  readonly keys: Keys;
   /** For each remote cluster, the ids of the segments that have stored a copy of this message, oldest copy first. */
   readonly stored: Map<string, number[]>;
   /** The source entries that carry this message: one per chunk for a chunked message, otherwise exactly one. */
@@ -58,6 +61,7 @@ export interface SourceEntry {
 
 export interface TruthHost {
   readonly codecs: Codecs;
+  readonly move: MoveRules | undefined;
   /** Returns why a duplicate on the remote breaks an invariant; undefined if the duplicate is allowed. */
   forbidsRepeat(repeat: Repeat): string | undefined;
   sourceRange(cluster: string, segmentId: number): HashRange | undefined;
@@ -106,8 +110,8 @@ export class Truth {
 
   constructor(private readonly host: TruthHost) {}
 
-  message(line: string, keyHash: number, bucketHash: number): Message {
-    return { id: this.nextId++, line, place: -1, keyHash, bucketHash, stored: new Map(), entries: [] };
+  message(line: string, keyHash: number, bucketHash: number, keys: Keys): Message {
+    return { id: this.nextId++, line, place: -1, keyHash, bucketHash, keys, stored: new Map(), entries: [] };
   }
 
   deleted(cluster: string): void {
@@ -200,7 +204,10 @@ export class Truth {
       throw new BrokenInvariant(`loops: ${what} was not written by a producer of ${from}`);
     this.copies.set(keyOf(place.remote, at), entry);
     const messages = position.part === undefined ? this.whole(copy, entry, what) : this.part(copy, entry, what);
-    this.checkAffinity(copy, entry, messages, place, what);
+    const { move } = this.host;
+    const keys = messages.map((message) => message.keys);
+    move?.check({ copy, isPart: position.part !== undefined, keys, source: entry, segmentId: place.segmentId, what });
+    if (move?.move.to !== 'classic') this.checkAffinity(copy, entry, messages, place, what);
     if (entry.chunk === undefined) {
       for (const message of messages) this.deliver(message, entry, place, what);
     } else this.storedChunk(entry, place, what);
@@ -245,13 +252,16 @@ export class Truth {
   ): void {
     const { stamp, numMessagesInBatch } = copy.metadata;
     const bucketOf = (hash: number) => bucketIndex(entryBucketSplits, hash);
-    if (numMessagesInBatch !== undefined && (stamp === undefined || bucketOf(stamp.min) !== bucketOf(stamp.max))) {
+    // Only a move sends a batch without a stamp unchanged.
+    const { min, max } = stamp ?? { min: 0, max: 0xffff };
+    const lacksStamp = stamp === undefined && this.host.move === undefined;
+    if (numMessagesInBatch !== undefined && (lacksStamp || bucketOf(min) !== bucketOf(max))) {
       throw new BrokenInvariant(`affinity: ${what} spans several buckets`);
     }
     const sourceRange = this.host.sourceRange(entry.cluster, entry.segmentId);
     const takesAll = sourceRange !== undefined && covers(range, sourceRange);
     for (const { keyHash, bucketHash, id } of messages) {
-      if (numMessagesInBatch !== undefined && bucketOf(bucketHash) !== bucketOf(stamp?.min ?? 0)) {
+      if (numMessagesInBatch !== undefined && bucketOf(bucketHash) !== bucketOf(min)) {
         throw new BrokenInvariant(`affinity: message ${id} of ${what} is in another bucket`);
       }
       if (keyHash < 0) continue;

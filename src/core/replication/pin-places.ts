@@ -10,6 +10,7 @@ import { checkpointOf, recordOf } from './cursor.js';
 import type { CursorRecord } from './cursor-record.js';
 import { areParentsDrained } from './parent-gate.js';
 import type { RemoteTopicLayout } from './remote-values.js';
+import { TOPIC_ID } from './reset.js';
 
 /** Maps each remote segment id to the position up to which its pin may advance. The pins of omitted segments must not move. */
 export function pinPlaces(
@@ -55,12 +56,29 @@ function hasNoCopies(remote: Segment, record: CursorRecord | undefined): boolean
   return record.readBack === 'nothing' || checkpointOf(remote, record) === undefined;
 }
 
-/** True if the stored cursors show that no process has anything to read back. The pin can then be released. */
-export function isPinUnused(source: Pick<Layout, 'segments'>, records: ReadonlyMap<number, CursorRecord>): boolean {
+/**
+ * True if the stored cursors show that no process has anything to read back. The pin can then be released. `mayTerminate` is true
+ * for the source of a move, which a cut-over can terminate.
+ */
+export function isPinUnused(
+  source: Pick<Layout, 'segments'>,
+  records: ReadonlyMap<number, CursorRecord>,
+  mayTerminate = false,
+): boolean {
+  if (mayTerminate && isTerminated(source, records)) return true;
   return mayReadBack(source, records, true).every((segment) => {
     const record = recordOf(segment, records);
     return record?.readBack === 'nothing' && !record.drained;
   });
+}
+
+/** True if all segments are drained, even the active ones, and no cursor or claim shows a successor that the layout lacks. */
+function isTerminated({ segments }: Pick<Layout, 'segments'>, records: ReadonlyMap<number, CursorRecord>): boolean {
+  const ids = [...segments.keys()];
+  const nextId = Math.max(...ids) + 1;
+  // The ids of claims count down from `TOPIC_ID`.
+  const hasSuccessor = [...records.keys()].some((id) => id >= nextId && id < TOPIC_ID - nextId);
+  return !hasSuccessor && ids.every((id) => records.get(id)?.drained === true);
 }
 
 /**

@@ -10,6 +10,7 @@ export interface PinHost
   extends Pick<OwnershipHost, 'clock' | 'records' | 'drivers' | 'pacing' | 'signal' | 'sourceLayout'> {
   readonly cursors: CursorStore;
   readonly remote: RemoteTopic;
+  readonly isMove: boolean;
   remoteLayout(): RemoteTopicLayout | undefined;
 }
 
@@ -35,12 +36,12 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
   };
   const release = async () => {
     const source = host.sourceLayout();
-    return source !== undefined && (await orUndefined(() => keeper.release(source))) === true;
+    return source !== undefined && (await orUndefined(() => keeper.release(source, host.isMove))) === true;
   };
   // The records of other processes may be a minute old here. The keeper loads them again before it releases the pin.
   const seemsUnused = () => {
     const source = host.sourceLayout();
-    return pin.release !== undefined && source !== undefined && isPinUnused(source, host.records);
+    return pin.release !== undefined && source !== undefined && isPinUnused(source, host.records, host.isMove);
   };
   try {
     // Advancing creates the pin, so that is left out while it is unused, unless it could not be released.
