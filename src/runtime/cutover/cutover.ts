@@ -89,8 +89,10 @@ async function confirm(run: CutoverRun, record: CutoverRecord): Promise<Outcome>
   if (run.options.isDryRun) return { marks: (await run.verify(record.marks, 0)).marks, subscriptions: [] };
   await run.ports.enter(record);
   // A terminated source needs no fence.
-  const marks =
+  const { source } =
     stage === 'done' ? await drain(run, record.marks) : (await run.verify(record.marks, FENCED_PATIENCE_MS)).marks;
+  // The marks of the destination stay, because an undo searches for the messages of applications after them.
+  const marks = { ...record.marks, source };
   await run.ports.enter({ stage, marks });
   return { marks, subscriptions: [] };
 }
