@@ -60,7 +60,8 @@ export interface SimulationScheduleOptions {
   readonly remotes?: SimulationSchedule['remotes'] | 'mixed';
   /**
    * What the clusters do; default `replication`. With `move`, the topic of one cluster is moved to another, and at least one of the
-   * two is classic. With `cutover`, an operator also cuts that move over. Both ignore `clusters` and `hosts`.
+   * two is classic. With `cutover`, an operator also cuts that move over. Both ignore `clusters` and `hosts`, and
+   * `cutover` also `remotes`.
    */
   readonly scenario?: 'replication' | 'move' | 'cutover';
 }
@@ -107,7 +108,8 @@ function arbMoveSchedule(options: SimulationScheduleOptions): fc.Arbitrary<Simul
     ...weightsOf(CHANGES),
     ...Object.fromEntries(allowed.map((fault) => [fault, ALL_FAULTS[fault].weight])),
   }).filter(([type]) => !cutsOver || HARMLESS.some((one) => one === type));
-  const remotes = options.remotes ?? 'mixed';
+  // A cut-over objects to the duplicates that a remote with dedup state may store after a merge.
+  const remotes = cutsOver ? 'readBack' : (options.remotes ?? 'mixed');
   const settings = fc.record({
     // Remotes that detect duplicates are rare, because no classic topic of Pulsar does.
     remotes: fc.constantFrom(

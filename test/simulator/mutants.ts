@@ -7,6 +7,7 @@ import type { SimulateOptions } from 'isthmus/simulator';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
+import { MOVE_MUTANTS } from './move-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
@@ -33,7 +34,7 @@ export interface Mutant extends SourceChange {
   readonly seeds: number;
   /** Default: the simulation of single replicators and controllers. */
   readonly world?: 'supervisor';
-  readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults'>;
+  readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps'>;
 }
 
 const WINDOW = { remotes: 'window' } as const;
@@ -743,6 +744,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 400,
   },
   ...SIMULATED_SUPERVISOR_MUTANTS,
+  ...MOVE_MUTANTS,
   ...SIMULATED_LOSS_MUTANTS,
 ];
 

@@ -86,6 +86,12 @@ export interface ComparedEntry {
   readonly isDifferent: boolean;
 }
 
+interface OpenChunks {
+  readonly ids: Set<number>;
+  readonly positions: SourcePosition[];
+  last?: DifferingSpan;
+}
+
 /** Source entries are ordered by `n * LEDGER_ORDER + index`, where n counts ledgers. Must exceed the entries of a ledger. */
 const LEDGER_ORDER = 2 ** 32;
 /** Maximum number of out-of-order copies that a comparison lists. Further ones are only counted. */
@@ -116,7 +122,12 @@ export class Comparison {
   private newestLedger = -1n;
   private readonly reader: CopyReader;
   /** The chunks of the source messages that are not complete yet, by segment and message. */
-  private readonly chunks = new Map<string, { readonly ids: Set<number>; readonly positions: SourcePosition[] }>();
+  private readonly chunks = new Map<string, OpenChunks>();
+  /**
+   * For a move: the last chunks of the messages that begin before the compared entries. They cannot be compared, but the cursors
+   * have to pass them, because a cut-over must not end before these messages are copied.
+   */
+  private readonly lastChunks: DifferingSpan[] = [];
   /** Detects reordering: maps each 16-bit key hash to the highest source sequence number seen on the destination so far. */
   private last: Float64Array | undefined;
   /**
@@ -159,8 +170,9 @@ export class Comparison {
     this.counts.compared += count;
     if (chunk === undefined) return;
     const key = `${segment.segmentId} ${chunk.uuid}`;
-    const chunks = this.chunks.get(key) ?? { ids: new Set(), positions: [] };
+    const chunks: OpenChunks = this.chunks.get(key) ?? { ids: new Set(), positions: [] };
     chunks.positions.push(position);
+    if (chunk.chunkId === chunk.numChunks - 1) chunks.last = { segment, first: position, last: position };
     if (chunks.ids.add(chunk.chunkId).size < chunk.numChunks) this.chunks.set(key, chunks);
     else this.chunks.delete(key);
   }
@@ -183,7 +195,8 @@ export class Comparison {
 
   /** Leaves out the chunks of incomplete messages, because a sealed segment need not keep their copies. @internal */
   endSource(): void {
-    for (const { positions } of this.chunks.values()) {
+    for (const { positions, last } of this.chunks.values()) {
+      if (last !== undefined && this.options.isMove) this.lastChunks.push(last);
       for (const position of positions) this.ignore(position);
       this.counts.compared -= positions.length;
       this.leftOut.add({ reason: 'incomplete' }, positions.length);
@@ -191,17 +204,21 @@ export class Comparison {
     this.chunks.clear();
   }
 
-  /** The first and the last compared entry of each ledger. @internal */
+  /** The entries that the cursors have to pass: the first and the last compared entry of each ledger, and `lastChunks`. @internal */
   spans(): readonly DifferingSpan[] {
-    return [...this.ledgers.values()].flatMap((ledger) => {
+    const compared = [...this.ledgers.values()].flatMap((ledger) => {
       let index = ledger.length - 1;
       while (index >= 0 && !ledger.isCompared(index)) index--;
       return index < 0 ? [] : { segment: ledger.segment, first: ledger.positionAt(0), last: ledger.positionAt(index) };
     });
+    return [...compared, ...this.lastChunks];
   }
 
   /** Leaves out the entries that are not replicated yet. Call this before the first `addCopy`. @internal */
   stopAt(cursorOf: (segment: Segment) => SegmentPlace): void {
+    for (const { segment, last } of this.lastChunks) {
+      if (!isAtOrAfter(cursorOf(segment), last)) this.leftOut.add({ reason: 'pending' }, 1);
+    }
     for (const ledger of this.ledgers.values()) {
       const cursor = cursorOf(ledger.segment);
       for (let index = ledger.length - 1; index >= 0 && !isAtOrAfter(cursor, ledger.positionAt(index)); index--) {

@@ -99,6 +99,8 @@ function checkDone({ world, fence, applications, source }: Stage, isTerminated: 
   fence.store();
   for (const segmentId of source.logs.keys()) {
     for (const entry of world.truth.inSegment(source.cluster, segmentId)) {
+      // No consumer gets a chunked message whose producer was stopped in the middle.
+      if (entry.messages.some(({ place }) => place < 0)) continue;
       const owed = world.truth.owes(entry, world.topicAt(1).cluster);
       if (owed !== undefined) world.broken(`loss: the cut-over is done, and ${owed}`);
     }
@@ -161,7 +163,7 @@ async function run(
   for (let steps = 0; ending === undefined && command.isAlive; steps++) {
     stage.step();
     await timeline.advance(steps < BUSY_STEPS ? BUSY_MS : QUIET_MS);
-    for (const link of world.links) link.endOld();
+    if (steps % 10 === 9 || steps >= BUSY_STEPS) for (const link of world.links) link.operate();
     if (clock.nowMs > untilMs) throw new BrokenInvariant('cutover: a command does not end');
   }
   // The last calls of a killed process may still arrive.

@@ -19,6 +19,11 @@ export const HARMLESS: readonly HappeningType[] = [...WRITES, ...DISTURBANCES];
 /** How long a fence stays away, in milliseconds. The longest time exceeds the patience of the cut-over. */
 const LAPSES_MS = [0, 0, 0, 50, 50, 50, 500, 40_000];
 
+/** With this pick, a producer continues its chunked message, or begins one of three chunks. */
+const [CHUNK_PICK, CHUNKS] = [10, 3];
+/** How long a producer needs for a chunked message at most, in milliseconds. The replicator waits longer for it. */
+const CHUNKS_MS = 700;
+
 export class Stage {
   readonly source: Topic;
   readonly destination: Topic;
@@ -28,11 +33,18 @@ export class Stage {
   isRough = true;
   /** True if applications have sent to the destination since the last time that a cut-over stopped the producers. */
   isDestinationWritten = false;
+  /** False if the source keeps all its entries, so that a new subscription can begin at the first one. */
+  private readonly deletes: boolean;
+  private readonly hasChunks: boolean;
+  private chunksLeft = 0;
+  private chunksUntilMs = 0;
 
   constructor(readonly world: ReplicationWorld) {
     this.source = world.topicAt(0);
     this.destination = world.topicAt(1);
     this.fence = new Fence(world);
+    this.deletes = this.chance(0.6);
+    this.hasChunks = this.chance(0.4);
     this.applications = ['first', 'second']
       .slice(0, this.oneOf([0, 1, 1, 2]))
       .map((name) => new Application(world, name));
@@ -57,7 +69,11 @@ export class Stage {
     for (const application of this.applications) if (this.chance(0.3)) application.consume();
     if (!this.isRough || fence.isTerminated) return;
     if (this.chance(0.1)) happen(world, { type: this.oneOf(DISTURBANCES), at: this.pick(), pick: this.pick() });
-    if (this.chance(0.1)) this.retain();
+    if (this.deletes && this.chance(0.1)) this.retain();
+    if (fence.record === undefined && !this.deletes && this.chance(0.005)) {
+      world.count('subscribedLate');
+      this.applications.push(new Application(world, `late ${this.applications.length}`));
+    }
   }
 
   /**
@@ -98,9 +114,23 @@ export class Stage {
   /** Returns the next write of a producer of the source. */
   private writing(): () => void {
     const { world } = this;
+    if (this.chunksLeft > 0 || (this.hasChunks && this.chance(0.3))) return this.chunking();
     const kind = this.oneOf(world.move?.isByNumber ? [...WRITES, 'encryptedBatch' as const] : WRITES);
     const pick = this.pick();
     return () => world.write(0, kind, pick);
+  }
+
+  /** Returns the write of the next chunk. A producer that was stopped in the middle of a message does not continue it. */
+  private chunking(): () => void {
+    const { world } = this;
+    const isNew = this.chunksLeft === 0 || world.clock.nowMs > this.chunksUntilMs;
+    if (isNew) this.chunksUntilMs = world.clock.nowMs + CHUNKS_MS;
+    this.chunksLeft = (isNew ? CHUNKS : this.chunksLeft) - 1;
+    const untilMs = this.chunksUntilMs;
+    return () => {
+      if (isNew) world.write(0, 'chunkDies', 0);
+      if (world.clock.nowMs <= untilMs) world.write(0, 'chunk', CHUNK_PICK);
+    };
   }
 
   /** Lets the source delete the entries and the sealed segments that the move and all subscriptions have acknowledged. */

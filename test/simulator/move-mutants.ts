@@ -1,0 +1,171 @@
+/** Deliberate errors in moves and their cut-over. `npm run mutants -- move:` and `npm run mutants -- cut-over:` run them. */
+import type { Mutant } from './mutants.js';
+
+type Change = Omit<Mutant, 'seeds' | 'options'>;
+
+const CUTOVER = 'runtime/cutover/cutover.ts';
+
+const OF_MOVES: readonly Change[] = [
+  {
+    what: 'a part in a partition counts for the keys of all partitions',
+    file: 'core/replication/found.ts',
+    from: 'rectangle: { ...rectangle, residue } }',
+    to: 'rectangle }',
+    breaks: ['cursor', 'order'],
+  },
+  {
+    what: 'a part in a partition is not recognised when it is read back',
+    file: 'core/replication/found.ts',
+    from: 'return residue && {',
+    to: 'return undefined && {',
+    breaks: ['duplicates'],
+  },
+  {
+    what: 'a part names its partition without the hash',
+    file: 'core/routing/rebatch.ts',
+    from: "...(hash === 'murmur3' ? {} : { hash })",
+    to: '',
+    breaks: ['cursor', 'order', 'duplicates'],
+  },
+  {
+    what: 'copies from other clusters are skipped',
+    file: 'core/routing/path.ts',
+    from: 'if (options.move === undefined) {',
+    to: "if (metadata.replicatedFrom !== undefined) return 'replicated';\n  if (options.move === undefined) {",
+    breaks: ['cursor', 'order'],
+  },
+  {
+    what: 'the hash of Go loses its highest bit',
+    file: 'core/ring/partition-hash.ts',
+    from: 'return sum >>> 0;',
+    to: 'return sum & 0x7fffffff;',
+    breaks: ['affinity'],
+  },
+  {
+    what: 'the hash of Java is taken over bytes',
+    file: 'core/ring/partition-hash.ts',
+    from: 'bits < 0x80',
+    to: 'true',
+    breaks: ['affinity'],
+  },
+  {
+    what: 'the hash of Go ignores the ordering key in a batch',
+    file: 'core/routing/partitions.ts',
+    from: "const isOrdered = hash === 'go' &&",
+    to: 'const isOrdered = false &&',
+    breaks: ['affinity'],
+  },
+  {
+    what: 'the keys of a scalable topic share a part in a classic one',
+    file: 'core/routing/routes.ts',
+    from: 'return this.partitioner !== undefined && !legacy;',
+    to: 'return false;',
+    breaks: ['affinity'],
+  },
+  {
+    what: 'batches are opened although the partition counts divide',
+    file: 'core/routing/path.ts',
+    from: 'stamp ?? (options.move && ANY_BUCKET)',
+    to: 'stamp',
+    breaks: ['verbatim'],
+  },
+  {
+    what: 'a partition whose entries are all deleted waits for a new one before it starts',
+    file: 'runtime/rebuilt-source.ts',
+    from: 'reportsGaps: true',
+    to: 'reportsGaps: false',
+    breaks: ['reports'],
+  },
+];
+
+const OF_CUTOVERS: readonly Change[] = [
+  {
+    what: 'a copy in the source is identified by its first origin',
+    file: 'core/subscriptions/unacknowledged.ts',
+    from: 'this.isMove ? place :',
+    to: 'false ? place :',
+    breaks: ['consumers', 'cutover'],
+  },
+  {
+    what: 'the first comparison under the fence is the last one',
+    file: CUTOVER,
+    from: ' && wasFenced && round.compared === 0',
+    to: '',
+    breaks: ['loss'],
+  },
+  {
+    what: 'a first comparison without new messages is the last one',
+    file: CUTOVER,
+    from: ' && wasFenced && ',
+    to: ' && ',
+    breaks: ['loss'],
+  },
+  {
+    what: 'the fence is not checked after a comparison',
+    file: CUTOVER,
+    from: '      reason = await ports.whyUnfenced();\n',
+    to: '',
+    breaks: ['loss'],
+  },
+  {
+    what: 'a failure leaves the fence in force',
+    file: CUTOVER,
+    from: 'isDryRun || !(await liftFence(ports, error))',
+    to: 'true',
+    breaks: ['cutover'],
+  },
+  {
+    what: 'a dry run terminates the source',
+    file: CUTOVER,
+    from: ' && options.isDryRun !== true',
+    to: '',
+    breaks: ['cutover'],
+  },
+  {
+    what: 'a subscription that is created meanwhile is left behind',
+    file: CUTOVER,
+    from: 'if (late !== undefined)',
+    to: 'if (false)',
+    breaks: ['consumers'],
+  },
+  {
+    what: 'a repeat hides the new messages of the destination from an undo',
+    file: CUTOVER,
+    from: '{ ...record.marks, source }',
+    to: '(await run.verify({ ...record.marks, source }, 0)).marks',
+    breaks: ['cutover'],
+  },
+  {
+    what: 'an undo is accepted after the source is terminated',
+    file: 'runtime/cutover/undo.ts',
+    from: "record.stage === 'terminated'",
+    to: 'false',
+    breaks: ['cutover'],
+  },
+  {
+    what: 'a message whose chunks are in two comparisons is not awaited',
+    file: 'core/comparison/comparison.ts',
+    from: 'last !== undefined && this.options.isMove',
+    to: 'false',
+    breaks: ['loss'],
+  },
+  {
+    what: 'the pin stays after the source is terminated',
+    file: 'core/replication/pin-places.ts',
+    from: 'mayTerminate && isTerminated',
+    to: 'false && isTerminated',
+    breaks: ['garbage'],
+  },
+];
+
+export const MOVE_MUTANTS: readonly Mutant[] = [
+  ...OF_MOVES.map((one): Mutant => ({ ...one, what: `move: ${one.what}`, seeds: 400, options: { scenario: 'move' } })),
+  ...OF_CUTOVERS.map(
+    (one): Mutant => ({
+      ...one,
+      what: `cut-over: ${one.what}`,
+      seeds: 200,
+      options: { scenario: 'cutover', steps: 10 },
+    }),
+  ),
+];
