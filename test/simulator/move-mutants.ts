@@ -18,7 +18,7 @@ const OF_MOVES: readonly Change[] = [
     file: 'core/replication/found.ts',
     from: 'return residue && {',
     to: 'return undefined && {',
-    breaks: ['duplicates'],
+    breaks: ['duplicates', 'checkpoint'],
   },
   {
     what: 'a part names its partition without the hash',
@@ -132,7 +132,7 @@ const OF_CUTOVERS: readonly Change[] = [
     what: 'a repeat hides the new messages of the destination from an undo',
     file: CUTOVER,
     from: '{ ...record.marks, source }',
-    to: '(await run.verify({ ...record.marks, source }, 0)).marks',
+    to: '{ ...(await run.verify(record.marks, 0)).marks, source }',
     breaks: ['cutover'],
   },
   {

@@ -1,7 +1,10 @@
 /** Simulates whole clusters with production replicators and layout controllers. `npm run simulate` runs more simulations. */
 import type { SimulateOptions } from 'isthmus/simulator';
 import { describe, expect, it } from 'vitest';
+import { clientHash } from '../../src/simulator/moves/client-hashes.js';
 import { cases } from '../support/cases.js';
+import { MOVE_MUTANTS } from './move-mutants.js';
+import { readRows } from './mutant-table.js';
 import { buildSimulator } from './mutated.js';
 
 // A bundle runs much faster than the same modules in the test runner.
@@ -46,6 +49,36 @@ const WITHOUT_CONTROLLERS: Witnesses = {
   crash: 10,
   restart: 2,
   sealedInFlight: 3,
+};
+
+const OF_MOVES: Witnesses = {
+  'moved classic to classic by number': 100,
+  'moved classic to classic by java': 20,
+  'moved classic to classic by go': 20,
+  'moved classic to classic by murmur3': 20,
+  'moved classic to scalable by range': 100,
+  'moved scalable to classic by java': 20,
+  'moved scalable to classic by go': 20,
+  'moved scalable to classic by murmur3': 20,
+  'wrote replicatedBatch': 20,
+  'wrote listed': 10,
+  cutForSize: 10,
+  torn: 10,
+  readBack: 200,
+};
+const OF_CUTOVERS: Witnesses = {
+  'cut-over from the start succeeded': 15,
+  'cut-over from the start failed': 3,
+  'cut-over from the start killed': 2,
+  'cut-over from done succeeded': 5,
+  'dry run succeeded': 2,
+  'undo from done succeeded': 2,
+  'undo from done failed': 2,
+  'undo from terminated failed': 1,
+  partlyAcknowledged: 10,
+  fenceLifted: 2,
+  fenceGaveWay: 10,
+  storedUnderFence: 2,
 };
 
 /** Among all kinds of faults, these are too rare, so they have simulations of their own. */
@@ -116,6 +149,47 @@ describe('simulated clusters', () => {
   });
 });
 
+describe('simulated moves', () => {
+  it('moves between classic and scalable topics break no invariant with all kinds of faults', {
+    timeout: TIMEOUT_MS,
+  }, async () => {
+    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 40, scenario: 'move' });
+    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+    if (SEEDS < 100) return;
+    expect(rareIn(counts, OF_MOVES)).toEqual([]);
+  });
+
+  it('cut-overs that fail, are repeated and are undone break no invariant', { timeout: TIMEOUT_MS }, async () => {
+    const { failure, counts } = await simulate({ seeds: cases(20), steps: 10, scenario: 'cutover' });
+    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+    if (SEEDS < 100) return;
+    expect(rareIn(counts, OF_CUTOVERS)).toEqual([]);
+  });
+
+  // The table of mutants has the seed of the first simulation that notices each of these errors.
+  it.each([
+    'move: a partition whose entries are all deleted waits for a new one before it starts',
+    'cut-over: a repeat hides the new messages of the destination from an undo',
+    'cut-over: a message whose chunks are in two comparisons is not awaited',
+    'cut-over: the pin stays after the source is terminated',
+  ])('the code does not have this error: %s', { timeout: TIMEOUT_MS }, async (error) => {
+    const seed = Number.parseInt(readRows().get(error)?.[3] ?? '', 10);
+    const options = MOVE_MUTANTS.find(({ what }) => what === error)?.options;
+    expect(await failureIn({ ...options, seeds: [seed] })).toBe('none');
+  });
+
+  // The numbers for java and murmur3 come from the classes of Pulsar 4.0.8, those for go from a model of that client.
+  it.each([
+    ['', 0, 0, undefined],
+    ['abcde', 92599395, 1755028214, 92599395],
+    ['customer-42', 375372493, 220234549, 2522856141],
+    ['Müller', 293012732, 1461628130, 1082970259],
+    ['😀', 1772899, 1051995898, 7307479],
+  ])('the simulator hashes the key "%s" as the clients do', (text, ...expected) => {
+    expect((['java', 'murmur3', 'go'] as const).map((hash) => clientHash(hash, { text }))).toEqual(expected);
+  });
+});
+
 describe('simulate', () => {
   it('simulate returns the same result for the same seeds', async () => {
     const once = await simulate({ seeds: [7, 8] });
@@ -149,6 +223,7 @@ describe('simulate', () => {
     [{ seeds: 0 }, /seeds is 0: must be a safe integer of 1/],
     [{ seeds: [1, 0.5] }, /a seed is 0.5: must be/],
     [{ steps: -1 }, /steps is -1/],
+    [{ scenario: 'copy' as 'move' }, /scenario is "copy": replication, move or cutover/],
     [{ faults: ['fire' as 'crash'] }, /"fire" is no fault: they are crash, cut/],
   ])('simulate refuses the invalid options %j', async (options, rule) => {
     await expect(simulate(options)).rejects.toThrow(rule);
