@@ -175,7 +175,10 @@ export class LinkChecks implements DirectionChecks {
     }
     if (to > from) this.checkedTo.set(segmentId, to);
     if (drained && !log.sealed) link.broken(`drained: segment ${segmentId} of ${process.name} is not sealed`);
-    if (link.supports.dedup === 'readBack') this.checkCheckpoints(process, segmentId, settled, checkpoints);
+    // The store refuses the write of a process that was replaced. Its checkpoints may be after the copies of its successor.
+    const isRefused = (link.source.toward(link.remote.cluster).records.get(segmentId)?.session ?? 0) > record.session;
+    if (link.supports.dedup === 'readBack' && !isRefused)
+      this.checkCheckpoints(process, segmentId, settled, checkpoints);
   }
 
   removing(process: ReplicatorProcess, segmentId: number): void {

@@ -178,6 +178,26 @@ describe('simulated moves', () => {
     expect(await failureIn({ ...options, seeds: [seed] })).toBe('none');
   });
 
+  it('a loss report covers the entries that a process had read, and not sent before it died', async () => {
+    const events = [
+      ['wideBatch', 0, 0],
+      ['single', 10, 0],
+      ['evict', 0, 75],
+      ['cut', 5, 0],
+      ['chunk', 6, 0],
+      ['startTwo', 0, 0],
+    ] as const;
+    const { counts } = await runSimulation({
+      ...{ seed: -1210086514, segments: [2, 2], buckets: [1, 1], hosts: [], classic: -1, processes: 1 },
+      ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 300, delayMs: 12, ttlMs: 0 },
+      remotes: 'window',
+      directions: 'first',
+      move: { from: 'classic', to: 'classic', hash: 'go', cutsOver: false },
+      happenings: events.map(([type, afterMs, pick]) => ({ type, afterMs, pick, at: 0 })),
+    });
+    expect(counts.get('evicted')).toBe(2);
+  });
+
   // The numbers for java and murmur3 come from the classes of Pulsar 4.0.8, those for go from a model of that client.
   it.each([
     ['', 0, 0, undefined],

@@ -100,6 +100,8 @@ export class Cursor {
   /** See `CursorRecord.caughtUpAtMs`. It is stored with the next write. */
   caughtUpAtMs: number | undefined;
   private emptyUpTo: SourcePosition | undefined;
+  /** The last entry before `emptyUpTo` that was unsettled, and the value to store until the cursor has passed that entry. */
+  private beforeEmpty: { readonly entry: SourcePosition; readonly emptyUpTo: SourcePosition | undefined } | undefined;
   private settledAtMs: number | undefined;
   private readonly identity: Pick<CursorRecord, 'session' | 'createdAtMs' | 'firstNewSegmentId'>;
   private skipped: readonly SourcePosition[];
@@ -156,6 +158,7 @@ export class Cursor {
     this.skipped = [];
     this.incompleteUpTo = undefined;
     this.emptyUpTo = undefined;
+    this.beforeEmpty = undefined;
     this.durableSkips = [];
   }
 
@@ -164,11 +167,18 @@ export class Cursor {
     return hasReached(this.settled, this.emptyUpTo) ? this.settled : this.emptyUpTo;
   }
 
-  /** Records that the source has nothing to read up to a position. */
-  passEmpty(position: SourcePosition): void {
+  /** Records that the source has nothing to read up to a position. `lastUnsettled` is an earlier entry that was read. */
+  passEmpty(position: SourcePosition, lastUnsettled?: SourcePosition): void {
     if (hasReached(this.readFrom, position)) return;
+    this.beforeEmpty = lastUnsettled && { entry: lastUnsettled, emptyUpTo: this.storableEmptyUpTo };
     this.emptyUpTo = position;
     this.isUrgent = true;
+  }
+
+  /** A successor reads after the stored `emptyUpTo`, so it would not notice that unsettled entries before it are lost. */
+  private get storableEmptyUpTo(): SourcePosition | undefined {
+    const { beforeEmpty, settled, emptyUpTo } = this;
+    return beforeEmpty === undefined || hasReached(settled, beforeEmpty.entry) ? emptyUpTo : beforeEmpty.emptyUpTo;
   }
 
   /** Records a loss. Call this before the cursor passes its entries. */
@@ -227,7 +237,7 @@ export class Cursor {
     const isDue =
       this.isUrgent || this.unwritten >= cursorEntries || (this.unwritten > 0 && nowMs - this.sinceMs >= cursorDelayMs);
     if (!isDue) return undefined;
-    const { settled, settledAtMs, identity, emptyUpTo, caughtUpAtMs, losses } = this;
+    const { settled, settledAtMs, identity, storableEmptyUpTo: emptyUpTo, caughtUpAtMs, losses } = this;
     const passed = this.skipped.length - positionsAfter(settled, this.skipped).length;
     this.omit(this.skipped[passed - KEPT_SKIPS - 1]);
     this.skipped = this.skipped.slice(Math.max(0, passed - KEPT_SKIPS));

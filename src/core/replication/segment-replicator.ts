@@ -283,7 +283,8 @@ export class SegmentReplicator {
   private passGap(upTo: SourcePosition, loss: SourceLoss | undefined): void {
     if (loss !== undefined) this.state.passedOver();
     if (loss !== undefined) this.record(loss);
-    this.state.cursor.passEmpty(upTo);
+    const { cursor, window } = this.state;
+    cursor.passEmpty(upTo, window.size === 0 ? undefined : window.at(window.end - 1).position);
   }
 
   /** The source has deleted an entry that had to be read again. Its messages are lost unless another process sent them. */
