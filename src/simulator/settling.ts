@@ -78,6 +78,8 @@ export async function checkVerbatim(world: ReplicationWorld): Promise<void> {
  * copies of entries that the source has discarded until the cursor has passed a later entry.
  */
 export async function checkIdleMove(world: ReplicationWorld): Promise<void> {
+  // A segment that waits for an operator reports nothing.
+  for (const link of world.links) link.operate();
   await world.timeline.advance(2 * RETRY_MS);
   await world.settle();
   checkReported(world);
