@@ -89,7 +89,10 @@ export async function javaTools4(): Promise<JavaTools> {
     brokerPath,
     clientPath: [join(CACHE, 'classes'), brokerPath].join(delimiter),
     brokerArchive: join(lib, basename(tools.brokerArchive)),
-    options: [...tools.options, ...['java.io', 'java.util.zip'].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`)],
+    options: [
+      ...tools.options,
+      ...['java.io', 'java.util.zip'].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
+    ],
   };
 }
 

@@ -30,7 +30,7 @@ it('a leader starts at most 32 layout controllers at once', async () => {
 it('the periodic check visits many topics in slices', async () => {
   const [a, b] = [new TestCluster('a'), new TestCluster('b')];
   // Without replicators and controllers, the test is quick.
-  for (const cluster of [a, b]) cluster.topicPorts = { source: undefined, layoutHost: undefined };
+  for (const cluster of [a, b]) Object.assign(cluster.topicPorts, { source: undefined, layoutHost: undefined });
   const visits = new Map<number, number>();
   const ports = a.ports({
     openTopic: (name) =>
