@@ -7,7 +7,7 @@ import { classicLayout } from '../support/moves.js';
 import { OUTER } from '../support/rebatch.js';
 import { until } from '../support/until.js';
 
-/** Both topics are on one cluster. Partition 1 of the source has a message with the key `a`, which is a copy itself. */
+/** Both topics are on one cluster. Partition 1 of the source has a message with the key `a`, which is a copy itself. The trace is on. */
 function prepared(from: Layout, to: Layout, move: MoveOptions) {
   const source = new MemoryTopic({ cluster: 'a', layout: from });
   const destination = new MemoryTopic({ cluster: 'a', layout: to });
@@ -17,7 +17,7 @@ function prepared(from: Layout, to: Layout, move: MoveOptions) {
     remote: destination.remote('a', { dedup: 'readBack' }),
     cursors: source.cursors('a'),
   };
-  const replicator = createReplicator(ports, { codecs: {}, move });
+  const replicator = createReplicator(ports, { codecs: {}, move, trace: () => undefined });
   onTestFinished(() => replicator.stop());
   replicator.start();
   const copies = () =>

@@ -1,7 +1,7 @@
 /** A command at work on one topic: its clusters, its output, and its requests to the running processes. */
 import { StoredDirection } from '../../adapters/pulsar/cluster/index.js';
 import type { Layout } from '../../core/index.js';
-import { pollUntil, systemClock } from '../../platform/index.js';
+import { pollUntil, sharedAbortController, systemClock } from '../../platform/index.js';
 import type { Call } from '../arguments.js';
 import type { Config } from '../config/index.js';
 import type { Facts, Report } from '../jobs.js';
@@ -18,7 +18,7 @@ const POLL_MS = 500;
 
 export class Operator {
   /** Never aborts: a command that changes a cluster runs to its end. */
-  readonly signal = new AbortController().signal;
+  readonly signal = sharedAbortController().signal;
   /** The call, with the name of this topic in place of a pattern. */
   readonly operation: Call & { readonly topic: string };
   readonly config: Config;

@@ -3,7 +3,7 @@
  * CONTRIBUTING.md. It contains no payloads, and only the first digits of the hashes of keys.
  */
 import { type Entry, parseEntry, type SourcePosition } from '../entry/index.js';
-import { shapeOf, shapeText } from '../layout/index.js';
+import { hasShape, shapeOf, shapeText } from '../layout/index.js';
 import { FULL_RANGE, hashKey } from '../ring/index.js';
 import type { FoundCopy } from './found.js';
 import type { RemoteTopicLayout } from './remote-values.js';
@@ -175,7 +175,8 @@ export class SegmentTrace implements Wording {
   private layoutLines(layout: RemoteTopicLayout): string[] {
     const before = this.layout;
     this.layout = layout;
-    const shape = shapeText(shapeOf({ ...layout, nextSegmentId: 0, properties: {}, deleted: false }));
+    const whole = { ...layout, nextSegmentId: 0, properties: {}, deleted: false };
+    const shape = hasShape(whole) ? shapeText(shapeOf(whole)) : `${layout.active.length} partitions`;
     if (before === undefined) {
       const { early } = this;
       this.early = [];
