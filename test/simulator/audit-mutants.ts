@@ -13,7 +13,7 @@ const CHANGES = [
   {
     what: 'a copy that the destination has deleted counts as missing',
     file: 'core/comparison/absences.ts',
-    from: '',
+    from: 'places.some(mayHaveDeleted)',
     to: 'false',
   },
   {
