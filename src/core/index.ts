@@ -14,6 +14,7 @@ export {
   Examination,
   eachMessage,
   type MovedCopy,
+  type SegmentPlace,
 } from './comparison/index.js';
 export {
   answerRequests,
