@@ -10,10 +10,10 @@ const src = fileURLToPath(new URL('./src', import.meta.url));
 const LONG = [
   'deployments',
   'outages',
-  'moves',
   'switch',
   'limits',
   'losses',
+  'moves',
   'takeovers',
   'scenarios',
   'mesh',

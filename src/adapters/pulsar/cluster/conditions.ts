@@ -5,6 +5,7 @@ import { matches, moveOf, type Selection } from '../../../core/selection/index.j
 import { directionOf, type NamedDirection } from '../direction-names.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 
+/** @internal */
 export function* stateConditions(
   cluster: string,
   state: Pick<StateTopic, 'isConnected' | 'known'>,
