@@ -223,7 +223,8 @@ describe('messages between controllers', () => {
         const json = throughJson(valid);
         const places = placesIn(json);
         const place = places[pick % places.length];
-        place?.(replacement);
+        // JSON writes -0 as 0, so -0 could not be compared after a round trip.
+        place?.(throughJson(replacement));
         let read: ReturnType<typeof parsePeerState>;
         try {
           read = parsePeerState(json);
