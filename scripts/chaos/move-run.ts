@@ -1,6 +1,6 @@
 /**
  * A fault run with moves. Three classic topics move from Pulsar 4.0 to 5.0 under faults. Then they are cut over while their
- * producers run, and the first cut-over is killed behind its fence.
+ * producers run, and the first cut-over is killed after it has set its fence.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -130,7 +130,7 @@ async function play(
       topics.map(({ source }) => source.consume({ ...READ, subscription: 'moving', count, leavesEach: 50 })),
     );
     await fleet.retry(() => killCutover(fleet));
-    log('the cut-over was killed behind its fence, and so was a process');
+    log('the cut-over was killed after it had set its fence, and so was a process');
     await fleet.retry(() => fleet.command('cutover', '--all'));
     log(`the cut-over is done, ${Math.round((Date.now() - healedMs) / 1_000)} s after the last fault`);
   } finally {

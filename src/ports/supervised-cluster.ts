@@ -172,7 +172,7 @@ export interface OpenedMove {
   readonly cutover: CutoverPorts;
   /** The stage of the cut-over as this process last saw it; undefined before the cut-over. */
   readonly stage: CutoverStage | undefined;
-  /** What the adapter knows to be wrong with the move. Must not wait. */
+  /** The problems of the move that the adapter knows. Must not wait. */
   conditions?(): Iterable<Condition>;
   /** Called when the replicator has stopped. */
   close(): Promise<void>;

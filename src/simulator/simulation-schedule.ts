@@ -59,7 +59,7 @@ export interface SimulationScheduleOptions {
    */
   readonly remotes?: SimulationSchedule['remotes'] | 'mixed';
   /**
-   * What the clusters do; default `replication`. With `move`, the topic of one cluster is moved to another, and at least one of the
+   * The task of the clusters; default `replication`. With `move`, the topic of one cluster is moved to another, and at least one of the
    * two is classic. With `cutover`, an operator also cuts that move over. Both ignore `clusters` and `hosts`, and
    * `cutover` also `remotes`.
    */

@@ -1,4 +1,4 @@
-/** The command `cutover`: ends a move, or takes that back, and tells the operator what to do with the applications. */
+/** The command `cutover`: ends a move, or undoes that, and prints what the operator must do with the applications. */
 import { isConfiguredMove, movePorts } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
 import { defaultCodecs } from '../../platform/index.js';

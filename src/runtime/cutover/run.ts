@@ -1,4 +1,4 @@
-/** What the steps of one cut-over share. */
+/** The state that the steps of one cut-over share. */
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import type { Clock, CutoverPorts, VerifyMarks } from '../../ports/index.js';

@@ -1,4 +1,4 @@
-/** What goes on around the commands of a cut-over: producers, consumers, retention, and faults of the replicator and the fence. */
+/** The activity around the commands of a cut-over: producers, consumers, retention, and faults of the replicator and the fence. */
 import type { Acknowledgement, CutoverRecord } from '../../ports/index.js';
 import type { EntryKind } from '../producers.js';
 import { type HappeningType, happen, picked } from '../replication-happenings.js';

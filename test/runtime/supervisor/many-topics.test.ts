@@ -1,4 +1,4 @@
-/** A supervisor with many topics leaves room for other work. */
+/** A supervisor with many topics does not block other work. */
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
 import { supervise, TestCluster } from './stage.js';

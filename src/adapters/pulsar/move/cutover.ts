@@ -124,7 +124,7 @@ async function applicationSubscriptions(
   );
 }
 
-/** The record is stored before anything is taken, and removed after everything was given back. So a repeated call completes this one. */
+/** The record is stored before rights are revoked, and removed after they are restored. So a repeated call completes this one. */
 async function enter(
   { move, from, to, subscriptionPrefix }: MoveEnds,
   begun: Begun,

@@ -37,7 +37,7 @@ export interface FencePlace {
 export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> {
   const closed = new AbortController();
   return withSignals([given, closed.signal], async (signal) => {
-    // A terminated topic remembers a fence that it has refused, and then tells all producers that it is busy instead of terminated.
+    // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
     if (place.mayBeTerminated && isTerminated(await tryToProduce(place))) return void (await aborted(signal));
     const fence = await open(place, 'exclusiveWithFencing', () => closed.abort());
     if ('type' in fence) {

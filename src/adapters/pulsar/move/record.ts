@@ -12,7 +12,7 @@ import { type FoundTopic, partitionsOf } from './topics.js';
 const VERSION = 1;
 const STAGES: readonly CutoverStage[] = ['fencing', 'done', 'terminated'];
 
-/** Recognises a topic, and tells it from a later one of the same name. */
+/** Recognises a topic, and distinguishes it from a later one of the same name. */
 export interface TopicMark {
   /** The name with `topic://` or `persistent://`. */
   readonly topic: string;

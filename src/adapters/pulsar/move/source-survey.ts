@@ -10,7 +10,7 @@ import { type FoundTopic, firstPages } from './topics.js';
 
 export interface SourceSurvey {
   readonly flaws: readonly SourceFlaw[];
-  /** Undefined if the source has one partition, or too few keys to tell. */
+  /** Undefined if the source has one partition, or too few keys for a result. */
   readonly hashes: Pick<HashSurvey, 'keys' | 'fitting'> | undefined;
 }
 
