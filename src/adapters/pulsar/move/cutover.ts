@@ -46,7 +46,7 @@ export async function movePorts(
   const options = {
     topic: begun.source.topic,
     destination: begun.destination.topic,
-    name: `${subscriptionPrefix}.verify`,
+    name: verifierName(subscriptionPrefix),
   };
   return {
     compared: comparedPorts(ends, begun),
@@ -55,9 +55,13 @@ export async function movePorts(
   };
 }
 
+function verifierName(subscriptionPrefix: string): string {
+  return `${subscriptionPrefix}.verify`;
+}
+
 function comparedPorts({ move, from, to, subscriptionPrefix }: MoveEnds, begun: Begun): AuditPorts {
   const { origin, store } = directionNames(subscriptionPrefix, move);
-  const name = `${subscriptionPrefix}.verify`;
+  const name = verifierName(subscriptionPrefix);
   return {
     source: { ...auditedTopic(from, { topic: begun.source.topic, name }), cluster: origin },
     destination: { ...auditedTopic(to, { topic: begun.destination.topic, name }), cluster: labelOf(move.to, move.as) },
