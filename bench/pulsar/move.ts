@@ -85,13 +85,15 @@ async function compareRates(clusters: readonly [Cluster, Cluster], clients: Clas
   );
 }
 
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+
 async function timeCutovers([old, next]: readonly [Cluster, Cluster], clients: ClassicClients): Promise<void> {
   for (const [way, move] of Object.entries(WAYS)) {
     const topic = `public/default/live-${way}`;
     await rest(old, 'PUT', `persistent/${topic}/partitions`, 6);
     const more = { moves: { [topic]: { from: old.name, to: next.name, ...move } } };
     let isthmus: ReplicatorProcess | undefined;
-    const { producersStoppedMs } = await runMoveStory({
+    const { producersStoppedMs, commandMs } = await runMoveStory({
       topic,
       source: classicApplications(clients, old, topic),
       destination: classicApplications(clients, next, topic),
@@ -99,7 +101,7 @@ async function timeCutovers([old, next]: readonly [Cluster, Cluster], clients: C
       start: async () => (isthmus = await ReplicatorProcess.start({ clusters: [old, next], more })),
     }).finally(() => isthmus?.stop());
     console.log(
-      `cut-over at 5,000 messages/s, ${way}: the producer paused for ${(producersStoppedMs / 1_000).toFixed(1)} s`,
+      `cut-over at 5,000 messages/s, ${way}: the command ran for ${seconds(commandMs)}, and the producer paused for ${seconds(producersStoppedMs)}`,
     );
   }
 }

@@ -180,6 +180,7 @@ const IGNORED_PROPERTIES = [SOURCE_POSITION_PROPERTY];
  * shows what the Java process waits for.
  */
 const CALL_LIMIT_MS = 200_000;
+const OPEN_ATTEMPTS = 3;
 
 export class JavaClients {
   readonly #process: ChildProcessWithoutNullStreams;
@@ -315,7 +316,7 @@ export class JavaCluster {
   /** Creates a producer. `topic` has the form `topic://tenant/namespace/name`. */
   async producer(topic: string, settings: ProducerSettings = {}): Promise<JavaProducer> {
     const producer = this.clients.nextName('producer');
-    await this.clients.call('producer', { ...settings, client: this.name, producer, topic });
+    await this.#open('producer', { ...settings, client: this.name, producer, topic });
     return new JavaProducer(this.clients, producer);
   }
 
@@ -336,8 +337,22 @@ export class JavaCluster {
 
   async #consumer(kind: string, topic: string, subscription: string, settings: ConsumerSettings) {
     const consumer = this.clients.nextName('consumer');
-    await this.clients.call('consumer', { ...settings, client: this.name, consumer, kind, topic, subscription });
+    await this.#open('consumer', { ...settings, client: this.name, consumer, kind, topic, subscription });
     return new JavaConsumer(this.clients, consumer);
+  }
+
+  /**
+   * On a busy machine, a broker can take the connection of a client for silent, and close it. The client for scalable topics does
+   * not repeat a lookup that was under way then.
+   */
+  async #open(what: 'producer' | 'consumer', args: Call): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.clients.call(what, args);
+      } catch (error) {
+        if (attempt === OPEN_ATTEMPTS || !String(error).includes('Disconnected from server')) throw error;
+      }
+    }
   }
 
   /** Starts a transaction. It stays open until it is committed or aborted, or its time limit has passed. */

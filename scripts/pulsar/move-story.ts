@@ -37,6 +37,8 @@ export interface MoveVerdict {
   readonly sent: number;
   /** From the last confirmation on the source to the first one on the destination. */
   readonly producersStoppedMs: number;
+  /** How long the whole command `isthmus cutover` ran. */
+  readonly commandMs: number;
   /** The output of `isthmus cutover`. */
   readonly output: string;
   readonly subscriptions: Readonly<Record<string, SubscriptionVerdict>>;
@@ -83,7 +85,9 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
     await untilCopying(isthmus);
     const onSource = await consuming;
     onStep(`isthmus cutover ${topic}`);
+    const begunAtMs = performance.now();
     const { code, output } = await isthmus.call('cutover', topic);
+    const commandMs = performance.now() - begunAtMs;
     if (code !== 0) throw new Error(`the cut-over has failed:\n${output}\n${isthmus.log}`);
     const before = await producing.end();
     const after = await destination.produce({
@@ -109,7 +113,8 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
       return [one.type, judge(one, { stored, firstLater: before.next, onSource: consumed, left, arrived })] as const;
     });
     const subscriptions = Object.fromEntries(await Promise.all(verdicts));
-    return { sent: stored.length, producersStoppedMs: after.firstAtMs - before.lastAtMs, output, subscriptions };
+    const producersStoppedMs = after.firstAtMs - before.lastAtMs;
+    return { sent: stored.length, producersStoppedMs, commandMs, output, subscriptions };
   } finally {
     await producing.end();
   }

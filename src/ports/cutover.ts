@@ -48,6 +48,8 @@ export interface CutoverPorts {
    * its messages until the stage is `done`. The call is safe to repeat.
    */
   enter(record: CutoverRecord | undefined): Promise<void>;
+  /** Returns sentences for the operator about what the cut-over cannot do with these ports. */
+  warnings?(): Promise<readonly string[]>;
   /** Returns why a producer can send to the source now; undefined if the fence holds. */
   whyUnfenced(): Promise<string | undefined>;
 }

@@ -77,8 +77,11 @@ export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, 
   readonly error?: unknown;
 }
 
-/** The default of the option `permitBytes`. */
-const PERMIT_BYTES = 64 * 1024;
+/**
+ * The defaults of the option `permitBytes`. The parts of one permit are sent together, which saves work here and on the remote. That
+ * matters for a move, which may divide all its batches.
+ */
+const PERMIT_BYTES = { replication: 64 * 1024, move: 2 * 1024 * 1024 };
 /** The default of the option `restMs`. Opening again costs a barrier and a cursor write, so short pauses must not close a lane. */
 const REST_MS = 5 * 60_000;
 /**
@@ -139,7 +142,8 @@ export class SegmentDriver {
         failure === undefined ? this.failing.delete('acknowledge') : this.failed('acknowledge', failure.error),
       onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
     });
-    const permitBytes = options.permitBytes ?? (slowPath && Math.min(PERMIT_BYTES, slowPath.share.bytes));
+    const usualBytes = PERMIT_BYTES[options.move === undefined ? 'replication' : 'move'];
+    const permitBytes = options.permitBytes ?? (slowPath && Math.min(usualBytes, slowPath.share.bytes));
     this.restMs = remote.pin?.release && (options.restMs ?? REST_MS);
     this.timer = new Timer(clock, () => this.dispatch({ type: 'wake' }));
     const start: SegmentReplicatorStart = {

@@ -15,7 +15,11 @@ beforeAll(async () => {
   stage = await Stage.open(clusters);
 });
 afterAll(() => stage?.close());
-afterEach(() => stage.clear());
+afterEach(async () => {
+  // A test that fails while the broker is down must not fail the next ones.
+  if (c.pid === undefined) await c.restart();
+  await stage.clear();
+});
 
 const layoutOn = async ({ admin }: Side, topic: string): Promise<Layout> => expectOk(await admin.scalableLayout(topic));
 

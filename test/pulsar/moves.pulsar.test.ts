@@ -65,10 +65,11 @@ async function expectCall(
 describe('a move under load, with two kills and a cut-over', () => {
   async function expectExact(story: Omit<MoveStory, 'start'>, move: Moves[string]) {
     let isthmus: ReplicatorProcess | undefined;
-    const { subscriptions, sent } = await runMoveStory({
+    const { subscriptions, sent, commandMs, producersStoppedMs } = await runMoveStory({
       ...story,
       start: async () => (isthmus = await start({ [story.topic]: move })),
     });
+    console.log(`the cut-over took ${Math.round(commandMs)} ms, and producers paused for ${producersStoppedMs} ms`);
     const exact = { lost: 0, doubled: 0, outOfOrder: 0, misplacedKeys: 0, splitKeys: 0 };
     expect(subscriptions).toMatchObject({ Key_Shared: exact, Shared: exact, Failover: exact });
     for (const [type, { onSource, onDestination }] of Object.entries(subscriptions)) {
@@ -161,7 +162,21 @@ it('check and run refuse a bad move with the same words, and change nothing', as
     (now) => now.topics.length === 2 && isCaughtUp(now) && now.problems?.length === 0,
   );
   expect(isthmus.log).toContain('hash is murmur3, but 60 keys of the source fit java');
-  await expectCall(isthmus, 'check', 0, /acknowledgmentAtBatchIndexLevelEnabled is off/);
+
+  await rest(old, 'POST', `namespaces/${space}/deduplication`, true);
+  await rest(old, 'POST', `namespaces/${space}/messageTTL`, 86_400);
+  await rest(old, 'POST', `namespaces/${space}/subscriptionExpirationTime`, 600);
+  await rest(old, 'POST', `namespaces/${space}/backlogQuota`, { limitSize: 2 ** 30, policy: 'producer_exception' });
+  const { output } = await isthmus.call('check');
+  for (const risk of [
+    'acknowledgmentAtBatchIndexLevelEnabled is off',
+    'with deduplication, the brokers drop new messages',
+    'the destination has a time to live of 86400 s',
+    'the destination has a limit of 600 min',
+    'the destination has a backlog quota (producer_exception)',
+  ]) {
+    expect(output).toContain(risk);
+  }
 });
 
 it('a pattern moves a whole namespace with its schemas, and a second move copies those copies', async () => {
@@ -231,6 +246,7 @@ it('a cut-over can be tried, undone and repeated, reports messages that pass its
   await send(260, stage.onClassic(old, as));
   await expectCall(isthmus, `cutover ${topic} --undo`, 1, 'the destination has messages that the source lacks');
   await expectCall(isthmus, `cutover ${topic} --terminate`, 0, 'terminated the source');
+  await expect.poll(() => subscriptionsOf(old, `${as}-partition-0`)).toEqual(['app']);
   await expectCall(isthmus, `cutover ${topic} --undo --force`, 1, 'the source is terminated');
   await isthmus.stop();
   await expect(send(1_000)).rejects.toThrow(/terminated/);

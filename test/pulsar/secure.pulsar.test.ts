@@ -135,6 +135,20 @@ it('a cut-over takes the right to produce from a role that has it on the source,
   expect((await rights()).application?.sort()).toEqual(['consume', 'produce']);
 });
 
+it('a cut-over warns if its credentials may not read the rights on the source', async () => {
+  const topic = `${SPACE}/moved-${Date.now().toString(36)}`;
+  for (const { broker } of [stage.a, stage.b]) await rest(broker, 'PUT', `persistent/${topic}/partitions`, 2);
+  await rest(stage.a.broker, 'PUT', `persistent/${topic}/subscription/app`);
+  await stage.a.java.classicSend(`persistent://${topic}`, { count: 20 });
+  const moves = { [topic]: { from: 'a', to: 'b' } };
+  const isthmus = await replicate(topic, files('worker', ''), { topics: [], moves });
+  await isthmus.until('all is copied', isCaughtUp);
+
+  const { code, output } = await isthmus.call('cutover', topic);
+  expect(output).toMatch(/warning: the credentials may not read the rights.*20 messages compared/s);
+  expect(code).toBe(0);
+});
+
 it('without permission to change layouts, the layouts stay different and batches are re-batched', async () => {
   const topic = await freshTopic('data');
   const replicator = await replicate(topic, files('worker', ''), { defaults: { convergeLayouts: false } });

@@ -2,7 +2,7 @@
 import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator, SharedLimit } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { batchMessage, encodeBatch } from 'isthmus/core';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HandClock } from '../support/hand-clock.js';
 import { intercepted } from '../support/remotes.js';
 import { until } from '../support/until.js';
@@ -25,7 +25,7 @@ function topicOf(cluster: string, layout: Layout, entries: number): MemoryTopic 
 }
 
 const running: Replicator[] = [];
-function replicate(from: MemoryTopic, to: MemoryTopic, slowPath: SharedLimit): Replicator {
+function replicate(from: MemoryTopic, to: MemoryTopic, slowPath: SharedLimit, move?: object): Replicator {
   const { cluster } = to;
   const ports = {
     source: from.source(cluster),
@@ -33,7 +33,7 @@ function replicate(from: MemoryTopic, to: MemoryTopic, slowPath: SharedLimit): R
     cursors: from.cursors(cluster),
     slowPath,
   };
-  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1 });
+  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1, move });
   running.push(replicator);
   replicator.start();
   return replicator;
@@ -61,6 +61,19 @@ describe('the slow-path budget', () => {
     expect(permits.reduce((sum, one) => sum + one)).toBe(bytes);
     expect(Math.max(...permits)).toBeLessThanOrEqual(64 * 1024);
     expect(permits.length).toBeLessThan(10);
+  });
+
+  it.each([
+    ['replication', undefined, 32 * 1024, 64 * 1024],
+    ['a move', {}, 64 * 1024, 2 * 1024 * 1024],
+  ])('the size of a permit is limited for %s', async (_, move, above, atMost) => {
+    const slowPath = new SharedLimit({ slots: 1 });
+    const acquire = vi.spyOn(slowPath, 'acquire');
+    const replicator = replicate(topicOf('a', coarse(), 200), topicOf('b', fine(), 0), slowPath, move);
+    await until(() => replicator.status().counters.rebatchedEntries === 200);
+    const largest = Math.max(...acquire.mock.calls.map(([, { bytes }]) => bytes));
+    expect(largest).toBeGreaterThan(above);
+    expect(largest).toBeLessThanOrEqual(atMost);
   });
 
   it('the re-batching budget does not delay verbatim batches, and is granted to waiting topics in turn (B53, starved requests)', async () => {

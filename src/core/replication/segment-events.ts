@@ -57,7 +57,7 @@ export interface SegmentOptions {
   /**
    * One permit of the re-batching limit covers several small batches, up to this number of bytes. Each permit costs a turn of the
    * event loop, so a busy process would otherwise re-batch only a few entries per second. The default of `createReplicator` is
-   * 64 KiB, or what the limit allows in 100 ms if that is less. Otherwise each batch needs a permit of its own.
+   * 64 KiB (2 MiB for a move), or what the limit allows in 100 ms if that is less. Otherwise each batch needs a permit of its own.
    */
   readonly permitBytes?: number | undefined;
   /** The maximum number of entries per read from the source segment; default 500. */

@@ -68,6 +68,9 @@ export function partitionProperty(residue: Residue): Uint8Array {
   return keyValue(PARTITION_PROPERTY, formatResidue(residue));
 }
 
+/** The messages of a part are gathered here if only their compressed form is kept. That spares the garbage collector much work. */
+const SCRATCH = new Uint8Array(256 * 1024);
+
 export class PartEncoder {
   private readonly shared = new WireWriter();
   /** The sequence ids of the original batch. A part uses them if its messages have no sequence ids. */
@@ -75,6 +78,7 @@ export class PartEncoder {
   private readonly writer = new WireWriter();
   private memory: { readonly regions: Uint8Array; readonly copier: RunCopier } | undefined;
   private used = 0;
+  private toScratch: RunCopier | undefined;
   private partition: Uint8Array | undefined;
   private readonly compression: CompressionType;
 
@@ -103,25 +107,37 @@ export class PartEncoder {
     this.partition = partition;
     const { compression } = this;
     const { keepCodec = true, maxEntryBytes } = this.options;
-    const region = this.copyRecords(messages);
-    if (compression === 'none' || !keepCodec) {
+    const mayStayPlain = compression === 'none' || !keepCodec;
+    const region = this.copyRecords(messages, mayStayPlain);
+    if (mayStayPlain) {
       const plain = this.frame(messages, position, region, undefined);
       if (compression === 'none' || plain.length <= maxEntryBytes) return plain;
     }
     const compressed = compressPayload(region, compression, this.options.codecs);
-    const kept = this.frame(messages, position, compressed, region.length);
+    const kept = this.frame(messages, position, outOfScratch(compressed), region.length);
     if (kept.length <= maxEntryBytes || compressed.length <= region.length) return kept;
     // Compression made the payload larger, and the batch exceeds the remote's size limit, so encode the batch uncompressed.
-    return this.frame(messages, position, region, undefined);
+    return this.frame(messages, position, outOfScratch(region), undefined);
   }
 
-  private copyRecords(messages: Int32Array): Uint8Array {
+  private copyRecords(messages: Int32Array, isKept: boolean): Uint8Array {
     const { start, end } = this.table;
     let length = 0;
     for (const i of messages) length += (end[i] as number) - (start[i] as number);
+    if (!isKept && length <= SCRATCH.length) {
+      this.toScratch ??= new RunCopier(SCRATCH, this.table.bytes);
+      return SCRATCH.subarray(0, this.copyRuns(messages, this.toScratch, 0));
+    }
     const { regions, copier } = this.reserve(length);
     const regionStart = this.used;
-    let at = regionStart;
+    this.used = this.copyRuns(messages, copier, regionStart);
+    return regions.subarray(regionStart, this.used);
+  }
+
+  /** Returns the offset after the last message. */
+  private copyRuns(messages: Int32Array, copier: RunCopier, offset: number): number {
+    const { start, end } = this.table;
+    let at = offset;
     for (let m = 0; m < messages.length; ) {
       const from = start[messages[m] as number] as number;
       let to = end[messages[m] as number] as number;
@@ -130,8 +146,7 @@ export class PartEncoder {
         to = end[messages[m] as number] as number;
       at = copier.copy(at, from, to);
     }
-    this.used = at;
-    return regions.subarray(regionStart, at);
+    return at;
   }
 
   private reserve(length: number): { readonly regions: Uint8Array; readonly copier: RunCopier } {
@@ -205,4 +220,9 @@ export class PartEncoder {
       if (outer !== undefined) this.writer.retagged(outer, reader, this.table.bytes);
     }
   }
+}
+
+/** A codec may return its input, which the next part would overwrite. */
+function outOfScratch(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer === SCRATCH.buffer ? new Uint8Array(bytes) : bytes;
 }

@@ -5,7 +5,6 @@
  * 3. Read the destination, up to where it ends then.
  * 4. Ask the destination what it has deleted. This comes last, because a reader skips the entries that are deleted while it reads.
  */
-import { backoffMs } from '../../core/backoff.js';
 import {
   Comparison,
   type Difference,
@@ -51,7 +50,8 @@ export interface DifferingEntry {
   readonly difference: Difference;
 }
 
-const CURSOR_POLL = { initialMs: 250, maxMs: 5_000 };
+/** The pause between two looks at the cursors is a share of the time waited so far, so it prolongs a wait only by that share. */
+const CURSOR_POLL = { minMs: 200, maxMs: 5_000, share: 0.2 };
 
 export function timeOfDay(clock: Clock): number {
   return Math.floor(clock.timeOfDay?.() ?? clock.now());
@@ -114,12 +114,15 @@ export class Compare {
 
   /**
    * Waits until the cursors have passed the entries that were read, or until `isPatient` returns false. Entries after the cursors
-   * are then left out. Returns true if there are none.
+   * are then left out. Returns true if there are none. `stalledMs` is the time since a cursor that is waited for has moved.
    */
-  async awaitReplication(isPatient: () => boolean): Promise<boolean> {
+  async awaitReplication(isPatient: (stalledMs: number) => boolean): Promise<boolean> {
     const { clock, signal, onStep } = this.options;
     const spans = this.comparison.spans();
-    for (let polls = 0; spans.length > 0; polls++) {
+    const begunAtMs = clock.now();
+    let movedAtMs = begunAtMs;
+    let before = new Map<number, SegmentPlace>();
+    while (spans.length > 0) {
       this.cursors = await this.ports.cursors.load();
       // The cursor of a pruned segment is removed.
       const { segments } = await this.readers.source.layout();
@@ -127,13 +130,19 @@ export class Compare {
         const cursor = recordOf(segment, this.cursors);
         return cursor?.drained || !segments.has(segment.segmentId) ? 'end' : cursor?.settled;
       };
-      if (spans.every(({ segment, last }) => isAtOrAfter(cursorOf(segment), last))) break;
-      if (!isPatient()) {
+      const behind = spans.filter(({ segment, last }) => !isAtOrAfter(cursorOf(segment), last));
+      if (behind.length === 0) break;
+      const places = new Map(behind.map(({ segment }) => [segment.segmentId, cursorOf(segment)]));
+      const hasMoved = places.size < before.size || [...places].some(([id, at]) => !isAtOrAfter(before.get(id), at));
+      if (hasMoved) movedAtMs = clock.now();
+      before = places;
+      if (!isPatient(clock.now() - movedAtMs)) {
         this.comparison.stopAt(cursorOf);
         return false;
       }
       onStep?.({ step: 'replication', done: 0, segments: 0 });
-      await clock.sleep(backoffMs(CURSOR_POLL, polls), signal);
+      const { minMs, maxMs, share } = CURSOR_POLL;
+      await clock.sleep(Math.min(maxMs, Math.max(minMs, Math.round((clock.now() - begunAtMs) * share))), signal);
     }
     return true;
   }

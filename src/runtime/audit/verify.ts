@@ -27,6 +27,8 @@ export interface VerifyOptions extends CompareOptions {
   readonly senders: readonly string[];
   /** How long to wait for messages that are not replicated yet, in milliseconds. */
   readonly patienceMs: number;
+  /** Ends that wait earlier, if the replication makes no progress for this time, in milliseconds. Default: no limit. */
+  readonly maxStallMs?: number;
   readonly onEvent: (event: VerifyEvent) => void;
 }
 
@@ -77,9 +79,9 @@ async function judge(
   starts: Starts,
   findDoubt?: typeof doubtAboutSource,
 ): Promise<VerifyResult> {
-  const { clock, patienceMs, senders, onEvent } = options;
+  const { clock, patienceMs, maxStallMs = Number.POSITIVE_INFINITY, senders, onEvent } = options;
   const endMs = clock.now() + patienceMs;
-  await compare.awaitReplication(() => clock.now() < endMs);
+  await compare.awaitReplication((stalledMs) => clock.now() < endMs && stalledMs < maxStallMs);
   const onFailure = (difference: Difference, reason: string) => onEvent({ type: 'notRepaired', difference, reason });
   const repair =
     ports.repair && new Repair({ ...ports, repair: ports.repair }, options, compare.source.layout, onFailure);

@@ -15,9 +15,9 @@ import { withMovedSubscriptions } from './subscriptions.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
-/** The fence is set when a comparison has taken less than this, or after `MAX_ROUNDS` of them. */
+/** The fence is set when a comparison has taken less than this, or has not taken clearly less than the one before. */
 const SHORT_ROUND_MS = 3_000;
-const MAX_ROUNDS = 5;
+const CLEARLY_LESS = 0.7;
 /** How long producers stay stopped while the fence or the move makes no progress. */
 const FENCED_PATIENCE_MS = 30_000;
 const POLL_MS = 100;
@@ -31,6 +31,7 @@ export function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<C
   return withSignals(given === undefined ? [] : [given], async (signal) => {
     const run = new CutoverRun(ports, { ...options, clock, signal });
     const record = await ports.load();
+    for (const warning of (await ports.warnings?.()) ?? []) run.report(`warning: ${warning}`);
     const isDone = record !== undefined && record.stage !== 'fencing';
     const { marks, ...result } = await (isDone ? confirm(run, record) : perform(run, record));
     if (options.terminates === true && options.isDryRun !== true) await ports.enter({ stage: 'terminated', marks });
@@ -48,13 +49,8 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
     const first = await run.verify(interrupted?.marks, isDryRun ? 0 : UNLIMITED);
     if (isDryRun) return { marks: first.marks, subscriptions: await ports.subscriptions() };
     return await withMovedSubscriptions(run, async (subscriptions) => {
-      let { marks } = first;
       run.report('comparing the latest messages');
-      for (let round = 0, tookMs = UNLIMITED; round < MAX_ROUNDS && tookMs > SHORT_ROUND_MS; round++) {
-        const begunAtMs = clock.now();
-        ({ marks } = await run.verify(marks, UNLIMITED));
-        tookMs = clock.now() - begunAtMs;
-      }
+      let marks = await catchUp(run, first.marks);
       const fencedAtMs = clock.now();
       run.report('stopping the producers');
       await ports.enter({ stage: 'fencing', marks });
@@ -67,6 +63,18 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
   } catch (error) {
     if (isDryRun || !(await liftFence(ports, error))) throw error;
     throw new IsthmusError('invalidOperation', `${messageOf(error)}. The producers can continue on the source`);
+  }
+}
+
+/** Compares the messages that came during the previous comparison, as long as that leaves fewer for the time under the fence. */
+async function catchUp(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks> {
+  const { clock } = run.options;
+  for (let marks = after, beforeMs = UNLIMITED; ; ) {
+    const begunAtMs = clock.now();
+    ({ marks } = await run.verify(marks, UNLIMITED));
+    const tookMs = clock.now() - begunAtMs;
+    if (tookMs <= SHORT_ROUND_MS || tookMs > beforeMs * CLEARLY_LESS) return marks;
+    beforeMs = tookMs;
   }
 }
 

@@ -5,6 +5,9 @@ import type { Clock, CutoverPorts, VerifyMarks } from '../../ports/index.js';
 import { verifyAfter } from '../audit/index.js';
 import type { CutoverOptions } from './types.js';
 
+/** Another process takes a move over within this time. If it copies nothing for longer, it needs an operator. */
+const MAX_STALL_MS = 120_000;
+
 export class CutoverRun {
   /** The number of messages that were compared so far. */
   compared = 0;
@@ -28,18 +31,21 @@ export class CutoverRun {
     this.overridden.push(reason);
   }
 
-  /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for the move to copy them. */
+  /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for the move to copy them, and only while it makes progress. */
   async verify(after: VerifyMarks | undefined, patienceMs: number): Promise<{ marks: VerifyMarks; compared: number }> {
     const { clock, signal, codecs, isDryRun } = this.options;
     const { result, marks } = await verifyAfter(
       this.ports.compared,
-      { clock, signal, codecs, patienceMs, ttlMs: 0, senders: [], onEvent: () => undefined },
+      { clock, signal, codecs, patienceMs, maxStallMs: MAX_STALL_MS, ttlMs: 0, senders: [], onEvent: () => undefined },
       after,
     );
     const { compared, doubt, notCompared } = result;
     const pending = notCompared.find(({ reason }) => reason === 'pending');
     if (pending !== undefined && isDryRun !== true) {
-      throw new IsthmusError('invalidOperation', `the move has not copied ${pending.messages} messages in time`);
+      throw new IsthmusError(
+        'invalidOperation',
+        `the move has not copied ${pending.messages} messages in time; its status says why`,
+      );
     }
     const objections = [
       ...describeDifferences(result),

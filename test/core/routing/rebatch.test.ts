@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import {
   batchMessage,
   type Entry,
+  encodeBatch,
   Inner,
   joinBuffers,
   type MessageFields,
@@ -109,6 +110,22 @@ describe('rebatch, for all batches and layouts', () => {
       ),
       { numRuns: cases(120) },
     );
+  });
+
+  it('the parts of a compressed batch keep their bytes while other batches are divided, even if the codec returns its input', () => {
+    const lz4 = { provider: 'test', compress: (input: Uint8Array) => input, decompress: (input: Uint8Array) => input };
+    const partsOf = (text: string) => {
+      const messages = Array.from({ length: 20 }, (_, i) =>
+        batchMessage({ partitionKey: `key-${i}`, payload: Buffer.from(text) }),
+      );
+      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: 1 };
+      const entry = parseEntry(joinBuffers(encodeBatch(messages, { outer, compression: 'lz4', codecs: { lz4 } })));
+      return rebatch(entry, WHOLE_SOURCE, classicRemote(3), { ...OPTIONS, codecs: { lz4 } });
+    };
+    const [first] = [partsOf('first'), partsOf('other')];
+    const messages = first.flatMap((part) => readBatch(openPart(part), { lz4 }));
+    expect(new Set(messages.map(({ partitionKey }) => partitionKey)).size).toBe(20);
+    expect(messages.map(({ payload }) => Buffer.from(payload).toString())).toEqual(Array(20).fill('first'));
   });
 
   /** The metadata fields that re-batching recomputes for each part. All others are copied from the source batch. */

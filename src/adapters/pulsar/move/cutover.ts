@@ -104,6 +104,12 @@ export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
     },
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, record),
+    async warnings() {
+      if (!isClassic(source) || (await producerRights(from.admin, source)) !== undefined) return [];
+      return [
+        'the credentials may not read the rights on the source, so none is taken. Producers are stopped only while the move runs',
+      ];
+    },
     whyUnfenced: () => whyUnfenced(from, source, subscriptionPrefix),
   };
 }
@@ -145,7 +151,7 @@ async function enter(
     return records.setCutover(undefined);
   }
   const { topic } = begun.source;
-  const found = await producerRights(from.admin, topic);
+  const found = (await producerRights(from.admin, topic)) ?? [];
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),
     ...found,

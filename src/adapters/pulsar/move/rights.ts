@@ -6,10 +6,10 @@ import { plainName } from '../admin/paths.js';
 import { required } from '../requests.js';
 import type { TakenRight } from './record.js';
 
-/** Returns none if the credentials may not read the policies. */
-export async function producerRights(admin: PulsarAdmin, source: string): Promise<readonly TakenRight[]> {
+/** Returns undefined if the credentials may not read the policies. */
+export async function producerRights(admin: PulsarAdmin, source: string): Promise<readonly TakenRight[] | undefined> {
   const policies = await admin.namespacePolicies(namespaceOf(plainName(source)));
-  if (policies.type === 'unauthorized') return [];
+  if (policies.type === 'unauthorized') return undefined;
   const byTopic = valuesOf(valuesOf(required(policies, `the rights on ${source}`).auth_policies).destination_auth);
   return Object.entries(byTopic).flatMap(([topic, roles]) => {
     if (topic.replace(/-partition-\d+$/, '') !== source) return [];

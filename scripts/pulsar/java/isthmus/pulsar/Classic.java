@@ -49,7 +49,7 @@ final class Classic {
         return builder.operationTimeout((int) args.number("timeoutMs", 30_000), TimeUnit.MILLISECONDS).build();
     }
 
-    /** The padding is text of a few words, which LZ4 compresses to about half. */
+    /** The padding is text of a few words, which LZ4 compresses to about a third. */
     private static byte[] valueOf(long number, int paddingBytes, Random random) {
         StringBuilder text = new StringBuilder().append(number);
         while (text.length() < paddingBytes) {
@@ -124,16 +124,20 @@ final class Classic {
             consumers.forEach(Consumer::resume);
             long count = args.number("count", Long.MAX_VALUE);
             long lastAtMs = System.currentTimeMillis();
-            for (int turn = 0; received.size() < count && !ended.contains(args.text("name")); turn++) {
+            for (int turn = 0, misses = 0; received.size() < count && !ended.contains(args.text("name")); turn++) {
                 int index = turn % consumers.size();
-                Message<byte[]> message = consumers.get(index).receive(1, TimeUnit.MILLISECONDS);
+                Message<byte[]> message = consumers.get(index).receive(0, TimeUnit.MILLISECONDS);
                 if (message == null) {
+                    if (++misses % consumers.size() == 0) {
+                        Thread.sleep(10);
+                    }
                     long quietMs = received.size() < args.number("atLeast", 0) ? 60_000 : args.number("quietMs", Long.MAX_VALUE);
                     if (System.currentTimeMillis() - lastAtMs > quietMs) {
                         break;
                     }
                     continue;
                 }
+                misses = 0;
                 lastAtMs = System.currentTimeMillis();
                 long number = Long.parseLong(new String(message.getValue(), StandardCharsets.UTF_8).split(" ")[0]);
                 if (leavesEach > 0 && number % leavesEach == 0) {

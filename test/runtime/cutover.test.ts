@@ -1,0 +1,86 @@
+/** How long a cut-over waits before it stops the producers. The simulator checks what it does under faults. */
+import { cutOver } from 'isthmus';
+import type { SourcePosition } from 'isthmus/core';
+import { describe, expect, it } from 'vitest';
+import type { AuditPorts, CutoverPorts, CutoverRecord } from '../../src/ports/index.js';
+import { codecs } from '../support/codecs.js';
+import { Stage } from './audit/stage.js';
+
+/** Cuts over a topic without subscriptions. Returns the stages that were entered, with their times from the start. */
+async function cut(stage: Stage, compared: AuditPorts = stage.ports(), more: Partial<CutoverPorts> = {}) {
+  const { clock } = stage;
+  const begunAtMs = clock.now();
+  const entered: [CutoverRecord['stage'] | undefined, number][] = [];
+  const steps: string[] = [];
+  const ports = {
+    compared,
+    subscriptions: async () => [],
+    load: async () => undefined,
+    enter: async (record) => void entered.push([record?.stage, clock.now() - begunAtMs]),
+    whyUnfenced: async () => undefined,
+    ...more,
+  } as CutoverPorts;
+  const cutting = cutOver(ports, { clock, codecs, onStep: (text) => steps.push(text) });
+  const error = await stage.finish(cutting.then(() => undefined, String));
+  return { error, entered, steps, tookMs: clock.now() - begunAtMs };
+}
+
+async function copied(count: number): Promise<Stage> {
+  const stage = new Stage();
+  stage.start();
+  stage.writeMany(count);
+  await stage.advance();
+  return stage;
+}
+
+describe('a cut-over before its fence', () => {
+  it('fails after two minutes if the move copies nothing, and stops no producer', async () => {
+    const stage = await copied(5);
+    await stage.stop();
+    stage.writeMany(3);
+    const { error, entered, tookMs } = await cut(stage);
+    expect(error).toContain('the move has not copied 3 messages in time');
+    expect(entered).toEqual([]);
+    expect(Math.floor(tookMs / 10_000)).toBe(12);
+  });
+
+  it('waits longer for a move that is slow', async () => {
+    const stage = await copied(5);
+    const { clock } = stage;
+    const ports = stage.ports();
+    const positions = stage.a.entries(0).map(({ position }) => position);
+    const begunAtMs = clock.now();
+    const load = async () => {
+      const settled = positions[Math.min(4, Math.floor((clock.now() - begunAtMs) / 100_000))] as SourcePosition;
+      return new Map(Array.from(await ports.cursors.load(), ([id, record]) => [id, { ...record, settled }]));
+    };
+    const { error, entered } = await cut(stage, { ...ports, cursors: { load } });
+    expect(error).toBeUndefined();
+    expect(entered.map(([name, atMs]) => [name, Math.floor(atMs / 10_000)])).toEqual([
+      ['fencing', 40],
+      ['done', 40],
+    ]);
+  });
+
+  it.each([
+    ['are short', [40, 1], 41],
+    ['stay long', [40, 20, 20], 80],
+    ['become shorter', [64, 32, 16, 8, 4, 2], 126],
+  ])('sets the fence when more comparisons gain nothing, if they %s', async (_, rounds, fencedAfterSeconds) => {
+    const stage = await copied(5);
+    const ports = stage.ports();
+    const seconds = [...rounds];
+    const end: typeof ports.source.end = async (segment) => {
+      await stage.clock.sleep((seconds.shift() ?? 0) * 1_000, new AbortController().signal);
+      return ports.source.end(segment);
+    };
+    const { entered } = await cut(stage, { ...ports, source: { ...ports.source, end } });
+    expect(entered[0]).toEqual(['fencing', fencedAfterSeconds * 1_000]);
+  });
+
+  it('tells the warnings of its ports first', async () => {
+    const stage = await copied(1);
+    const { steps } = await cut(stage, stage.ports(), { warnings: async () => ['no right is taken'] });
+    expect(steps[0]).toBe('warning: no right is taken');
+  });
+});
