@@ -270,7 +270,7 @@ export class SegmentDriver {
     }
   }
 
-  /** Searches a remote segment up to its current end, without a producer. A failure shows when the lane opens. */
+  /** Searches a remote segment up to its current end, without a producer. */
   private async searchEarly({ segmentId, checkpoint }: FollowedSegment, end: SourcePosition): Promise<void> {
     if (hasReached(checkpoint, end)) return this.dispatch({ type: 'end', segmentId, at: end, isSearched: true });
     let search = this.early.of(segmentId, checkpoint, this.machine.report().settled);
@@ -282,7 +282,11 @@ export class SegmentDriver {
         producer: { barrier: async () => end },
         onPiece: (found) => copies.push(...found),
       });
-      if (result === undefined || 'failure' in result) return;
+      if (result === undefined) return;
+      if ('failure' in result) {
+        const { type, reason } = result.failure;
+        return type === 'pinLost' ? this.dispatch({ type: 'searchLost', segmentId, reason }) : undefined;
+      }
       search = this.early.set(segmentId, end, copies);
     }
     this.dispatch({ type: 'end', segmentId, at: search.through, until: search.until, isSearched: true });

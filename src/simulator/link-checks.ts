@@ -38,6 +38,8 @@ export class LinkChecks implements DirectionChecks {
   private checkedTo = new Map<number, number>();
   /** By source segment: the highest position of the cursors that resets have removed. */
   private readonly resetAt = new Map<number, SourcePosition>();
+  /** True once a cursor has let the pin pass copies that only the memory of its process knows. */
+  private hasGivenWay = false;
   private neededSinceMs: number | undefined;
 
   constructor(
@@ -74,6 +76,8 @@ export class LinkChecks implements DirectionChecks {
 
   written(): void {
     this.readBacks.written();
+    const { records } = this.link.source.toward(this.link.remote.cluster);
+    this.hasGivenWay ||= [...records.values()].some(({ searchedTo }) => searchedTo !== undefined);
     if (this.isPinNeeded) this.neededSinceMs ??= this.link.clock.nowMs;
     else this.neededSinceMs = undefined;
   }
@@ -145,8 +149,8 @@ export class LinkChecks implements DirectionChecks {
     const isAllowed =
       !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim || incidents.hasReset;
     const isFenced = notice.reason === 'fenced' && !isAllowed;
-    // Stopping with `pinLost` is legitimate only if a fault moved the pin, or if the process still replicates a deleted topic.
-    const isPinKept = notice.reason === 'pinLost' && !incidents.hasLostPin && !process.isOutdated;
+    // Stopping with `pinLost` is legitimate only if a fault or a quota moved the pin, or if the process still replicates a deleted topic.
+    const isPinKept = notice.reason === 'pinLost' && !incidents.hasLostPin && !this.hasGivenWay && !process.isOutdated;
     // Stopping with `sourceWentBackwards` is legitimate only if a topic was recreated while the replicator process was running.
     const isRebuilt = notice.reason === 'sourceWentBackwards' && !process.isOutdated;
     if (!isFenced && !isPinKept && !isRebuilt) return;

@@ -246,9 +246,9 @@ it('a cut-over can be tried, undone and repeated, reports messages that pass its
   await send(260, stage.onClassic(old, as));
   await expectCall(isthmus, `cutover ${topic} --undo`, 1, 'the destination has messages that the source lacks');
   await expectCall(isthmus, `cutover ${topic} --terminate`, 0, 'terminated the source');
-  await expect.poll(() => subscriptionsOf(old, `${as}-partition-0`)).toEqual(['app']);
   await expectCall(isthmus, `cutover ${topic} --undo --force`, 1, 'the source is terminated');
   await isthmus.stop();
+  expect(await subscriptionsOf(old, `${as}-partition-0`)).toEqual(['app']);
   await expect(send(1_000)).rejects.toThrow(/terminated/);
   const arrived = await stage.onClassic(old, as).consume(APP);
   expect([...new Set(numbersOf([...consumed, ...arrived]))]).toEqual(range(0, 280));

@@ -151,6 +151,17 @@ describe('R18 (the pin gives way)', () => {
     await expectCopies();
   });
 
+  it('a pin that is lost and fills the quota stops replication, instead of waiting for the quota forever', async () => {
+    const { b, pin, faults, write, start, crash } = world();
+    await crash();
+    await pin.move(0, (await pin.end(0)) ?? expect.unreachable());
+    write(b);
+    Object.assign(faults, { hasQuota: true, isRetained: false });
+    const stopped = start();
+    await until(() => stopped.status().segments[0]?.state === 'stopped');
+    expect(stopped.status().segments[0]?.waitingFor).toMatchObject({ reason: 'pinLost' });
+  });
+
   it('a pin that has passed the checkpoint stops replication only if the remote has deleted entries', async () => {
     const { pin, faults, start, expectCopies, crash } = world();
     await crash();

@@ -619,6 +619,11 @@ export class Lanes {
     this.settledTo(this.state.cursor.settled);
   }
 
+  /** Other lanes find a lost pin when they open. One that waits for the pin to leave a quota would wait forever. */
+  searchLost(segmentId: number, reason: string): void {
+    if (this.lanes.get(segmentId)?.failure?.type === 'throttled') this.state.stop('pinLost', reason);
+  }
+
   closeAll(): void {
     for (const lane of this.lanes.values()) this.drop(lane);
     this.lanes.clear();

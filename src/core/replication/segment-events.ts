@@ -200,6 +200,8 @@ export type SegmentEvent =
       /** If true, the runtime has read the segment up to `at` and keeps the copies. `until` is the last entry with a copy. */
       readonly isSearched?: true;
     }
+  /** The runtime has tried to read a remote segment without a producer, but the entries after the checkpoint are deleted. */
+  | { readonly type: 'searchLost'; readonly segmentId: number; readonly reason: string }
   | { readonly type: 'granted' }
   | { readonly type: 'written' }
   | { readonly type: 'writeFailed'; readonly reason: string }

@@ -155,6 +155,8 @@ export class SegmentReplicator {
         // checked against the copies read back from the remote, to avoid duplicates.
         if (event.recovery.type === 'copies') this.copiesUpTo = later(this.copiesUpTo, event.recovery.lastPosition);
         return this.lanes.recoveredWith(event.segmentId, event.recovery);
+      case 'searchLost':
+        return this.lanes.searchLost(event.segmentId, event.reason);
       case 'end':
         return this.lanes.endsAt(event);
       case 'granted':

@@ -140,6 +140,8 @@ export class SegmentTrace implements Wording {
         return [
           `> end ${event.segmentId} ${positionText(event.at)}${event.until ? ` until ${positionText(event.until)}` : ''}${event.isSearched ? ' searched' : ''}`,
         ];
+      case 'searchLost':
+        return [`> search of ${event.segmentId} lost`];
       case 'acknowledged':
         return [`> acknowledged ${positionText(event.position)}`];
       case 'written':
