@@ -145,7 +145,8 @@ it('a cut-over warns if its credentials may not read the rights on the source', 
   await isthmus.until('all is copied', isCaughtUp);
 
   const { code, output } = await isthmus.call('cutover', topic);
-  expect(output).toMatch(/warning: the credentials may not read the rights.*20 messages compared/s);
+  expect(output).toContain('warning: the credentials may not read the rights');
+  expect(output).toContain('20 messages compared');
   expect(code).toBe(0);
 });
 
