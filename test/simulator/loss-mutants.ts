@@ -24,9 +24,9 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a segment is pruned before it is drained, without a report',
-    file: 'runtime/replicator.ts',
-    from: 'if (loss !== undefined) this.context.notice(segmentId, countLoss(this.counters, loss));',
-    to: '',
+    file: 'runtime/replicator/losses.ts',
+    from: 'if (stored === undefined || stored.drained) return { record: stored };',
+    to: 'return { record: stored && { ...stored, drained: true } };',
     breaks: ['reports'],
     seeds: 300,
     options: LOSSY,
