@@ -123,7 +123,7 @@ async function replicate(
   ] as const) {
     await untilAcknowledged(admin, subscription);
   }
-  return compare(java, sides, topic, totals);
+  return compare(java, sides, topic, totals).finally(() => Promise.all(sides.map((side) => side.close())));
 }
 
 /** Waits until the cluster reports no backlog for the subscription. */

@@ -13,6 +13,7 @@ import type { StatusDocument } from '../../src/cli/status/index.js';
 import type { Cluster } from './brokers.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROUTES = new URL('../chaos/routes.mjs', import.meta.url).href;
 
 /**
  * Builds and packs the program, and installs it into a new folder as users do. From then on, `ReplicatorProcess` runs it from
@@ -46,6 +47,8 @@ export interface ReplicatorSettings {
   readonly more?: Readonly<Record<string, unknown>>;
   /** The folder in which the program is installed. Default: that of `installProgram`. */
   readonly installed?: string;
+  /** Leads the connections of `isthmus run` through relays: it maps the ports of clusters to those of their relays. */
+  readonly routes?: Readonly<Record<number, number>>;
 }
 
 export class ReplicatorProcess {
@@ -96,7 +99,10 @@ export class ReplicatorProcess {
 
   private spawn(command: 'check' | 'run', flags: readonly string[] = []): void {
     const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
-    const child = spawn(process.execPath, [program, command, ...flags, '--config', this.file], {
+    const { routes } = this.settings;
+    const routing = routes === undefined ? [] : ['--import', ROUTES];
+    const child = spawn(process.execPath, [...routing, program, command, ...flags, '--config', this.file], {
+      env: { ...process.env, CHAOS_ROUTES: JSON.stringify(routes ?? {}) },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [child.stdout, child.stderr]) {
@@ -129,6 +135,10 @@ export class ReplicatorProcess {
       if ((await this.status().catch(() => undefined)) !== undefined) return;
       await sleep(100);
     }
+  }
+
+  get pid(): number | undefined {
+    return this.child?.pid;
   }
 
   /** The URL of the status endpoint of the isthmus process. */
