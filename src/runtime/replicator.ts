@@ -435,16 +435,17 @@ class TopicReplicator implements Replicator {
       record.drained && isDeleted(id, record, layout) ? id : [],
     );
     if (gone.length === 0) return;
+    // Without any cursor, the next process would take all segments for ones that were never replicated. So one waits for a later layout.
+    const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, this.records) !== undefined);
+    const removed = hasOthers ? gone : gone.slice(0, -1);
     const claims = gone.map(claimIdOf).filter((id) => this.records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
     const lossesOf = (id: number) => this.records.get(id)?.losses ?? [];
-    const complete = gone.filter((id) => !hasOmissions(this.records.get(id)) && !lossesOf(id).some(isAlarming));
+    const complete = removed.filter((id) => !hasOmissions(this.records.get(id)) && !lossesOf(id).some(isAlarming));
     for (const id of gone) if (lossesOf(id).some(isAlarming)) this.prunedLosses.set(id, lossesOf(id));
     await this.ownership.cursors.write(new Map([...complete, ...claims].map((id) => [id, undefined])));
-    for (const id of gone) {
-      this.records.delete(id);
-      this.segments.delete(id);
-    }
+    for (const id of removed) this.records.delete(id);
+    for (const id of gone) this.segments.delete(id);
     this.ownership.giveUp?.((id) => gone.includes(id));
   }
 

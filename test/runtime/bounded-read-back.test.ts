@@ -1,9 +1,9 @@
 /** How much a replicator reads back from a remote that retains many entries. */
 import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage, mergeSegments, parseEntry, rebucketSegment, splitSegment } from 'isthmus/core';
+import { encodeMessage, mergeSegments, parseEntry, pruneSegment, rebucketSegment, splitSegment } from 'isthmus/core';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { CursorRecord, RemoteTopic } from '../../src/ports/index.js';
+import type { CursorRecord, CursorStore, RemoteTopic } from '../../src/ports/index.js';
 import { claimIdOf, storeClaim } from '../../src/runtime/session.js';
 import { until } from '../support/until.js';
 
@@ -22,7 +22,7 @@ async function world() {
   const [a, b] = [new MemoryTopic({ cluster: 'a', layout }), new MemoryTopic({ cluster: 'b', layout })];
   const real = b.remote('a', { dedup: 'readBack' });
   const counts = { read: 0, sent: 0 };
-  const faults = { losesAnswers: false };
+  const faults = { losesAnswers: false, writesOnlyFirstCursor: false };
   const remote: RemoteTopic = {
     ...real,
     open: (source, segmentId, onResult) =>
@@ -47,7 +47,14 @@ async function world() {
   const start = (retryInitialMs = 1) => {
     // The pin rests, so that only the replicator's own sends move its checkpoints.
     const options = { codecs, retryInitialMs, cursorDelayMs: 1, pinDelayMs: 3_600_000 };
-    const replicator = createReplicator({ source: a.source('b'), remote, cursors: a.cursors('b') }, options);
+    const { load, write } = a.cursors('b');
+    const isRefused = (changes: ReadonlyMap<number, unknown>) =>
+      faults.writesOnlyFirstCursor && (changes.has(1) || changes.has(2));
+    const cursors: CursorStore = {
+      load,
+      write: (changes) => (isRefused(changes) ? Promise.reject(new Error('refused')) : write(changes)),
+    };
+    const replicator = createReplicator({ source: a.source('b'), remote, cursors }, { ...options, stopTimeoutMs: 500 });
     running.push(replicator);
     replicator.start();
     return replicator;
@@ -188,4 +195,21 @@ describe('R16 (bounded read-back)', () => {
     await cursors.write(new Map([[0, { ...record, session: third.session, readBack: 'checkpoints' }]]));
     expect((await claim()).isTrusted).toBe(true);
   });
+});
+
+it('a restart reads nothing back if a segment was pruned before its successors had cursors', async () => {
+  const { a, counts, faults, start, first, replicateMore } = await world();
+  faults.writesOnlyFirstCursor = true;
+  a.change((layout) => splitSegment(layout, 0, { nowMs }));
+  await until(() => first.hasDrained(0) === true);
+  a.change((layout) => pruneSegment(layout, 0));
+  await until(() => first.status().segments.every(({ segmentId }) => segmentId > 0));
+  await first.stop();
+  faults.writesOnlyFirstCursor = false;
+  const written = replicateMore();
+  start();
+  await written;
+  expect(counts.read).toBe(0);
+  a.change((layout) => splitSegment(layout, 1, { nowMs }));
+  await until(async () => !(await a.cursors('b').load()).has(0));
 });

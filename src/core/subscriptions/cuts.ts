@@ -73,7 +73,8 @@ export class Cuts {
 
   /**
    * Returns an upper bound on the duplicates that consumers would receive if they failed over now; undefined if unknown. The
-   * caller must first call `acknowledgedEnds`, and must fetch the active cluster's backlogs before its message counts.
+   * caller must first call `acknowledgedEnds`, and must fetch the active cluster's backlogs before its message counts. The bound
+   * lacks the messages of a segment that was deleted before it was counted.
    */
   repeats(counts: SegmentCounts, backlogs: SegmentBacklogs): number | undefined {
     const { acknowledged: cut } = this;

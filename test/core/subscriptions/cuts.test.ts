@@ -32,6 +32,8 @@ class World {
   readonly b = [newLog(), newLog()];
   /** The ids of acknowledged entries. */
   readonly acknowledged = new Set<number>();
+  /** True if a segment with entries was deleted before it was counted. No bound can include its messages. */
+  hasUncounted = false;
   private counted = new Map<number, number>();
   private written = 0;
 
@@ -67,6 +69,7 @@ class World {
 
   /** Simulates a process restart, which resets the entry and message counters of cluster `a`. */
   restart(): void {
+    this.hasUncounted = false;
     this.counted = new Map(this.present().map(([segmentId, { entries }]) => [segmentId, entries.length]));
   }
 
@@ -127,8 +130,10 @@ class World {
   }
 
   private deleteSegments(): void {
-    for (const log of this.a) {
-      if (log.state === 'sealed' && !log.entries.some((entry) => this.isLeft(entry))) log.state = 'deleted';
+    for (const [segmentId, log] of this.a.entries()) {
+      if (log.state !== 'sealed' || log.entries.some((entry) => this.isLeft(entry))) continue;
+      log.state = 'deleted';
+      this.hasUncounted ||= log.entries.length > 0 && !this.counted.has(segmentId);
     }
   }
 }
@@ -184,7 +189,7 @@ it.each([
           }
           world.pass();
           const announced = cuts.repeats(world.counts(), backlogs);
-          if (announced === undefined) continue;
+          if (announced === undefined || world.hasUncounted) continue;
           passed++;
           expect(announced).toBeGreaterThanOrEqual(repeats);
         }
