@@ -6,19 +6,24 @@ import { printRetries } from './test/support/print-retries.js';
 const countsFile = process.env.ISTHMUS_TEST_JSON;
 const src = fileURLToPath(new URL('./src', import.meta.url));
 
-/** The test files that take minutes. */
+/**
+ * The test files that take minutes. Those that start brokers (deployments, moves, switch, outages, mesh, secure) are spread out,
+ * because together they overload a small machine, and then need more time than one after the other.
+ */
 const LONG = [
   'deployments',
-  'outages',
-  'switch',
   'limits',
+  'takeovers',
   'losses',
   'moves',
-  'takeovers',
   'scenarios',
-  'mesh',
-  'recreated',
+  'switch',
   'messages',
+  'recreated',
+  'outages',
+  'policies',
+  'mesh',
+  'health',
   'secure',
 ];
 

@@ -95,6 +95,8 @@ export function brokerSettings(
     allowLoopback: true,
     brokerServicePort: ports.service,
     webServicePort: ports.web,
+    // Requests that arrive during the start block a thread each. With the 8 threads of a small machine, a slow start never ends.
+    numHttpServerThreads: 32,
     managedLedgerDefaultEnsembleSize: 1,
     managedLedgerDefaultWriteQuorum: 1,
     managedLedgerDefaultAckQuorum: 1,

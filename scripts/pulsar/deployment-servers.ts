@@ -95,8 +95,6 @@ export function broker(site: Site, index: number, ports: BrokerPorts, listeners:
   const file = settingsFile(site, label, {
     metadataStoreUrl: storeAt(site.zooKeeperPort),
     configurationMetadataStoreUrl: storeAt(site.configurationPort),
-    // Requests that arrive during the start block a thread each. With the 8 threads of a small machine, the start never ends.
-    numHttpServerThreads: 32,
     internalListenerName: 'internal',
     advertisedListeners: [...internal, ...listeners].join(),
     ...brokerSettings(name, ports, options, secrets),

@@ -178,14 +178,17 @@ it('connections continue after their first token has expired, if the token file 
   const timer = setInterval(renew, 8_000);
   try {
     const connections = () => Promise.all([stage.a, stage.b].map(({ broker }) => connectionsOf(broker)));
+    // Connections open at their first use.
+    const early = await write(stage.a, topic, { count: 200, seed: 4, tally: `${topic} early` });
+    await settle(stage, topic, replicator, BOTH);
     const writing = write(stage.a, topic, { count: 3_000, seed: 5, ratePerSecond: 100 });
-    await sleep(8_000);
+    await sleep(3_000);
     const before = await connections();
     expect(Math.min(...before)).toBeGreaterThan(0);
     const written = await writing;
     await settle(stage, topic, replicator);
     expect(await connections()).toEqual(before);
-    await expectEqual(stage, topic, [written], 3_000);
+    await expectEqual(stage, topic, [early, written], 3_200);
   } finally {
     clearInterval(timer);
   }
