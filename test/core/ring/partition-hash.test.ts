@@ -49,3 +49,16 @@ it('each hash of any key equals that of a reference implementation, whatever byt
     { numRuns: cases(200) },
   );
 });
+
+it.each([
+  ['Müller 7919', 1],
+  ['😀15838', 3],
+  ['a-long-key-that-overflows-23757', 6],
+  ['key-31676', 3],
+  ['order-5', 2],
+  ['😀47514', 4],
+  ['a-long-key-that-overflows-55433', 0],
+  ['Müller 71271', 5],
+])('the hash go sends %s to partition %i of 7, as the Go client 0.21.0 does', (key, partition) => {
+  expect(partitionHashOf('go', Buffer.from(key)) % 7).toBe(partition);
+});
