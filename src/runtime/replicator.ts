@@ -435,7 +435,7 @@ class TopicReplicator implements Replicator {
       record.drained && isDeleted(id, record, layout) ? id : [],
     );
     if (gone.length === 0) return;
-    // Without any cursor, the next process would take all segments for ones that were never replicated. So one waits for a later layout.
+    // Without any cursor, the next process would search all that the remote retains. So one cursor stays until a later layout.
     const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, this.records) !== undefined);
     const removed = hasOthers ? gone : gone.slice(0, -1);
     const claims = gone.map(claimIdOf).filter((id) => this.records.delete(id));

@@ -31,7 +31,7 @@ export class CutoverRun {
     this.overridden.push(reason);
   }
 
-  /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for the move to copy them, and only while it makes progress. */
+  /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for a move that makes progress. */
   async verify(after: VerifyMarks | undefined, patienceMs: number): Promise<{ marks: VerifyMarks; compared: number }> {
     const { clock, signal, codecs, isDryRun } = this.options;
     const { result, marks } = await verifyAfter(

@@ -5,7 +5,7 @@ import { PARTITION_HASHES, partitionHashOf } from '../../../src/core/ring/index.
 import { cases } from '../../support/cases.js';
 import { chosenPartition } from '../../support/moves.js';
 
-/** `java` and `murmur3` are results of the Java client 4.0.8. `go` comes from a model of the source of the Go client 0.20. */
+/** `java` and `murmur3` are results of the Java client 4.0.8. `go` follows the source of the Go client 0.20. */
 const VECTORS: readonly (readonly [key: string, java: number, murmur3: number, go: number])[] = [
   ['', 0, 0, 0],
   ['a', 97, 1009084850, 97],
