@@ -437,10 +437,11 @@ class TopicReplicator implements Replicator {
     if (gone.length === 0) return;
     // Without any cursor, the next process would search all that the remote retains. So one cursor stays until a later layout.
     const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, this.records) !== undefined);
-    const removed = hasOthers ? gone : gone.slice(0, -1);
+    const lossesOf = (id: number) => this.records.get(id)?.losses ?? [];
+    const kept = hasOthers ? undefined : gone.findLast((id) => lossesOf(id).length === 0);
+    const removed = gone.filter((id) => id !== kept);
     const claims = gone.map(claimIdOf).filter((id) => this.records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
-    const lossesOf = (id: number) => this.records.get(id)?.losses ?? [];
     const complete = removed.filter((id) => !hasOmissions(this.records.get(id)) && !lossesOf(id).some(isAlarming));
     for (const id of gone) if (lossesOf(id).some(isAlarming)) this.prunedLosses.set(id, lossesOf(id));
     await this.ownership.cursors.write(new Map([...complete, ...claims].map((id) => [id, undefined])));
