@@ -78,7 +78,7 @@ describe('a cut-over before its fence', () => {
     expect(entered[0]).toEqual(['fencing', fencedAfterSeconds * 1_000]);
   });
 
-  it('tells the warnings of its ports first', async () => {
+  it('reports the warnings of its ports first', async () => {
     const stage = await copied(1);
     const { steps } = await cut(stage, stage.ports(), { warnings: async () => ['no right is taken'] });
     expect(steps[0]).toBe('warning: no right is taken');
