@@ -162,6 +162,7 @@ it('check and run refuse a bad move with the same words, and change nothing', as
     (now) => now.topics.length === 2 && isCaughtUp(now) && now.problems?.length === 0,
   );
   expect(isthmus.log).toContain('hash is murmur3, but 60 keys of the source fit java');
+  await expectCall(isthmus, 'check', 0, /acknowledgmentAtBatchIndexLevelEnabled is off/);
 
   await rest(old, 'POST', `namespaces/${space}/deduplication`, true);
   await rest(old, 'POST', `namespaces/${space}/messageTTL`, 86_400);
@@ -169,7 +170,6 @@ it('check and run refuse a bad move with the same words, and change nothing', as
   await rest(old, 'POST', `namespaces/${space}/backlogQuota`, { limitSize: 2 ** 30, policy: 'producer_exception' });
   const { output } = await isthmus.call('check');
   for (const risk of [
-    'acknowledgmentAtBatchIndexLevelEnabled is off',
     'with deduplication, the brokers drop new messages',
     'the destination has a time to live of 86400 s',
     'the destination has a limit of 600 min',
