@@ -9,6 +9,7 @@ import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
 import { runMoveStory } from '../../scripts/pulsar/move-story.js';
 import { installProgram, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
+import { median } from '../harness.js';
 import { cpuSeconds } from './cpu.js';
 import { Network } from './network.js';
 
@@ -78,8 +79,7 @@ function describe([rate = 0, ...cpu]: readonly number[]): string {
 }
 
 function medians(rounds: readonly (readonly number[])[]): readonly number[] {
-  const columns = (rounds[0] ?? []).map((_, i) => rounds.map((round) => round[i] ?? Number.NaN));
-  return columns.map((column) => column.sort((a, b) => a - b)[column.length >> 1] ?? Number.NaN);
+  return (rounds[0] ?? []).map((_, i) => median(rounds.map((round) => round[i] ?? Number.NaN)));
 }
 
 async function compareRates(brokers: Brokers, title: string, warmUps: number, routes?: Routes): Promise<void> {
