@@ -10,11 +10,17 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
-import { lockSubscription, SegmentTopics, topicRequests } from '../../src/adapters/pulsar/index.js';
+import {
+  endsOf,
+  lockSubscription,
+  SegmentTopics,
+  TopicCounter,
+  topicRequests,
+} from '../../src/adapters/pulsar/index.js';
 import { createPulsarClient, type PulsarClient } from '../../src/adapters/pulsar/protocol/index.js';
 import { type PulsarSource, type PulsarSourceOptions, pulsarSource } from '../../src/adapters/pulsar/source/index.js';
 import type { Members } from '../../src/adapters/pulsar/state/index.js';
-import { layWire, Topic, type Wire } from './remote-stage.js';
+import { layWire, Stage, Topic, type Wire } from './remote-stage.js';
 
 let clusters: Clusters;
 let cluster: Cluster;
@@ -98,6 +104,19 @@ async function append(topic: Topic, segmentId: number, count: number, kind: Kind
   }
   await stored;
   await opened.producer.close();
+}
+
+/** Makes a topic whose segment 0 has messages and a marker, and then an empty ledger, at which the broker has sealed it. */
+async function sealedAfterUnload(messages: number): Promise<Topic> {
+  const topic = await Topic.create(cluster, 1);
+  await subscribe(sourceOf(topic));
+  if (messages > 0) await append(topic, 0, messages);
+  await append(topic, 0, 1, { markerType: 1000 });
+  // The broker ends the ledger at the first unload. After the second one, it knows only the position of the seal.
+  await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
+  await topic.split(0);
+  await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
+  return topic;
 }
 
 /** Reads until the end of a sealed segment, or until `count` entries were returned. */
@@ -185,6 +204,34 @@ describe('pulsarSource on a real broker: sealed segments', () => {
     await source.acknowledge(0, last);
     await backlogIs(source, 0, 0);
     await backlogIs(source, 1, 0);
+  });
+
+  it.each([3, 0])(
+    'a segment with %i messages and a marker is drained, if it was sealed after an unload',
+    async (count) => {
+      const topic = await sealedAfterUnload(count);
+      const source = sourceOf(topic);
+      const all = await readAll(source, 0);
+      expect(all.length).toBe(count);
+      for (const { position } of all) await source.acknowledge(0, position);
+      await backlogIs(source, 0, 0);
+    },
+  );
+
+  it('the pin, `endsOf` and the counter find the last entry of a segment that was sealed after an unload', async () => {
+    const topic = await sealedAfterUnload(3);
+    const { position } = (await readAll(sourceOf(topic), 0))[2] as StoredEntry;
+    const marker = { ...position, entryId: position.entryId + 1n };
+    const admin = new PulsarAdmin({ urls: [cluster.adminUrl] });
+    const place = { client: client(), admin, topic: topic.name.replace('topic://', '') };
+    const [stage, counter] = [new Stage(cluster), new TopicCounter(place, 'counter')];
+    ends.push(
+      () => stage.end(),
+      () => counter.close(),
+    );
+    expect.soft(await stage.remote(topic, stage.client()).pin.end(0)).toEqual(marker);
+    expect.soft((await endsOf(place, 'ends')).get(0)).toEqual(marker);
+    expect((await counter.contents(new AbortController().signal)).get(0)?.end).toEqual(marker);
   });
 
   it('markers at the end of a segment are acknowledged, in whatever order processes read, acknowledge and take over', async () => {

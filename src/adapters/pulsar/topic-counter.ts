@@ -8,7 +8,7 @@ import { countMessages } from '../../core/entry/index.js';
 import type { SegmentContent, SegmentCounts } from '../../core/subscriptions/index.js';
 import { pollUntil, systemClock } from '../../platform/index.js';
 import { type Closed, type Consumer, type EntryPosition, reasonOf } from './protocol/index.js';
-import { lastPositionOf } from './source/index.js';
+import { lastEntryOf } from './source/index.js';
 import { FIRST, LATEST } from './source/positions.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './subscriptions/index.js';
 
@@ -82,7 +82,7 @@ export class TopicCounter {
     for (const [segmentId, segment] of this.segments) {
       const topic = topics.get(segmentId);
       if (topic === undefined) continue;
-      const end = await lastPositionOf(this.options.client, topic, this.name);
+      const end = await lastEntryOf(this.options.client, topic, this.name);
       const polling = { intervalMs: POLL_MS, timeoutMs: WAIT_MS, signal };
       const isComplete = await pollUntil(systemClock, () => segment.hasReceived(end), polling);
       if (!isComplete) throw new Error(`segment ${segmentId} delivers no more entries`);

@@ -42,6 +42,11 @@ class World {
     /** More than the source prefetches, so that its reader runs out of flow permits. */
     flood: () => this.write(40),
     marker: () => this.broker.append(this.entry(0, 1_000)),
+    /** The ledger ends before the replicator has noticed the marker. */
+    lastMarker: () => {
+      this.steps.marker();
+      this.broker.roll();
+    },
     roll: () => this.broker.roll(),
     unload: () => this.broker.unload(),
     expire: () => this.broker.discard('timeToLive'),
@@ -189,6 +194,16 @@ describe('a source that deletes ledgers', () => {
     },
   );
 
+  it.each(['write lastMarker', 'lastMarker', 'write roll lastMarker', 'write lastMarker unload'])(
+    'a marker before an empty ledger does not stay in the backlog: %s',
+    async (story) => {
+      const world = new World();
+      await world.play(`start ${story}`);
+      expect([world.broker.backlog, world.losses]).toEqual([0, []]);
+      await world.play('stop');
+    },
+  );
+
   it('a deleted ledger is no alarm, if the replicator was away for less than the time to live', async () => {
     expect(await outcomeOf('longTtl start write stop unload write')).toEqual({ missing: 0, reports: ['possible'] });
   });
@@ -197,7 +212,7 @@ describe('a source that deletes ledgers', () => {
     expect(await outcomeOf('shortTtl write roll write')).toEqual({ missing: 3, reports: [] });
   });
 
-  it('in random stories, every loss is reported, and there is no alarm unless entries were discarded', async () => {
+  it('in random stories, every loss is reported, no backlog stays, and there is no alarm unless entries were discarded', async () => {
     const harmless = [
       'start',
       'stop',
@@ -207,6 +222,7 @@ describe('a source that deletes ledgers', () => {
       'write',
       'flood',
       'marker',
+      'lastMarker',
       'roll',
       'roll',
       'unload',
@@ -221,6 +237,7 @@ describe('a source that deletes ledgers', () => {
       const { missing, losses } = world;
       if (missing > 0) expect(losses, story).not.toEqual([]);
       if (!/expire|clear/.test(story)) expect([missing, losses.filter(isAlarming)], story).toEqual([0, []]);
+      expect(world.broker.backlog, story).toBe(0);
       if (missing > 0) lossy++;
       await world.play('stop');
     }

@@ -14,7 +14,7 @@ import { addEntry } from '../remote/index.js';
 import { readBack } from '../remote/read-back.js';
 import { segmentTopic } from '../remote/segment-topics.js';
 import { schemaTranslator } from '../schema.js';
-import { lastPositionOf } from '../source/feed.js';
+import { lastPositionOf } from '../source/index.js';
 import { boundAt, FIRST } from '../source/positions.js';
 import type { PulsarConnection } from './connection.js';
 import { namesOf } from './names.js';

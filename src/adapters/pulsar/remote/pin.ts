@@ -13,8 +13,8 @@ import { orUndefined } from '../../../platform/index.js';
 import type { Clock, RemotePin } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { RequestError, type TopicRequests } from '../requests.js';
-import { lastPositionOf } from '../source/feed.js';
 import { entryAt, isAfter } from '../source/positions.js';
+import { lastEntryOf, lastPositionOf } from '../source/probes.js';
 import { isTaken, type OpenFailure, openFailure } from './failures.js';
 import type { SegmentTopics } from './segment-topics.js';
 
@@ -156,7 +156,8 @@ export class TopicPin implements RemotePin {
     const { client, subscription, topics } = this.place;
     const topic = await topics.of(segmentId);
     if (topic === undefined) return undefined;
-    return entryAt(await lastPositionOf(client, topic, subscription));
+    const isSealed = (await topics.load()).segments.get(segmentId)?.state === 'sealed';
+    return entryAt(await (isSealed ? lastEntryOf : lastPositionOf)(client, topic, subscription));
   }
 
   async whileIdle(signal: AbortSignal): Promise<void> {

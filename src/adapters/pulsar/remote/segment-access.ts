@@ -5,7 +5,7 @@ import type { Segment } from '../../../core/layout/index.js';
 import { deferred, systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { lastPositionOf } from '../source/feed.js';
+import { lastPositionOf } from '../source/index.js';
 import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
 import { segmentTopic } from './segment-topics.js';

@@ -16,10 +16,8 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { entryAt, isAfter, isNext, readerStart } from './positions.js';
+import { isAfter, isNext, readerStart } from './positions.js';
 import { lastPositionOf } from './probes.js';
-
-export { lastPositionOf };
 
 export interface FeedOptions {
   readonly client: PulsarClient;
@@ -129,16 +127,16 @@ export class Feed {
   }
 
   /**
-   * Checks whether only undeliverable entries, such as markers, follow the given position. If so, returns the position of the
-   * last such entry. Returns undefined if an ordinary entry follows, or if that is not known yet.
+   * Checks whether only undeliverable entries, such as markers, follow the given position. If so, returns the position up to
+   * which that is known, which may be the start of a ledger. Returns undefined if an ordinary entry follows, or may follow.
    */
-  async emptyTo(settled: SourcePosition | undefined): Promise<SourcePosition | undefined> {
+  async emptyTo(settled: SourcePosition | undefined): Promise<EntryPosition | undefined> {
     // If a read is in progress, let that read open the segment's reader. Waiting for the read to finish could take long.
     if (this.isUnread && this.reads.size === 0 && settled !== undefined && !this.closing.signal.aborted) {
       await this.reads.run(() => this.open(settled));
     }
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
-    if (this.isAtEnd) return isAfter(this.end, settled) ? entryAt(this.end) : undefined;
+    if (this.isAtEnd) return isAfter(this.end, settled) ? this.end : undefined;
     this.acknowledge();
     const { reader } = this;
     const answer = await reader.lastMessageId();
@@ -146,7 +144,7 @@ export class Feed {
     if (reader !== this.reader) return undefined;
     // If the reader's position advanced although no entry arrived, the broker skipped only undeliverable entries (markers).
     if (answer.type !== 'answered' || isAfter(this.newest, settled)) return undefined;
-    return isAfter(answer.markDelete, settled) ? entryAt(answer.markDelete) : undefined;
+    return isAfter(answer.markDelete, settled) ? answer.markDelete : undefined;
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,8 @@
 /** Asks a broker about the positions of a topic, with readers that receive no entries. */
 import { randomUUID } from 'node:crypto';
+import type { SourcePosition } from '../../../core/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { LATEST, later } from './positions.js';
+import { entryAt, LATEST, later } from './positions.js';
 
 /**
  * Returns the last position of a topic. With transactions enabled, the broker reports a position that is too low. So this also
@@ -15,14 +16,22 @@ export async function lastPositionOf(client: PulsarClient, topic: string, reader
   return last;
 }
 
-/** Returns the last entry before a ledger. The entry id is -1 if the broker does not know such an entry any more. */
-export async function positionBefore(
-  client: PulsarClient,
-  topic: string,
-  readerName: string,
-  ledgerId: bigint,
-): Promise<EntryPosition | undefined> {
-  return (await askReader(client, topic, readerName, { ledgerId, entryId: 0n })).markDelete;
+/**
+ * Like `lastPositionOf`, but needs a second reader for an empty topic. In return, it finds the last entry of a topic that was sealed
+ * while its newest ledger was empty, as it is after an unload.
+ */
+export async function lastEntryOf(client: PulsarClient, topic: string, readerName: string): Promise<EntryPosition> {
+  const last = await lastPositionOf(client, topic, readerName);
+  return (await entryUpTo({ client, topic, readerName }, last)) ?? last;
+}
+
+/** Returns the entry at a position, or else the last one before its ledger; undefined if the broker knows no such entry. */
+export async function entryUpTo(
+  { client, topic, readerName }: { readonly client: PulsarClient; readonly topic: string; readonly readerName: string },
+  position: EntryPosition,
+): Promise<SourcePosition | undefined> {
+  const first = { ledgerId: position.ledgerId, entryId: 0n };
+  return entryAt(position) ?? entryAt((await askReader(client, topic, readerName, first)).markDelete);
 }
 
 async function askReader(client: PulsarClient, topic: string, readerName: string, from: EntryPosition) {

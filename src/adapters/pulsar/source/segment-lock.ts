@@ -13,7 +13,7 @@ import type { EntryRead } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
 import { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
 import { boundAt, entryAt, isAfter, later } from './positions.js';
-import { lastPositionOf, positionBefore } from './probes.js';
+import { entryUpTo, lastPositionOf } from './probes.js';
 
 export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;
@@ -109,8 +109,7 @@ export class SegmentLock implements FeedGuard {
     const upTo = boundAt(cursor);
     const isAhead = () => this.isCaughtUp && isAfter(upTo, this.settled);
     if (cursor !== undefined && upTo !== undefined && isAhead()) {
-      const { client, topic, readerName } = this.options;
-      const last = entryAt(cursor) ?? entryAt(await positionBefore(client, topic, readerName, cursor.ledgerId));
+      const last = await entryUpTo(this.options, cursor);
       if (!isAfter(last, this.settled)) this.feed.passEmpty(upTo);
       else if (isAhead()) {
         this.feed.readAgain();
@@ -154,17 +153,27 @@ export class SegmentLock implements FeedGuard {
   async passMarkers(onMarkers?: (position: SourcePosition) => void): Promise<void> {
     if (onMarkers !== undefined) return this.reportMarkers(onMarkers);
     if (isAfter(this.handedOut, this.acknowledged)) return;
-    const empty = await this.feed.emptyTo(later(this.acknowledged, this.settled));
+    const empty = await this.lastMarker(later(this.acknowledged, this.settled));
     if (empty === undefined || isAfter(this.handedOut, this.acknowledged)) return;
     this.settled = later(empty, this.settled);
     this.consumer.ack('cumulative', [empty]);
   }
 
   private async reportMarkers(onMarkers: (position: SourcePosition) => void): Promise<void> {
-    const empty = this.isCaughtUp ? await this.feed.emptyTo(this.settled) : undefined;
+    const empty = this.isCaughtUp ? await this.lastMarker(this.settled) : undefined;
     // A time to live moves the reader as markers do, but it moves the subscription too.
     if (empty === undefined || (await this.feed.wasMoved(this.settled))) return;
     if (this.isCaughtUp) onMarkers(empty);
+  }
+
+  /** Returns the last entry after a position, if the reader has found only entries there that the broker never delivers. */
+  private async lastMarker(after: SourcePosition | undefined): Promise<SourcePosition | undefined> {
+    const passed = await this.feed.emptyTo(after);
+    if (passed === undefined || passed.entryId >= 0n) return entryAt(passed);
+    // The reader stands at the start of a ledger. If the subscription does too, no marker is left in its backlog.
+    const cursor = await this.markDelete();
+    const last = isAfter(passed, cursor) ? await entryUpTo(this.options, passed) : undefined;
+    return isAfter(last, later(after, cursor)) ? last : undefined;
   }
 
   /** True if the replicator needs none of the entries that it has read. */

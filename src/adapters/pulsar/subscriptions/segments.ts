@@ -4,7 +4,7 @@ import type { PulsarAdmin } from '../admin/index.js';
 import { plainName } from '../admin/paths.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { segmentTopic } from '../remote/segment-topics.js';
-import { lastPositionOf } from '../source/index.js';
+import { lastEntryOf, lastPositionOf } from '../source/index.js';
 import { boundAt, entryAt } from '../source/positions.js';
 
 export interface PulsarTopicOptions {
@@ -23,23 +23,23 @@ export async function segmentTopicsOf({ admin, topic }: PulsarTopicOptions): Pro
   );
 }
 
-/**
- * Returns the last position of each non-empty segment. A segment whose newest ledger is empty is left out too. `name` is the name
- * prefix of the temporary readers used for this.
- */
+/** Returns the last position of each segment that has entries. `name` is the name prefix of the temporary readers used for this. */
 export function endsOf(options: PulsarTopicOptions, name: string): Promise<ReadonlyMap<number, SourcePosition>> {
-  return lastPositionsOf(options, name, entryAt);
+  return lastPositionsOf(options, async (topic) => entryAt(await lastEntryOf(options.client, topic, name)));
 }
 
 /** Like `endsOf`, but returns an upper bound for a segment whose newest ledger is empty, because older ones may have entries. */
 export function boundsOf(options: PulsarTopicOptions, name: string): Promise<ReadonlyMap<number, SourcePosition>> {
-  return lastPositionsOf(options, name, boundAt);
+  return lastPositionsOf(options, async (topic) => boundAt(await lastPositionOf(options.client, topic, name)));
 }
 
-async function lastPositionsOf(options: PulsarTopicOptions, name: string, convert: typeof entryAt) {
+async function lastPositionsOf(
+  options: PulsarTopicOptions,
+  endOf: (topic: string) => Promise<SourcePosition | undefined>,
+) {
   const reads = Array.from(await segmentTopicsOf(options), async ([segmentId, topic]) => {
     try {
-      const end = convert(await lastPositionOf(options.client, topic, name));
+      const end = await endOf(topic);
       return end === undefined ? [] : [[segmentId, end] as const];
     } catch (error) {
       if ((await segmentTopicsOf(options)).has(segmentId)) throw error;
