@@ -161,14 +161,15 @@ export class ReplicatorProcess {
     isSo: (status: StatusDocument) => boolean | Promise<boolean>,
     limitMs = 60_000,
   ): Promise<StatusDocument> {
-    const endMs = Date.now() + limitMs;
+    const startMs = Date.now();
     for (;;) {
       const status = await this.status().catch(() => undefined);
       if (status !== undefined && (await isSo(status))) return status;
-      if (Date.now() > endMs) {
-        throw new Error(`not within ${limitMs} ms: ${what}\n${JSON.stringify(status)}\n${this.output.slice(-4_000)}`);
+      if (Date.now() > startMs + limitMs) {
+        const details = [...(status ? troubles(status) : []), JSON.stringify(status), this.output.slice(-4_000)];
+        throw new Error(`not within ${limitMs} ms: ${what}\n${details.join('\n')}`);
       }
-      await sleep(100);
+      await pauseSince(startMs);
     }
   }
 
@@ -189,6 +190,23 @@ export class ReplicatorProcess {
     rmSync(this.folder, { recursive: true, force: true });
     return child?.exitCode ?? null;
   }
+}
+
+/** Waits before the next poll. The pause grows with the wait, so that polls do not take the cores from a slow machine. */
+export function pauseSince(startMs: number): Promise<void> {
+  return sleep(Math.min(1_000, 100 + (Date.now() - startMs) / 10));
+}
+
+/** Short lines for the segments that have work left, and for the problems. */
+function troubles({ topics, problems = [] }: StatusDocument): readonly string[] {
+  const segments = topics
+    .flatMap(({ directions }) => directions)
+    .flatMap(({ from, segments }) =>
+      segments
+        .filter(({ state, backlog }) => (backlog ?? (state === 'drained' ? 0 : 1)) > 0)
+        .map(({ segmentId, state, backlog, waitingFor }) => `${from}/${segmentId} ${state} ${backlog}: ${waitingFor}`),
+    );
+  return [...segments, ...problems.map(({ code, cause }) => `${code}: ${cause}`)];
 }
 
 export function isConverged(status: StatusDocument): boolean {

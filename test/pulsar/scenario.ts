@@ -1,8 +1,7 @@
 /** Steps that tests on real clusters share: writing and reading with Pulsar's own clients, and comparing both clusters. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { RawEntry } from '../../scripts/pulsar/java-client.js';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { pauseSince, type ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { CHECK, expectOk, type Side, type Stage } from './stage.js';
 
@@ -120,10 +119,10 @@ export async function backlogsOf(
 }
 
 export async function waitFor(what: string, isSo: () => Promise<boolean> | boolean, limitMs = 120_000): Promise<void> {
-  const endMs = Date.now() + limitMs;
+  const startMs = Date.now();
   while (!(await isSo())) {
-    if (Date.now() > endMs) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await sleep(200);
+    if (Date.now() > startMs + limitMs) throw new Error(`not within ${limitMs} ms: ${what}`);
+    await pauseSince(startMs);
   }
 }
 
