@@ -47,6 +47,6 @@ export default defineConfig({
     testTimeout: 240_000,
     hookTimeout: 300_000,
     // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
-    expect: { poll: { timeout: 30_000 } },
+    expect: { poll: { timeout: 30_000, interval: 200 } },
   },
 });

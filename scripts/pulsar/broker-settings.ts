@@ -101,6 +101,8 @@ export function brokerSettings(
     managedLedgerDefaultWriteQuorum: 1,
     managedLedgerDefaultAckQuorum: 1,
     transactionCoordinatorEnabled: transactions,
+    // With the default of 10 ms, this is a quarter of the work of an idle broker.
+    ...(options.optimised ? {} : { managedLedgerCacheEvictionIntervalMs: 200 }),
     ...(shortChecks ? SHORT_CHECKS : {}),
     ...(quickTakeOver ? { keepAliveIntervalSeconds: 5 } : {}),
     ...(maxMessageBytes === undefined ? {} : { maxMessageSize: maxMessageBytes }),

@@ -2,12 +2,14 @@
  * Prepares what all test files share: the program, installed from its package, and two clusters, unless PULSAR_A and PULSAR_B
  * name running ones. Test files that kill brokers or need other settings start their own clusters.
  */
+import { writeFileSync } from 'node:fs';
 import { type BrokerOptions, startBrokers } from '../../scripts/pulsar/brokers.js';
 import { installProgram } from '../../scripts/pulsar/replicator.js';
 
 const OPTIONS: BrokerOptions = { shortChecks: true, quickTakeOver: true, transactions: true };
 
 export async function setup(): Promise<() => Promise<void>> {
+  allowLateTimers();
   const end = await installProgram();
   try {
     if (process.env.PULSAR_A !== undefined && process.env.PULSAR_B !== undefined) return async () => end();
@@ -23,5 +25,17 @@ export async function setup(): Promise<() => Promise<void>> {
   } catch (error) {
     end();
     throw error;
+  }
+}
+
+/**
+ * Lets Linux fire the timers of this process and its descendants up to 5 ms late. Each broker and each Java client has a timer that
+ * ticks every millisecond, and together these take a large part of a small machine.
+ */
+function allowLateTimers(): void {
+  try {
+    writeFileSync('/proc/self/timerslack_ns', '5000000');
+  } catch {
+    // Other systems only take longer.
   }
 }
