@@ -8,15 +8,11 @@ import { countMessages, type SourcePosition } from '../core/entry/index.js';
 import { messageOf } from '../core/errors.js';
 import {
   type Amount,
-  type FollowedSegment,
-  type FoundCopy,
   hasReached,
-  type Recovery,
   type ReplicatorCounters,
   type SegmentEffect,
   type SegmentEvent,
   type SegmentNotice,
-  type SegmentOptions,
   SegmentReplicator,
   type SegmentReplicatorStart,
   type SegmentReport,
@@ -24,43 +20,23 @@ import {
 } from '../core/replication/index.js';
 import type { SourceSegment } from '../core/routing/index.js';
 import { after, callHost, deferred, sharedAbortController, Timer } from '../platform/index.js';
-import type {
-  Clock,
-  CursorRecord,
-  CursorStore,
-  EntrySource,
-  RemotePin,
-  RemoteProducer,
-  RemoteTopic,
-  RemoteTopicLayout,
-  SchemaTranslator,
-  StoredEntry,
-} from '../ports/index.js';
-import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './read-back.js';
+import type { Clock, CursorRecord, SchemaTranslator, StoredEntry } from '../ports/index.js';
 import { isRebuilt } from './rebuilt-source.js';
-import { EarlySearches } from './replicator/early-searches.js';
 import { lossIn } from './replicator/losses.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './segment-backlog.js';
 import { SegmentProducers } from './segment-producers.js';
+import { type SearchContext, SegmentSearches } from './segment-searches.js';
 import type { SharedLimit } from './shared-limit.js';
 
-export interface SegmentContext {
-  readonly source: EntrySource;
-  readonly remote: RemoteTopic;
-  readonly cursors: CursorStore;
+export interface SegmentContext extends SearchContext {
   readonly schemas: SchemaTranslator | undefined;
   readonly slowPath: SharedLimit | undefined;
   readonly rate: SharedLimit | undefined;
   readonly clock: Clock;
-  readonly options: SegmentOptions;
   readonly counters: ReplicatorCounters;
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   happened(): void;
-  /** Returns the highest session above `session` that has taken over a segment; undefined if there is none. */
-  laterSession(segmentId: number, session: number): Promise<number | undefined>;
-  /** The last known layout of the remote. */
-  remoteLayout(): RemoteTopicLayout | undefined;
   notice(segmentId: number, notice: SegmentNotice): void;
   /** Is called when a call to an adapter has failed and will be repeated. */
   failed(segmentId: number | undefined, error: unknown): void;
@@ -102,15 +78,14 @@ export class SegmentDriver {
   private readonly timer: Timer;
   private readonly producers: SegmentProducers;
   readonly backlog: BacklogWatch;
+  readonly searches: SegmentSearches;
   private readonly ending = sharedAbortController();
   private readAbort: AbortController | undefined;
   private cancelGrant = () => {};
   /** The oldest source entry that is being delayed by the send rate limit. */
   private rateLimited: StoredEntry | undefined;
-  private readingBack: SegmentStatus['readingBack'];
   /** The remote segments whose checkpoints every later process is known to load. */
   private readonly confirmed = new Set<number>();
-  private readonly early = new EarlySearches();
   private readonly restMs: number | undefined;
   private error: unknown;
   /** The errors of the calls to the source, the remote or the cursor store that are being retried, by the name of the call. */
@@ -118,7 +93,8 @@ export class SegmentDriver {
   private readonly end = deferred<SegmentEnd>();
   /** Resolves when replication of the segment has ended and all its producers are closed. */
   readonly ended = this.end.promise;
-  private knownIdentity: SegmentIdentity | undefined;
+  /** Always the same object, because a host may use it as the key of a map. */
+  private readonly identity: SegmentIdentity;
   /** The cursor record that was stored last, or the one with which this driver began. */
   latestRecord: CursorRecord;
 
@@ -129,6 +105,7 @@ export class SegmentDriver {
   ) {
     const { source, remote, options, counters, clock, schemas, slowPath } = context;
     this.latestRecord = record;
+    this.identity = segmentIdentity(segment.segmentId, record.createdAtMs ?? 0);
     this.producers = new SegmentProducers(remote, this.identity, clock, (laneId, result) =>
       this.dispatch({ type: 'result', laneId, result }),
     );
@@ -166,6 +143,14 @@ export class SegmentDriver {
       counters,
     };
     this.machine = new SegmentReplicator(start);
+    this.searches = new SegmentSearches(context, {
+      identity: this.identity,
+      session: record.session,
+      machine: this.machine,
+      mayRest: this.restMs !== undefined,
+      ending: this.ending.signal,
+      dispatch: (event) => this.dispatch(event),
+    });
     const { trace } = context;
     if (trace !== undefined) {
       this.trace = new SegmentTrace(start, (line) => callHost('trace', () => trace(segment.segmentId, line)));
@@ -208,7 +193,7 @@ export class SegmentDriver {
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
       ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),
       ...(failure === undefined ? {} : { failure }),
-      ...(this.readingBack === undefined ? {} : { readingBack: this.readingBack }),
+      ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
       ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
     };
   }
@@ -247,49 +232,6 @@ export class SegmentDriver {
   private failed(call: string, error: unknown): void {
     if (!this.failing.has(call)) this.context.failed(this.segment.segmentId, error);
     this.failing.set(call, `${call} has failed: ${messageOf(error)}`);
-  }
-
-  /**
-   * Advances this source segment's checkpoints past entries that other producers wrote to the remote. Otherwise an idle source
-   * segment would hold back the pin, and the remote could not delete those entries.
-   */
-  async followEnds(record: CursorRecord | undefined, endOf: RemotePin['end']): Promise<void> {
-    for (const followed of this.machine.followed()) {
-      const { segmentId, mustSearch } = followed;
-      const at = this.ending.signal.aborted ? undefined : await endOf(segmentId);
-      if (at === undefined || hasReached(record?.checkpoints.get(segmentId), at)) continue;
-      if (mustSearch) await this.searchEarly(followed, at);
-      else if (this.restMs !== undefined) this.dispatch({ type: 'end', segmentId, at });
-      else
-        this.dispatch({
-          type: 'end',
-          segmentId,
-          at,
-          until: await this.context.source.lastPosition(this.segment.segmentId),
-        });
-    }
-  }
-
-  /** Searches a remote segment up to its current end, without a producer. */
-  private async searchEarly({ segmentId, checkpoint }: FollowedSegment, end: SourcePosition): Promise<void> {
-    if (hasReached(checkpoint, end)) return this.dispatch({ type: 'end', segmentId, at: end, isSearched: true });
-    let search = this.early.of(segmentId, checkpoint, this.machine.report().settled);
-    if (search === undefined || !hasReached(search.through, end)) {
-      const copies = [...(search?.copies ?? [])];
-      const result = await this.search(segmentId, {
-        checkpoint: search?.through ?? checkpoint,
-        knowsCopies: false,
-        producer: { barrier: async () => end },
-        onPiece: (found) => copies.push(...found),
-      });
-      if (result === undefined) return;
-      if ('failure' in result) {
-        const { type, reason } = result.failure;
-        return type === 'pinLost' ? this.dispatch({ type: 'searchLost', segmentId, reason }) : undefined;
-      }
-      search = this.early.set(segmentId, end, copies);
-    }
-    this.dispatch({ type: 'end', segmentId, at: search.through, until: search.until, isSearched: true });
   }
 
   dispatch(event: SegmentEvent): void {
@@ -348,9 +290,9 @@ export class SegmentDriver {
       case 'close':
         return this.producers.close(effect.laneId);
       case 'recover':
-        void this.recover(effect).then((recovery) =>
-          this.dispatch({ type: 'recovered', segmentId: effect.segmentId, recovery }),
-        );
+        void this.searches
+          .recover(effect)
+          .then((recovery) => this.dispatch({ type: 'recovered', segmentId: effect.segmentId, recovery }));
         return;
       case 'acquire': {
         const { slowPath, clock } = context;
@@ -385,12 +327,6 @@ export class SegmentDriver {
       case 'stopped':
         return;
     }
-  }
-
-  private get identity(): SegmentIdentity {
-    // Always the same object, because a host may use it as the key of a map.
-    this.knownIdentity ??= segmentIdentity(this.segment.segmentId, this.record.createdAtMs ?? 0);
-    return this.knownIdentity;
   }
 
   private finish(end: SegmentEnd): void {
@@ -460,7 +396,7 @@ export class SegmentDriver {
         this.failing.delete('open');
         return this.dispatch({ type: 'opened', laneId, watermark: result.watermark, lastPosition });
       }
-      const found = await this.readBack(effect, result.producer);
+      const found = await this.searches.readBack(effect, result.producer);
       if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
       if ('failure' in found) {
         this.producers.close(laneId);
@@ -472,64 +408,6 @@ export class SegmentDriver {
       this.producers.close(laneId);
       this.failed('open', error);
       this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
-    }
-  }
-
-  /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
-  private async readBack(
-    effect: Extract<SegmentEffect, { type: 'open' | 'recover' }>,
-    producer: RemoteProducer | undefined,
-    chunks?: FoundCopy[],
-  ): Promise<ReadBackResult | undefined> {
-    const { segmentId, checkpoint, knowsCopies = false } = effect;
-    const laneId = effect.type === 'open' ? effect.laneId : undefined;
-    const onPiece = (found: readonly FoundCopy[], lastPosition: SourcePosition, entries: number) => {
-      this.readingBack = { segmentId, entries };
-      for (const copy of found) if (copy.chunk !== undefined) chunks?.push(copy);
-      const copies = chunks === undefined ? found : found.filter(({ chunk }) => chunk === undefined);
-      if (copies.length > 0) this.dispatch({ type: 'found', segmentId, laneId, copies, lastPosition });
-    };
-    const early = knowsCopies ? undefined : this.early.of(segmentId, checkpoint, this.machine.report().settled);
-    if (early?.until !== undefined) onPiece(early.copies, early.until, 0);
-    return this.search(segmentId, { checkpoint: early?.through ?? checkpoint, knowsCopies, producer, onPiece }).finally(
-      () => {
-        this.readingBack = undefined;
-      },
-    );
-  }
-
-  private async search(
-    segmentId: number,
-    request: Omit<ReadBackRequest, 'segment' | 'settled' | 'signal'>,
-  ): Promise<ReadBackResult | undefined> {
-    const { remote, cursors, source } = this.context;
-    const segment = this.context.remoteLayout()?.segments.get(segmentId);
-    if (segment === undefined) return undefined;
-    const { session } = this.record;
-    const sourceSegmentId = this.segment.segmentId;
-    const laterSession = () => this.context.laterSession(sourceSegmentId, session);
-    const { settled } = this.machine.report();
-    return readBackSegment(
-      { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
-      { ...request, segment, settled, signal: this.ending.signal },
-    );
-  }
-
-  private async recover(effect: Extract<SegmentEffect, { type: 'recover' }>): Promise<Recovery> {
-    const { remote } = this.context;
-    const { segmentId } = effect;
-    try {
-      if (remote.supports.dedup === 'window') {
-        const known = await remote.watermark(this.identity, segmentId);
-        if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
-        return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
-      }
-      const chunks: FoundCopy[] = [];
-      const found = await this.readBack(effect, undefined, chunks);
-      if (found === undefined) return { type: 'pruned' };
-      return 'failure' in found ? found.failure : { type: 'copies', copies: chunks, ...found };
-    } catch (error) {
-      return { type: 'failed', reason: messageOf(error) };
     }
   }
 

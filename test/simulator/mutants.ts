@@ -428,7 +428,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'copies that were found without a producer are forgotten (R18, the pin gives way)',
-    file: 'runtime/segment.ts',
+    file: 'runtime/segment-searches.ts',
     from: 'if (early?.until !== undefined) onPiece(early.copies, early.until, 0);',
     to: '',
     breaks: ['duplicates', 'checkpoint'],
@@ -446,7 +446,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the pin keeps the entries of other producers while the replicator sends nothing (R15, read-back)',
-    file: 'runtime/segment.ts',
+    file: 'runtime/segment-searches.ts',
     from: 'await endOf(segmentId)',
     to: 'undefined',
     breaks: ['garbage'],

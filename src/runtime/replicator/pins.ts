@@ -28,7 +28,9 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
     if (clock.now() >= endsAtMs) {
       const ends = new Map<number, Promise<SourcePosition | undefined>>();
       const endOf = (id: number) => getOrCreate(ends, id, async () => pin.end(id));
-      await Promise.allSettled(Array.from(host.drivers, ([id, one]) => one.followEnds(host.records.get(id), endOf)));
+      await Promise.allSettled(
+        Array.from(host.drivers, ([id, one]) => one.searches.followEnds(host.records.get(id), endOf)),
+      );
       endsAtMs = clock.now() + END_INTERVALS * delayMs;
     }
     const [source, remote] = [host.sourceLayout(), host.remoteLayout()];
