@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { type Routes, routing } from '../../scripts/chaos/routing.js';
 import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/index.js', import.meta.url));
-const ROUTES = new URL('../../scripts/chaos/routes.mjs', import.meta.url).href;
 const START_MS = 60_000;
 const STOP_MS = 60_000;
 
@@ -23,7 +23,7 @@ export interface ReplicatorOptions {
   /** The folder for a CPU profile, which V8 writes when the process ends. */
   readonly profileFolder?: string | undefined;
   /** Maps the ports of distant clusters to those of their relays. Default: all connections are direct. */
-  readonly routes?: Readonly<Record<number, number>>;
+  readonly routes?: Routes;
   /** More settings of the configuration file. */
   readonly settings?: Readonly<Record<string, string>>;
   /** The main file of the program. Default: the one in `dist`. */
@@ -54,9 +54,9 @@ export class ReplicatorProcess {
     const file = join(this.folder, 'config.json');
     writeFileSync(file, JSON.stringify(config));
     const profile = profileFolder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
-    const routing = routes === undefined ? [] : ['--import', ROUTES];
-    this.child = spawn(process.execPath, [...profile, ...routing, program, 'run', '--config', file], {
-      env: { ...process.env, CHAOS_ROUTES: JSON.stringify(routes ?? {}) },
+    const { args, env } = routing(routes);
+    this.child = spawn(process.execPath, [...profile, ...args, program, 'run', '--config', file], {
+      env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [this.child.stdout, this.child.stderr]) {

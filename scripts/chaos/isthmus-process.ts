@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../pulsar/ports.js';
 import { NAMESPACE, type RunCluster, TOPIC } from './clusters.js';
 import { Link } from './link.js';
+import { type Routes, routing } from './routing.js';
 
-const ROUTES = new URL('routes.mjs', import.meta.url).href;
 /** The end of the name of the configuration for the previous release, which refuses the settings that it does not know. */
 const PREVIOUS_CONFIG = '.previous.json';
 const ONE_WAY_MS = 40;
@@ -26,7 +26,7 @@ export class IsthmusProcess {
     private readonly folder: string,
     private readonly port: number,
     private readonly links: ReadonlyMap<string, Link>,
-    private readonly routes: Readonly<Record<number, number>>,
+    private readonly routes: Routes,
   ) {}
 
   static async prepare(
@@ -65,10 +65,10 @@ export class IsthmusProcess {
     if (this.isClosed) return;
     const file = join(this.folder, `process-${this.name}`);
     const log = openSync(`${file}.log`, 'a');
+    const routed = routing(this.routes);
     const args = [
       '--trace-warnings',
-      '--import',
-      ROUTES,
+      ...routed.args,
       program,
       'run',
       '--config',
@@ -78,8 +78,7 @@ export class IsthmusProcess {
       '--trace',
       isPrevious ? TOPIC : `${NAMESPACE}/*`,
     ];
-    const env = { ...process.env, CHAOS_ROUTES: JSON.stringify(this.routes) };
-    const child = spawn(process.execPath, args, { env, stdio: ['ignore', log, log] });
+    const child = spawn(process.execPath, args, { env: routed.env, stdio: ['ignore', log, log] });
     closeSync(log);
     this.child = child;
     child.once('exit', async (code, signal) => {

@@ -10,10 +10,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build } from 'tsup';
 import type { StatusDocument } from '../../src/cli/status/index.js';
+import { type Routes, routing } from '../chaos/routing.js';
 import type { Cluster } from './brokers.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const ROUTES = new URL('../chaos/routes.mjs', import.meta.url).href;
 
 /**
  * Builds and packs the program, and installs it into a new folder as users do. From then on, `ReplicatorProcess` runs it from
@@ -48,7 +48,7 @@ export interface ReplicatorSettings {
   /** The folder in which the program is installed. Default: that of `installProgram`. */
   readonly installed?: string;
   /** Leads the connections of `isthmus run` through relays: it maps the ports of clusters to those of their relays. */
-  readonly routes?: Readonly<Record<number, number>>;
+  readonly routes?: Routes;
 }
 
 export class ReplicatorProcess {
@@ -99,10 +99,9 @@ export class ReplicatorProcess {
 
   private spawn(command: 'check' | 'run', flags: readonly string[] = []): void {
     const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
-    const { routes } = this.settings;
-    const routing = routes === undefined ? [] : ['--import', ROUTES];
-    const child = spawn(process.execPath, [...routing, program, command, ...flags, '--config', this.file], {
-      env: { ...process.env, CHAOS_ROUTES: JSON.stringify(routes ?? {}) },
+    const { args, env } = routing(this.settings.routes);
+    const child = spawn(process.execPath, [...args, program, command, ...flags, '--config', this.file], {
+      env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [child.stdout, child.stderr]) {
