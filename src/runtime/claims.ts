@@ -14,6 +14,8 @@ export interface ClaimHost {
   readonly cursors: CursorStore;
   readonly clock: Clock;
   readonly random: Random;
+  /** True with `startAt: 'latest'`. */
+  readonly startsAtEnd: boolean;
   /** Returns the segment as the current layout describes it. It may have been sealed while this process waited for its claim. */
   latest(segment: Segment): Segment;
   /** Adds to a record what the replicator has to read back, see `resumedRecord`. */
@@ -106,7 +108,7 @@ async function untilAcknowledged(
 function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<CursorRecord> {
   return host.retry('the cursors', signal, async () => {
     const { cursors, random } = host;
-    const { session, isTrusted } = await storeClaim(segment.segmentId, cursors, random);
+    const { session, isTrusted } = await storeClaim(segment, cursors, random);
     const records = await cursors.load();
     const stored = recordOf(host.latest(segment), records);
     const loaded = stored ?? (await firstRecord(segment, records, host));
@@ -131,5 +133,5 @@ async function firstRecord(
   const whole = recordAfter(segment, undefined);
   const { firstNewSegmentId = Number.POSITIVE_INFINITY } = host.resume(segment, whole, records, false);
   if (createdAtEpoch > 0 && segmentId >= firstNewSegmentId) return whole;
-  return recordAfter(segment, await host.source.acknowledged(segmentId));
+  return recordAfter(segment, await host.source.acknowledged(segmentId, { isStart: host.startsAtEnd }));
 }

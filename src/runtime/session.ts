@@ -2,7 +2,8 @@
  * Each process that replicates a segment has a session number. The store of cursors refuses writes with a lower number than the
  * stored one. So a process that was replaced by a later one cannot change the cursors any more.
  */
-import { MAX_SESSION_STEP, sessionRecord, TOPIC_ID } from '../core/replication/index.js';
+import type { Segment } from '../core/layout/index.js';
+import { MAX_SESSION_STEP, recordOf, sessionRecord, TOPIC_ID } from '../core/replication/index.js';
 import type { CursorRecord, CursorStore, CursorWrite, Random } from '../ports/index.js';
 
 /**
@@ -46,7 +47,8 @@ export interface Claim {
  * Chooses and stores the session number for a claimed segment. Call this before you read the segment's cursor. In the record of a
  * claim, `readBack` stands for `isTrusted`.
  */
-export async function storeClaim(segmentId: number, cursors: CursorStore, random: Random): Promise<Claim> {
+export async function storeClaim(segment: Segment, cursors: CursorStore, random: Random): Promise<Claim> {
+  const { segmentId } = segment;
   for (;;) {
     const records = await cursors.load();
     const session = nextSession(records.values(), random);
@@ -54,7 +56,9 @@ export async function storeClaim(segmentId: number, cursors: CursorStore, random
     const cursor = records.get(segmentId);
     // An owner that has written the cursor has fenced all owners before it.
     const last = before !== undefined && cursor !== undefined && cursor.session >= before.session ? cursor : before;
-    const isTrusted = last === undefined || last.readBack !== undefined;
+    // The owner of a deleted segment with the same id sends no entry of this one.
+    const wasDeleted = last === cursor && recordOf(segment, records) === undefined;
+    const isTrusted = last === undefined || last.readBack !== undefined || wasDeleted;
     const record: CursorRecord = { ...sessionRecord(session), ...(isTrusted ? { readBack: 'checkpoints' } : {}) };
     const { type } = await cursors.write(new Map([[claimIdOf(segmentId), record]]));
     if (type === 'written') return { session, isTrusted };

@@ -112,10 +112,8 @@ async function sealedAfterUnload(messages: number): Promise<Topic> {
   await subscribe(sourceOf(topic));
   if (messages > 0) await append(topic, 0, messages);
   await append(topic, 0, 1, { markerType: 1000 });
-  // The broker ends the ledger at the first unload. After the second one, it knows only the position of the seal.
   await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
   await topic.split(0);
-  await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
   return topic;
 }
 
@@ -334,18 +332,24 @@ it('a new subscription with startAt latest starts after the stored entries', asy
   expect(await again.acknowledged(0)).toEqual(begin);
 });
 
-it('a new subscription with startAt latest skips the entries of sealed segments', async () => {
-  const topic = await Topic.create(cluster, 1);
-  await append(topic, 0, 4);
-  await topic.split(0);
-  const source = sourceOf(topic);
-  await source.startAtEnd?.();
-  await subscribe(source);
-  await append(topic, 1, 2);
-  expect(await readAll(source, 0, Number.POSITIVE_INFINITY, await source.acknowledged(0))).toEqual([]);
-  expect(await source.backlog(0)).toBe(0);
-  expect((await readAll(source, 1, 2)).length).toBe(2);
-});
+it.each([false, true])(
+  'a new subscription with startAt latest skips the entries of sealed segments (unloaded: %s)',
+  async (unloads) => {
+    const topic = await Topic.create(cluster, 1);
+    await topic.subscribe('consumers');
+    await append(topic, 0, 4);
+    if (unloads) await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
+    await topic.split(0);
+    const source = sourceOf(topic);
+    await source.startAtEnd?.();
+    await subscribe(source);
+    await append(topic, 1, 2);
+    const start = await source.acknowledged(0, { isStart: true });
+    expect(await readAll(source, 0, Number.POSITIVE_INFINITY, start)).toEqual([]);
+    expect(await source.backlog(0)).toBe(0);
+    expect((await readAll(source, 1, 2)).length).toBe(2);
+  },
+);
 
 it('a Pulsar source with a 2 MB read buffer returns a backlog of small batches and large entries completely and in order', async () => {
   const topic = await Topic.create(cluster);

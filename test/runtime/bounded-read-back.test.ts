@@ -1,5 +1,5 @@
 /** How much a replicator reads back from a remote that retains many entries. */
-import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator } from 'isthmus';
+import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator, type Segment } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, mergeSegments, parseEntry, pruneSegment, rebucketSegment, splitSegment } from 'isthmus/core';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -10,6 +10,7 @@ import { until } from '../support/until.js';
 const codecs = await defaultCodecs();
 const nowMs = 1_700_000_000_000;
 const RETAINED = 500;
+const firstSegment = (nowMs: number) => createLayout({ segments: 1, buckets: 1, nowMs }).active[0] as Segment;
 
 const running: Replicator[] = [];
 afterEach(async () => {
@@ -172,7 +173,7 @@ describe('R16 (bounded read-back)', () => {
 
   it('a process does not send to a new remote segment if another process has claimed its source segment meanwhile', async () => {
     const all = await world();
-    await storeClaim(0, all.a.cursors('b'), { next: () => 0 });
+    await storeClaim(firstSegment(nowMs), all.a.cursors('b'), { next: () => 0 });
     all.b.change((layout) => splitSegment(layout, 0, { nowMs }));
     all.write(all.a, 1);
     await until(() => all.first.status().segments[0]?.state === 'stopped');
@@ -185,7 +186,7 @@ describe('R16 (bounded read-back)', () => {
     const cursors = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 1, buckets: 1, nowMs }) }).cursors(
       'b',
     );
-    const claim = () => storeClaim(0, cursors, { next: () => 0 });
+    const claim = () => storeClaim(firstSegment(nowMs), cursors, { next: () => 0 });
     const record = { drained: false, skipped: [], checkpoints: new Map() };
     const first = await claim();
     expect([first.isTrusted, (await claim()).isTrusted]).toEqual([true, true]);
@@ -194,6 +195,17 @@ describe('R16 (bounded read-back)', () => {
     expect([second.isTrusted, third.isTrusted]).toEqual([false, false]);
     await cursors.write(new Map([[0, { ...record, session: third.session, readBack: 'checkpoints' }]]));
     expect((await claim()).isTrusted).toBe(true);
+  });
+
+  it.each([
+    ['this segment', 0, false],
+    ['a deleted segment with the same id', 1, true],
+  ])('a claim after an unfinished search in %s (%i ms older) is trusted: %s', async (_, ageMs, isTrusted) => {
+    const cursors = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 1, nowMs }) }).cursors('b');
+    const { session } = await storeClaim(firstSegment(nowMs - ageMs), cursors, { next: () => 0 });
+    const record = { session, createdAtMs: nowMs - ageMs, drained: false, skipped: [], checkpoints: new Map() };
+    await cursors.write(new Map([[0, record]]));
+    expect(await storeClaim(firstSegment(nowMs), cursors, { next: () => 0 })).toMatchObject({ isTrusted });
   });
 });
 

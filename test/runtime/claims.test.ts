@@ -1,5 +1,5 @@
 /** Several processes share the segments of a topic. */
-import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator } from 'isthmus';
+import { createLayout, createReplicator, defaultCodecs, type Layout, type Replicator, type Segment } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { afterEach, expect, it } from 'vitest';
@@ -131,7 +131,7 @@ it('if a former owner of a segment belatedly stores a higher session number, the
   processOf('first', world);
   await until(() => claims.holder(0) === 'first');
   const cursors = a.cursors('b');
-  const { session: lost } = await storeClaim(0, cursors, { next: () => 0 });
+  const { session: lost } = await storeClaim(a.layout.active[0] as Segment, cursors, { next: () => 0 });
   await until(async () => ((await cursors.load()).get(0)?.session ?? 0) > lost);
   const records = await cursors.load();
   expect(records.get(0)?.session).toBe(records.get(claimIdOf(0))?.session);

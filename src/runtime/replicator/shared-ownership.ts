@@ -22,6 +22,7 @@ export class SharedOwnership implements Ownership {
   /** The segments that this process has drained and released. Their drivers stay, for the status. */
   private readonly released = new Set<number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
+  private startsAtEnd = false;
 
   constructor(
     private readonly host: OwnershipHost,
@@ -36,6 +37,7 @@ export class SharedOwnership implements Ownership {
 
   async load(startsAtEnd: boolean, signal: AbortSignal): Promise<void> {
     const { host } = this;
+    this.startsAtEnd = startsAtEnd;
     await this.reload(signal);
     if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID)) return;
     await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
@@ -128,10 +130,11 @@ export class SharedOwnership implements Ownership {
   }
 
   private claimHost(): ClaimHost {
-    const { host, cursors } = this;
+    const { host, cursors, startsAtEnd } = this;
     return {
       ...host,
       cursors,
+      startsAtEnd,
       latest: (segment) => host.sourceLayout()?.segments.get(segment.segmentId) ?? { ...segment, state: 'sealed' },
       begin: (segment, record) => {
         this.unclaimed.delete(segment.segmentId);

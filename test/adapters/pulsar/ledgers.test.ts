@@ -20,6 +20,7 @@ class World {
   written = 0;
   /** The time to live of the source, in milliseconds. */
   ttlMs: number | undefined;
+  private startAt: 'earliest' | 'latest' = 'earliest';
   private readonly layout = createLayout({ segments: 1, nowMs: 1 });
   private readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
   private readonly timeline = new Timeline(true);
@@ -53,6 +54,12 @@ class World {
     clear: () => this.broker.discard('operator'),
     unsubscribe: () => {
       this.broker.subscription = undefined;
+    },
+    /** Creates the subscription of a replicator with `startAt: 'latest'`, which has not stored a cursor yet. */
+    subscribeAtEnd: () => {
+      this.startAt = 'latest';
+      this.broker.subscribe();
+      this.broker.discard('operator');
     },
     retain: () => {
       this.broker.retains = true;
@@ -124,6 +131,7 @@ class World {
     const ports = { source, remote: destination.remote('a'), cursors: destination.cursors('a'), clock };
     const replicator = createReplicator(ports, {
       codecs: {},
+      startAt: this.startAt,
       cursorDelayMs: 10,
       backlogDelayMs: 20,
       maxReadEntries: 4,
@@ -211,6 +219,13 @@ describe('a source that deletes ledgers', () => {
   it('entries that were deleted before the first start are not reported', async () => {
     expect(await outcomeOf('shortTtl write roll write')).toEqual({ missing: 3, reports: [] });
   });
+
+  it.each(['write', 'roll write', 'unload write'])(
+    'with startAt latest, the old entries are left out, and the new ones are not: %s',
+    async (story) => {
+      expect(await outcomeOf(`retain flood subscribeAtEnd ${story}`)).toEqual({ missing: 40, reports: [] });
+    },
+  );
 
   it('in random stories, every loss is reported, no backlog stays, and there is no alarm unless entries were discarded', async () => {
     const harmless = [

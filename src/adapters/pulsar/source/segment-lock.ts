@@ -73,6 +73,12 @@ export class SegmentLock implements FeedGuard {
     return answer.markDelete;
   }
 
+  /** Returns the last acknowledged entry, also if the subscription stands at the start of a later ledger. */
+  async lastAcknowledged(): Promise<SourcePosition | undefined> {
+    const cursor = await this.markDelete();
+    return cursor && entryUpTo(this.options, cursor);
+  }
+
   /** Returns the segment's last position: the highest of the last received, last acknowledged and broker-reported positions. */
   async lastPosition(): Promise<EntryPosition | undefined> {
     const { client, topic, readerName } = this.options;

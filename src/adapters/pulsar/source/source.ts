@@ -165,8 +165,9 @@ class TopicSource implements PulsarSource {
     return isAfter(last, cursor) ? { ledgerId: last.ledgerId - 1n, entryId: LAST_ID } : undefined;
   }
 
-  async acknowledged(segmentId: number): Promise<SourcePosition | undefined> {
-    return (await this.lock(segmentId)).followSubscription();
+  async acknowledged(segmentId: number, options?: { readonly isStart?: boolean }): Promise<SourcePosition | undefined> {
+    const lock = await this.lock(segmentId);
+    return options?.isStart ? lock.lastAcknowledged() : lock.followSubscription();
   }
 
   async hasOnlyMarkers(
