@@ -33,10 +33,13 @@ export class LedgerBroker {
   /** The replicator's subscription; undefined while it is deleted. */
   subscription: Cursor | undefined;
   private ledgerId = 5n;
+  private isSealed = false;
+  /** The readers to which the broker sends no more entries, and no end unless `seal` says so. */
+  private readonly stuck = new Set<Cursor>();
   private entries: Stored[] = [];
   /** A loaded topic remembers its last entry, even after its ledger was deleted. */
   private last = startOf(this.ledgerId);
-  private readonly consumers = new Map<Cursor, { deliver(): void; close(): void }>();
+  private readonly consumers = new Map<Cursor, { deliver(): void; close(): void; end(): void }>();
 
   get backlog(): number {
     return this.entries.filter((entry) => isAfter(entry, this.subscription?.acknowledged)).length;
@@ -54,6 +57,16 @@ export class LedgerBroker {
   subscribe(): Cursor {
     this.subscription ??= cursorAt(this.before(this.entries[0]));
     return this.subscription;
+  }
+
+  /** Stops serving the readers that are open now. */
+  forgetReaders(): void {
+    for (const cursor of this.consumers.keys()) this.stuck.add(cursor);
+  }
+
+  seal(tellsStuckReaders: boolean): void {
+    this.isSealed = true;
+    for (const [cursor, { end }] of this.consumers) if (tellsStuckReaders || !this.stuck.has(cursor)) end();
   }
 
   /** Begins a new ledger, unless the current one is empty. */
@@ -75,7 +88,11 @@ export class LedgerBroker {
   }
 
   client(): PulsarClient {
-    return { ...new MemoryBroker().client(), subscribe: async (options, events) => this.open(options, events) };
+    return {
+      ...new MemoryBroker().client(),
+      subscribe: async (options, events) =>
+        options.topic.endsWith('-0') ? this.open(options, events) : new LedgerBroker().open(options, events),
+    };
   }
 
   private nextLedger(): void {
@@ -121,7 +138,9 @@ export class LedgerBroker {
         next = this.after(next);
       }
     };
+    const end = () => queueMicrotask(() => isOpen() && events.onEndOfTopic?.());
     const deliver = () => {
+      if (this.stuck.has(cursor)) return;
       for (let next = this.after(cursor.read); next !== undefined && permits > 0; next = this.after(next)) {
         const entry = next;
         cursor.read = entry;
@@ -130,12 +149,13 @@ export class LedgerBroker {
         queueMicrotask(() => isOpen() && events.onEntry(entry));
       }
       passMarkers();
+      if (this.isSealed) end();
     };
     const close = () => {
       this.consumers.delete(cursor);
       events.onClosed({ type: 'closedByBroker' });
     };
-    this.consumers.set(cursor, { deliver, close });
+    this.consumers.set(cursor, { deliver, close, end });
     const ack: Consumer['ack'] = (_, [position]) => {
       if (isOpen() && position !== undefined) this.move(cursor, position);
       passMarkers();

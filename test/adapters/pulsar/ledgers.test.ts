@@ -1,14 +1,14 @@
 /** Runs a replicator with Pulsar's source on a simulated broker that ends and deletes ledgers, on a virtual clock. */
 import { type Clock, createLayout, createReplicator, type Replicator, readEntry } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage } from 'isthmus/core';
+import { encodeMessage, splitSegment } from 'isthmus/core';
 import { seededRandom } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import type { TopicRequests } from '../../../src/adapters/pulsar/requests.js';
 import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
 import { isAlarming, type SourceLoss } from '../../../src/core/replication/index.js';
-import { deferred, orAborted } from '../../../src/platform/index.js';
+import { deferred, Notifier, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { cases } from '../../support/cases.js';
 import { LedgerBroker } from './ledger-broker.js';
@@ -21,8 +21,9 @@ class World {
   /** The time to live of the source, in milliseconds. */
   ttlMs: number | undefined;
   private startAt: 'earliest' | 'latest' = 'earliest';
-  private readonly layout = createLayout({ segments: 1, nowMs: 1 });
+  private layout = createLayout({ segments: 1, nowMs: 1 });
   private readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
+  private readonly layoutChanged = new Notifier();
   private readonly timeline = new Timeline(true);
   private running: { readonly replicator: Replicator; stop(): Promise<void> } | undefined;
   private readonly clock: Clock = {
@@ -61,6 +62,7 @@ class World {
       this.broker.subscribe();
       this.broker.discard('operator');
     },
+    forgetReaders: () => this.broker.forgetReaders(),
     retain: () => {
       this.broker.retains = true;
     },
@@ -77,6 +79,15 @@ class World {
       this.steps[step as keyof World['steps']]();
       for (let turn = 0; turn < 4; turn++) await this.timeline.advance(700);
     }
+  }
+
+  /** Seals the segment, and returns its state after a minute. */
+  async seal(tellsStuckReaders: boolean): Promise<string | undefined> {
+    this.broker.seal(tellsStuckReaders);
+    this.layout = splitSegment(this.layout, 0, { nowMs: 2 });
+    this.layoutChanged.wake();
+    for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
+    return this.running?.replicator.status().segments[0]?.state;
   }
 
   /** The number of messages that the destination lacks. */
@@ -108,7 +119,8 @@ class World {
 
   private start(): void {
     if (this.running !== undefined) return;
-    const { broker, clock, layout, destination } = this;
+    const { broker, clock, layoutChanged, destination } = this;
+    const layout = () => this.layout;
     const requests: TopicRequests = {
       identity: async () => undefined,
       hasSubscription: async (name) => name === 'isthmus.b' && broker.subscription !== undefined,
@@ -121,10 +133,12 @@ class World {
       ...{ requests, clock, bufferBytes: 2_000 },
       discardRules: async () => (this.ttlMs === undefined ? [] : [{ cause: TTL, beforeMs: clock.now() - this.ttlMs }]),
       layouts: {
-        load: async () => layout,
+        load: async () => layout(),
         async *watch(signal) {
-          yield layout;
-          await orAborted(new Promise(() => undefined), signal).catch(() => undefined);
+          while (!signal.aborted) {
+            yield layout();
+            await layoutChanged.changed(signal).catch(() => undefined);
+          }
         },
       },
     });
@@ -151,6 +165,18 @@ async function outcomeOf(story: string) {
   await world.play('stop');
   return outcome;
 }
+
+it.each([
+  ['its last entries', 'write', true],
+  ['its last entries and the end', 'write', false],
+  ['its last marker', 'marker', true],
+  ['the end', 'retain', false],
+])('a sealed segment is drained, although the broker keeps %s from the reader', async (_, story, tellsEnd) => {
+  const world = new World();
+  await world.play(`start write forgetReaders ${story}`);
+  expect([await world.seal(tellsEnd), world.missing, world.losses]).toEqual(['drained', 0, []]);
+  await world.play('stop');
+});
 
 describe('a source that deletes ledgers', () => {
   it.each([

@@ -59,6 +59,8 @@ const PROBE_MS = 10_000;
 const PROBE_MESSAGES = 100;
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
+/** A reader of a sealed segment is replaced after this time without an entry or the end, in milliseconds. It doubles each time. */
+const STUCK_MS = 15_000;
 
 export class Feed {
   /** The position of the last received entry. Before the first one arrives, the start position of the reader. */
@@ -80,6 +82,9 @@ export class Feed {
   private end: EntryPosition | undefined;
   private isAtEnd = false;
   private endPolls = 0;
+  /** Since when a read of the sealed segment is known to wait. */
+  private waitingSinceMs: number | undefined;
+  private patienceMs = STUCK_MS;
   /** The range after `at` that the next read reports instead of entries. */
   private gap: SourceGap | undefined;
   /** True until the reader has returned an entry. The guard has checked its start, so it has missed nothing before that. */
@@ -113,6 +118,21 @@ export class Feed {
   /** Replaces the reader, because the broker may have moved it. */
   readAgain(): void {
     this.isMoved ||= !this.isNew;
+    this.changed.wake();
+  }
+
+  /**
+   * Call this regularly once the segment is sealed. A broker can leave a reader without the last entries or without the end, and no
+   * later entry would wake it. The patience grows, because a dispatch rate can be the cause too.
+   */
+  replaceIfStuck(): void {
+    const nowMs = this.options.clock.now();
+    const isWaiting = this.reads.size > 0 && this.buffer.length === 0 && !this.isAtEnd;
+    this.waitingSinceMs = isWaiting ? (this.waitingSinceMs ?? nowMs) : undefined;
+    if (nowMs - (this.waitingSinceMs ?? nowMs) < this.patienceMs) return;
+    this.waitingSinceMs = undefined;
+    this.patienceMs *= 2;
+    this.isMoved = true;
     this.changed.wake();
   }
 
@@ -300,6 +320,7 @@ export class Feed {
 
   private add(entry: StoredEntry): void {
     this.newest = entry.position;
+    this.waitingSinceMs = undefined;
     this.buffer.push(entry);
     this.bufferedBytes += entry.bytes.length;
     this.changed.wake();
@@ -329,8 +350,10 @@ export class Feed {
    * is the last position that the broker reports after the layout has shown the seal.
    */
   private async hasEnded(): Promise<boolean> {
-    this.isAtEnd = (await this.options.isSealed()) && (await this.isAtLastPosition());
+    const isSealed = await this.options.isSealed();
+    this.isAtEnd = isSealed && (await this.isAtLastPosition());
     if (this.isAtEnd) return true;
+    if (isSealed) this.replaceIfStuck();
     this.mayHaveEnded = false;
     this.end = undefined;
     void this.options.clock.sleep(backoffMs(POLL, this.endPolls++), this.closing.signal).then(

@@ -93,6 +93,11 @@ export class SegmentLock implements FeedGuard {
     return result;
   }
 
+  /** See `Feed.replaceIfStuck`. */
+  replaceStuckReader(): void {
+    this.feed.replaceIfStuck();
+  }
+
   /** See `EntrySource.hasOnlyMarkers`. */
   async hasOnlyMarkers(after: SourcePosition | undefined, upTo: SourcePosition, signal: AbortSignal): Promise<boolean> {
     for (let from = after; ; ) {

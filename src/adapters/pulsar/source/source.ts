@@ -182,6 +182,7 @@ class TopicSource implements PulsarSource {
   async backlog(segmentId: number): Promise<number> {
     this.subscription.retryRenewal();
     const lock = this.claims.lock(segmentId) ?? (await this.locks.get(segmentId));
+    if (this.layout?.segments.get(segmentId)?.state === 'sealed') lock?.replaceStuckReader();
     await lock?.passMarkers(this.markerWatchers.get(segmentId));
     return this.options.requests.backlog(this.options.subscription, segmentId);
   }
