@@ -39,7 +39,7 @@ export interface SearchContext {
 export interface SearchOwner {
   readonly identity: SegmentIdentity;
   readonly session: number;
-  readonly machine: Pick<SegmentReplicator, 'followed' | 'report'>;
+  readonly machine: Pick<SegmentReplicator, 'report'> & { followed(): readonly FollowedSegment[] };
   /** True if lanes close while no entry needs them. */
   readonly mayRest: boolean;
   /** Aborts when replication of the segment has ended. */
