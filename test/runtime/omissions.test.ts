@@ -84,7 +84,7 @@ it('a cursor that forgets old skips records the newest of them', () => {
   const record = { session: 1, settled: at(200), drained: false, skipped, checkpoints: new Map() };
   const cursor = new Cursor(record, { cursorEntries: 1, cursorDelayMs: 1 });
   cursor.writeSoon();
-  const written = cursor.due(0, { currentCheckpoints: () => ({ checkpoints: new Map() }) });
+  const written = cursor.due(0, { current: () => ({ checkpoints: new Map() }) });
   expect(written).toMatchObject({ incompleteUpTo: at(2), skipped: skipped.slice(3) });
 });
 

@@ -182,7 +182,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a send with an unknown result is taken for stored',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/send-results.ts',
     from: 'return this.takeFailure(lane, send, result);',
     to: "return result.type === 'ambiguous' ? this.stored(send, 'duplicate') : this.takeFailure(lane, send, result);",
     breaks: ['cursor', 'order'],
@@ -190,7 +190,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'an entry is taken for stored when one part of it is stored (R11, parts)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/send-results.ts',
     from: 'return this.takePartial(lane, send, result.partial);',
     to: "return this.stored(send, 'duplicate');",
     breaks: ['cursor', 'loss'],
@@ -210,7 +210,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the stored parts of an entry are forgotten when the layout changes',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/send-results.ts',
     from: 'record.done.push(rectangle);',
     to: '',
     breaks: ['duplicates', 'order', 'progress'],
@@ -419,8 +419,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the pin waits for a producer that its quota refuses (R18, the pin gives way)',
-    file: 'core/replication/lanes.ts',
-    from: "if (lane?.failure?.type === 'throttled') checkpoints.letPinPass(segmentId, end);",
+    file: 'core/replication/lane-checkpoints.ts',
+    from: "if (lane?.failure?.type === 'throttled') table.letPinPass(segmentId, end);",
     to: '',
     breaks: ['progress'],
     seeds: 400,
@@ -482,8 +482,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a remote segment without a checkpoint is searched from its start (R16, bounded read-back)',
-    file: 'core/replication/lanes.ts',
-    from: 'return this.checkpoints.get(segmentId) === undefined && this.touchesSource(segment);',
+    file: 'core/replication/lane-checkpoints.ts',
+    from: 'return this.table.get(segmentId) === undefined && this.state.touchesSource(segment);',
     to: 'return false;',
     breaks: ['reading'],
     seeds: 100,
@@ -491,7 +491,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment is not searched although a send to it has an unknown outcome (R16, bounded read-back)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lane-checkpoints.ts',
     from: "return lane.state === 'recovering' && !lane.hasUnknownOutcome;",
     to: "return lane.state === 'recovering';",
     breaks: ['duplicates', 'order', 'checkpoint'],
@@ -688,8 +688,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a peer can send any number of original boundaries (C20, caps)',
-    file: 'core/convergence/controller.ts',
-    from: 'state: withWhatStays(this.withinLimit(state), record.state),',
+    file: 'core/convergence/controller-peers.ts',
+    from: 'state: withWhatStays(withinLimit(draft, state), record.state),',
     to: 'state: withWhatStays(state, record.state),',
     breaks: ['convergence'],
     seeds: 200,
@@ -787,7 +787,7 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'a process that stops with unsettled copies leaves nothing to read back (R16, bounded read-back)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lane-checkpoints.ts',
     from: ' && hasReached(cursor.settled, this.highestSent)',
     to: '',
     test: 'runtime/bounded-read-back.test.ts',

@@ -231,7 +231,7 @@ export class Cursor {
   }
 
   /** Returns the cursor record to store now. Undefined if it is too early, or if another write is in progress. */
-  due(nowMs: number, lanes: { currentCheckpoints(): Checkpoints }): CursorRecord | undefined {
+  due(nowMs: number, checkpoints: { current(): Checkpoints }): CursorRecord | undefined {
     if (this.out !== undefined || (this.retryAtMs !== undefined && this.retryAtMs > nowMs)) return undefined;
     const { cursorEntries, cursorDelayMs } = this.options;
     const isDue =
@@ -251,7 +251,7 @@ export class Cursor {
       ...(emptyUpTo === undefined || hasReached(settled, emptyUpTo) ? {} : { emptyUpTo }),
       ...(caughtUpAtMs === undefined ? {} : { caughtUpAtMs }),
       ...(losses === undefined ? {} : { losses }),
-      ...lanes.currentCheckpoints(),
+      ...checkpoints.current(),
     };
     this.unwritten = 0;
     this.isUrgent = false;

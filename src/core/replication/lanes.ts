@@ -5,29 +5,30 @@
 import type { SourcePosition } from '../entry/index.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import { overlaps } from '../ring/index.js';
-import { CheckpointTable } from './checkpoints.js';
+import type { CheckpointTable } from './checkpoints.js';
 import type { Chunking } from './chunking.js';
-import { count } from './counters.js';
 import { type Checkpoints, hasReached } from './cursor.js';
 import type { EntryRecord, LaneSend, MutableSend } from './entry-record.js';
 import { FAILURES, type Failure } from './failures.js';
 import { completeCopies, type FoundCopy } from './found.js';
 import { describe, Lane } from './lane.js';
+import { LaneCheckpoints } from './lane-checkpoints.js';
 import { Recoveries } from './recoveries.js';
 import type { RemoteTopicLayout, SendResult } from './remote-values.js';
-import type { FollowedSegment, LaneStop, Recovery, SegmentEvent } from './segment-events.js';
-import { later, type SegmentState } from './segment-state.js';
+import type { LaneStop, Recovery, SegmentEvent } from './segment-events.js';
+import type { SegmentState } from './segment-state.js';
+import { SendResults } from './send-results.js';
 import type { StopReason } from './stop-reasons.js';
 
 export class Lanes {
   private readonly lanes = new Map<number, Lane>();
   private readonly byId = new Map<number, Lane>();
-  private readonly checkpoints: CheckpointTable;
+  readonly checkpoints: LaneCheckpoints;
+  private readonly table: CheckpointTable;
+  private readonly results: SendResults;
   private readonly recoveries: Recoveries;
   private layout: RemoteTopicLayout | undefined;
   private nextLaneId = 1;
-  /** The highest source entry that this process has sent, in whole or in part. */
-  private highestSent: SourcePosition | undefined;
   /** False if no retry is scheduled, which saves a scan of all lanes. */
   private mayHaveTimers = false;
 
@@ -35,8 +36,10 @@ export class Lanes {
     private readonly state: SegmentState,
     private readonly chunking: Chunking,
   ) {
-    this.checkpoints = new CheckpointTable(state.start.record);
     this.recoveries = new Recoveries(state, (segmentId) => this.askRecovery(segmentId));
+    this.checkpoints = new LaneCheckpoints(state, this.lanes, this.recoveries);
+    this.table = this.checkpoints.table;
+    this.results = new SendResults(state, chunking, this);
   }
 
   all(): IterableIterator<Lane> {
@@ -65,11 +68,11 @@ export class Lanes {
 
   /** A remote segment without copies needs no lane until an entry goes there. If it is sealed, it needs no question either. */
   private noteIfUnused({ segmentId, state }: Segment): void {
-    const { checkpoints, recoveries } = this;
-    if (this.lanes.has(segmentId) || recoveries.isDone(segmentId) || !this.knowsCopies(segmentId)) return;
-    checkpoints.markUnused(segmentId);
+    const { table, recoveries } = this;
+    if (this.lanes.has(segmentId) || recoveries.isDone(segmentId) || !this.checkpoints.knowsCopies(segmentId)) return;
+    table.markUnused(segmentId);
     if (state === 'active' || recoveries.isOpen(segmentId)) return;
-    if (checkpoints.drop(segmentId)) this.state.cursor.writeSoon();
+    if (table.drop(segmentId)) this.state.cursor.writeSoon();
     this.forget(segmentId);
   }
 
@@ -79,7 +82,7 @@ export class Lanes {
    */
   prepare(segment: Segment): void {
     // Checking the gate searches the sealed segments to which an earlier process may have sent.
-    if (this.checkpoints.isUnused(segment.segmentId)) this.isGateOpen(segment);
+    if (this.table.isUnused(segment.segmentId)) this.isGateOpen(segment);
     else this.openIfGated(this.lane(segment), segment);
   }
 
@@ -93,7 +96,7 @@ export class Lanes {
     if (lane?.state !== 'opening') return;
     this.byId.delete(laneId);
     this.rest(lane);
-    this.completeCheckpoints();
+    this.checkpoints.complete();
   }
 
   /** Closes the lanes that no entry has needed for `restMs`. Returns the time at which the next one may close. */
@@ -114,8 +117,8 @@ export class Lanes {
     const { segmentId, checkpoint } = lane;
     this.drop(lane);
     this.lanes.delete(segmentId);
-    if (checkpoint !== undefined) this.checkpoints.advance(segmentId, checkpoint);
-    this.checkpoints.markUnused(segmentId);
+    if (checkpoint !== undefined) this.table.advance(segmentId, checkpoint);
+    this.table.markUnused(segmentId);
     this.state.needsAnotherRun = true;
   }
 
@@ -188,12 +191,12 @@ export class Lanes {
     this.addCopies(lane, mayBeOwn);
     lane.searchedTo(end);
     lane.settledTo(this.state.cursor.settled);
-    this.use(lane);
-    this.checkpoints.markSearched(lane.segmentId);
-    this.completeCheckpoints();
+    this.checkpoints.use(lane);
+    this.table.markSearched(lane.segmentId);
+    this.checkpoints.complete();
     // Persist a lane's first checkpoint before sending, so that a restarted replicator knows where to search. If the lane has no
     // checkpoint yet, that replicator searches the whole remote segment, and sending can start.
-    const isNamed = this.state.mayRest ? lane.wasOpen : this.checkpoints.get(lane.segmentId) !== undefined;
+    const isNamed = this.state.mayRest ? lane.wasOpen : this.table.get(lane.segmentId) !== undefined;
     if (isNamed || lane.checkpoint === undefined) {
       this.began(lane);
       return;
@@ -202,61 +205,14 @@ export class Lanes {
     this.state.cursor.writeSoon();
   }
 
-  private use(lane: Lane): void {
-    const { isClear } = this;
-    if (!this.checkpoints.markUsed(lane.segmentId)) return;
-    const followed = this.checkpoints.get(lane.segmentId);
-    if (followed !== undefined) lane.advanceTo(followed);
-    if (isClear) this.checkpoints.dropUnused();
-  }
-
   /** Call this when a cursor record is persisted. Starts the lanes that were waiting for that write. */
   checkpointsWritten({ checkpoints, readBack }: Checkpoints): void {
     for (const [segmentId, at] of checkpoints) {
       const lane = this.lanes.get(segmentId);
-      if (lane?.checkpoint !== undefined) this.checkpoints.advance(segmentId, lane.checkpoint);
+      if (lane?.checkpoint !== undefined) this.table.advance(segmentId, lane.checkpoint);
       if (lane?.state === 'naming' && readBack !== 'nothing' && hasReached(at, lane.awaited)) this.began(lane);
     }
-    this.completeCheckpoints();
-  }
-
-  private completeCheckpoints(): void {
-    if (this.checkpoints.isComplete || this.layout === undefined) return;
-    const touched = [...this.layout.segments.values()].filter((segment) => this.touchesSource(segment));
-    if (touched.some(({ segmentId, state }) => state === 'sealed' && !this.recoveries.isDone(segmentId))) return;
-    this.checkpoints.complete(touched);
-  }
-
-  /** True if a successor has nothing to read back, and this process sends nothing before it has stored the opposite. */
-  get isClear(): boolean {
-    const { phase, mayRest } = this.state;
-    if (phase === 'stopping') return this.hasNoUnsettledCopies;
-    if (!mayRest || phase !== 'running') return false;
-    for (const segmentId of this.lanes.keys()) if (!this.checkpoints.isUnused(segmentId)) return false;
-    return this.hasNoUnsettledCopies;
-  }
-
-  /** True if no entry after the cursor has a copy on the remote, or can get one from a send that has left a process. */
-  private get hasNoUnsettledCopies(): boolean {
-    const { cursor, found } = this.state;
-    return this.checkpoints.knowsEarlierCopies && !found.hasCopies && hasReached(cursor.settled, this.highestSent);
-  }
-
-  /**
-   * True if a remote segment need not be searched. Remote segments outside the range of the source segment are always searched
-   * at first, because the checkpoints are complete only within that range.
-   */
-  private knowsCopies(segmentId: number): boolean {
-    if (this.checkpoints.isUnused(segmentId)) return true;
-    const segment = this.layout?.segments.get(segmentId);
-    if (!this.checkpoints.isComplete || segment === undefined) return false;
-    const lane = this.lanes.get(segmentId);
-    if (lane?.wasOpen) return lane.state === 'recovering' && !lane.hasUnknownOutcome;
-    return this.checkpoints.get(segmentId) === undefined && this.touchesSource(segment);
-  }
-
-  private searchOf(segmentId: number): { readonly segmentId: number; readonly knowsCopies?: true } {
-    return this.knowsCopies(segmentId) ? { segmentId, knowsCopies: true } : { segmentId };
+    this.checkpoints.complete();
   }
 
   private began(lane: Lane): void {
@@ -286,102 +242,12 @@ export class Lanes {
     }
     const send = lane.inFlight.shift();
     if (send === undefined) return;
-    this.take(lane, send, result);
+    this.results.take(lane, send, result);
     if (lane.state === 'closing') this.finishClosing(lane);
     else this.pump(lane);
   }
 
-  private take(lane: Lane, send: LaneSend, result: SendResult): void {
-    switch (result.type) {
-      case 'stored':
-        if (result.at !== undefined && this.state.isReadBack) {
-          lane.storedAt(send.record.position, result.at);
-        }
-        lane.failures = 0;
-        lane.stored(send);
-        return this.stored(send, 'stored');
-      case 'duplicate':
-        lane.failures = 0;
-        lane.stored(send);
-        return this.stored(send, 'duplicate');
-      case 'partial':
-        return this.takePartial(lane, send, result.partial);
-      case 'gap':
-        // The remote is missing the previous entry, so resend all in-flight entries.
-        lane.ignored += lane.inFlight.size;
-        this.putBack(lane, send);
-        return lane.rewind('rewind');
-      default:
-        return this.takeFailure(lane, send, result);
-    }
-  }
-
-  private stored(send: LaneSend, how: 'stored' | 'duplicate'): void {
-    const { record, rectangle } = send;
-    const { head, payload } = send.send.buffers;
-    const bytes = head.length + payload.length;
-    const { counters } = this.state.start;
-    if (how === 'duplicate') count(counters.duplicates, record.repeated ?? 'restart');
-    else if (rectangle === undefined) {
-      counters.verbatimEntries++;
-      counters.verbatimBytes += bytes;
-    } else {
-      counters.parts++;
-      counters.rebatchedBytes += bytes;
-    }
-    this.state.forgetSend(send);
-    if (rectangle !== undefined) {
-      record.done ??= [];
-      record.done.push(rectangle);
-    }
-    if (record.sends.length > 0 || record.needsPlan) return;
-    if (record.message === undefined) this.state.settle(record);
-    else this.chunking.stored(record, record.message);
-  }
-
-  /**
-   * Handles the remote's response that it already has some messages of a batch: those with bucket hashes up to `partial`. Resends
-   * the rest of the batch, and then all later entries.
-   */
-  private takePartial(lane: Lane, send: LaneSend, partial: number): void {
-    const { record, rectangle } = send;
-    record.done ??= [];
-    const share = rectangle ?? { range: lane.range, buckets: { start: 0, end: partial }, unkeyed: true };
-    record.done.push({ ...share, buckets: { start: share.buckets.start, end: partial } });
-    this.state.replan(send);
-    this.beginAnew(lane);
-  }
-
-  private takeFailure(lane: Lane, send: LaneSend, failure: Failure): void {
-    const { doubt, answer } = FAILURES[failure.type];
-    lane.hasUnknownOutcome ||= doubt || this.state.isReadBack;
-    if (answer === 'hold') {
-      const { type, reason } = failure as Extract<Failure, { type: 'rejected' | 'tooLarge' }>;
-      this.state.replan(send);
-      // Hold the rejected entry, unless an operator has already skipped it (a batch sent in parts can be rejected repeatedly).
-      if (!this.state.cursor.isSkipped(send.record.position)) this.state.hold(send.record, type, reason);
-      return this.beginAnew(lane);
-    }
-    this.putBack(lane, send);
-    this.fail(lane, failure);
-  }
-
-  /** After the remote refuses a send, cancels and reroutes the lane's later sends, which would be refused as out of sequence. */
-  private beginAnew(lane: Lane): void {
-    lane.ignored += lane.inFlight.size;
-    for (const send of lane.takeAll()) this.state.replan(send);
-    // Sends that were cancelled in flight may still have been stored. If the remote does not deduplicate, reopen the lane:
-    // opening reads the remote segment to find out which entries need no resend.
-    if (this.state.isReadBack && lane.state !== 'closing') this.reopen(lane, this.state.nowMs);
-  }
-
-  private putBack(lane: Lane, send: LaneSend): void {
-    const following = lane.inFlight.takeAll();
-    lane.inFlight.push(send);
-    for (const other of following) lane.inFlight.push(other);
-  }
-
-  private fail(lane: Lane, failure: Failure): void {
+  fail(lane: Lane, failure: Failure): void {
     const { answer } = FAILURES[failure.type];
     lane.failure = failure;
     if (answer === 'replan') return this.close(lane);
@@ -400,7 +266,7 @@ export class Lanes {
   }
 
   /** Closes the producer, and opens a new one at the given time. */
-  private reopen(lane: Lane, atMs: number): void {
+  reopen(lane: Lane, atMs: number): void {
     this.drop(lane);
     lane.rewind('ambiguous');
     lane.fail(atMs);
@@ -418,7 +284,7 @@ export class Lanes {
     const checkpoint = lane.checkpoint;
     // A barrier in an empty topic would keep its first consumer from registering a schema.
     const isAhead = this.state.mayRest && lane.neededAtMs === undefined && checkpoint === undefined && !lane.wasOpen;
-    const search = { ...this.searchOf(lane.segmentId), ...(isAhead ? { unlessEmpty: true as const } : {}) };
+    const search = { ...this.checkpoints.searchOf(lane.segmentId), ...(isAhead ? { unlessEmpty: true as const } : {}) };
     this.state.emit({ type: 'open', laneId: lane.laneId, ...search, checkpoint });
   }
 
@@ -428,7 +294,7 @@ export class Lanes {
     while (lane.queue.size > 0 && (failStop || (lane.inFlight.size === 0 && lane.ignored === 0))) {
       const send = lane.queue.shift() as LaneSend;
       this.setPositions(lane, send.send);
-      if (this.state.isReadBack) this.highestSent = later(this.highestSent, send.record.position);
+      if (this.state.isReadBack) this.checkpoints.sent(send.record.position);
       lane.lastSent = send.record.position;
       lane.inFlight.push(send);
       lane.previous = send.send.position;
@@ -479,15 +345,19 @@ export class Lanes {
 
   private forget(segmentId: number): void {
     const checkpoint = this.lanes.get(segmentId)?.checkpoint;
-    if (checkpoint !== undefined) this.checkpoints.advance(segmentId, checkpoint);
+    if (checkpoint !== undefined) this.table.advance(segmentId, checkpoint);
     this.lanes.delete(segmentId);
-    this.checkpoints.markUsed(segmentId);
+    this.table.markUsed(segmentId);
     this.recoveries.finish(segmentId);
     this.chunking.closed(segmentId);
   }
 
   private askRecovery(segmentId: number): void {
-    this.state.emit({ type: 'recover', ...this.searchOf(segmentId), checkpoint: this.checkpoints.get(segmentId) });
+    this.state.emit({
+      type: 'recover',
+      ...this.checkpoints.searchOf(segmentId),
+      checkpoint: this.table.get(segmentId),
+    });
   }
 
   recoveredWith(segmentId: number, recovery: Recovery): void {
@@ -503,29 +373,16 @@ export class Lanes {
     if (recovery.type === 'watermark' && recovery.watermark !== undefined) {
       this.addWatermark(segmentId, recovery.watermark);
     }
-    const wasNeverUsed = this.knowsCopies(segmentId) && this.lanes.get(segmentId)?.wasOpen !== true;
+    const wasNeverUsed = this.checkpoints.knowsCopies(segmentId) && this.lanes.get(segmentId)?.wasOpen !== true;
     this.forget(segmentId);
-    this.checkpoints.markSearched(segmentId);
+    this.table.markSearched(segmentId);
     if (recovery.type !== 'copies') return;
     const { copies, end, lastPosition } = recovery;
     this.state.found.addCopies(completeCopies(copies), segmentId);
     if (end === undefined) return;
-    this.checkpoints.setEnd(segmentId, { at: end, until: wasNeverUsed ? undefined : lastPosition });
-    this.settledTo(this.state.cursor.settled);
+    this.table.setEnd(segmentId, { at: end, until: wasNeverUsed ? undefined : lastPosition });
+    this.checkpoints.settledTo(this.state.cursor.settled);
   }
-
-  /** Advances the checkpoints of the remote segments. Call this after the cursor has moved. */
-  settledTo(position: SourcePosition | undefined): void {
-    for (const lane of this.lanes.values()) lane.settledTo(position);
-    this.checkpoints.takeEnds(position, this.reachEnd);
-  }
-
-  private readonly reachEnd = (segmentId: number, end: SourcePosition): void => {
-    const lane = this.lanes.get(segmentId);
-    if (lane === undefined) this.checkpoints.advance(segmentId, end);
-    else if (lane.state === 'open' || lane.state === 'failed') lane.advanceTo(end);
-    this.state.cursor.writeSoon();
-  };
 
   /** Records a remote segment's watermark for its hash range. Skips legacy segments, whose range does not describe their keys. */
   private addWatermark(segmentId: number, watermark: SourcePosition): void {
@@ -540,7 +397,7 @@ export class Lanes {
   private isGateOpen(segment: Segment): boolean {
     // With custom routing, a source segment can contain keys outside its hash range. Earlier messages with such a key may be in
     // any sealed remote segment. To preserve order, send these keys only after all lanes to sealed segments have closed.
-    const isAside = !this.touchesSource(segment);
+    const isAside = !this.state.touchesSource(segment);
     const isBefore = (other: { readonly range: Segment['range'] }) => isAside || overlaps(other.range, segment.range);
     for (const lane of this.lanes.values()) {
       if (lane.segmentId !== segment.segmentId && !this.isActive(lane.segmentId) && isBefore(lane)) return false;
@@ -548,17 +405,11 @@ export class Lanes {
     let isOpen = true;
     for (const sealed of this.layout?.segments.values() ?? []) {
       if (sealed.state !== 'sealed' || this.recoveries.isDone(sealed.segmentId)) continue;
-      if (!isBefore(sealed) || !this.touchesSource(sealed)) continue;
+      if (!isBefore(sealed) || !this.state.touchesSource(sealed)) continue;
       isOpen = false;
       this.recoveries.begin(sealed.segmentId);
     }
     return isOpen;
-  }
-
-  /** True if a remote segment can get messages of the source segment. */
-  touchesSource(segment: Segment): boolean {
-    const { source } = this.state.start;
-    return source.legacy || isLegacy(segment) || overlaps(segment.range, source.range);
   }
 
   /** Runs the retries that are due, and returns the time of the next retry. */
@@ -584,41 +435,6 @@ export class Lanes {
     return next;
   }
 
-  followed(): readonly FollowedSegment[] {
-    const { checkpoints, state } = this;
-    return (this.layout?.active ?? []).flatMap(({ segmentId }) => {
-      const lane = this.lanes.get(segmentId);
-      const checkpoint = lane?.checkpoint ?? checkpoints.get(segmentId);
-      const mustSearch = lane?.state !== 'open' && !checkpoints.isUnused(segmentId);
-      const cannotOpen = lane?.failure !== undefined || (state.isPaused && checkpoint !== undefined);
-      return !mustSearch || (state.mayRest && cannotOpen) ? [{ segmentId, checkpoint, mustSearch }] : [];
-    });
-  }
-
-  endsAt({ segmentId, at: end, until, isSearched }: Extract<SegmentEvent, { type: 'end' }>): void {
-    const { checkpoints, state } = this;
-    const lane = this.lanes.get(segmentId);
-    if (checkpoints.isUnused(segmentId)) {
-      checkpoints.advance(segmentId, end);
-      return state.cursor.writeSoon();
-    }
-    if (isSearched) {
-      // The pin may be what fills the quota, and then the copies would never be settled.
-      if (lane?.failure?.type === 'throttled') checkpoints.letPinPass(segmentId, end);
-      state.cursor.writeSoon();
-    } else if (lane?.state !== 'open') return;
-    else if (state.mayRest) {
-      // The lane knows all copies in its segment, so the end does not have to wait for entries that are not sent yet.
-      lane.storedAt(lane.lastSent, end);
-      lane.settledTo(state.cursor.settled);
-      return state.cursor.writeSoon();
-    }
-    // Keep a pending checkpoint update while entries are unsettled. If newer updates kept replacing it, none would ever apply.
-    const isReplaceable = !this.checkpoints.hasEnd(segmentId) || this.state.window.size === 0;
-    if (isReplaceable) this.checkpoints.setEnd(segmentId, { at: end, until });
-    this.settledTo(this.state.cursor.settled);
-  }
-
   /** Other lanes find a lost pin when they open. One that waits for the pin to leave a quota would wait forever. */
   searchLost(segmentId: number, reason: string): void {
     if (this.lanes.get(segmentId)?.failure?.type === 'throttled') this.state.stop('pinLost', reason);
@@ -629,21 +445,11 @@ export class Lanes {
     this.lanes.clear();
   }
 
-  currentCheckpoints(): Checkpoints {
-    const current = this.checkpoints.current((segmentId) => this.lanes.get(segmentId)?.checkpoint);
-    if (!this.checkpoints.isComplete) return current;
-    return { ...current, readBack: this.isClear ? 'nothing' : 'checkpoints' };
-  }
-
   private lane(segment: Segment): Lane {
     const { segmentId, range } = segment;
     let lane = this.lanes.get(segmentId);
     if (lane === undefined) {
-      lane = new Lane(
-        segmentId,
-        range,
-        this.checkpoints.isUnused(segmentId) ? undefined : this.checkpoints.get(segmentId),
-      );
+      lane = new Lane(segmentId, range, this.table.isUnused(segmentId) ? undefined : this.table.get(segmentId));
       this.lanes.set(segmentId, lane);
     }
     return lane;

@@ -231,14 +231,13 @@ export class Planner {
 
   /** Returns undefined if all lanes that the entry may need are ready, otherwise the reason to wait. */
   private lanesOf(path: Path, remote: RemoteTopicLayout): SegmentWait | undefined {
-    const { lanes } = this;
     let wait: SegmentWait | undefined;
     if (path.kind === 'verbatim') {
       const lane = this.laneOf(path.segmentId, remote);
       return 'for' in lane ? lane : undefined;
     }
     for (const segment of remote.active) {
-      if (!lanes.touchesSource(segment)) continue;
+      if (!this.state.touchesSource(segment)) continue;
       const lane = this.laneOf(segment.segmentId, remote);
       if ('for' in lane) wait ??= lane;
     }

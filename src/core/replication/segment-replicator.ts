@@ -123,7 +123,7 @@ export class SegmentReplicator {
 
   /** @internal Returns the active remote segments whose checkpoints the event `end` can advance now. */
   followed(): readonly FollowedSegment[] {
-    return this.state.phase === 'running' ? this.lanes.followed() : [];
+    return this.state.phase === 'running' ? this.lanes.checkpoints.followed() : [];
   }
 
   private take(event: SegmentEvent): void {
@@ -158,7 +158,7 @@ export class SegmentReplicator {
       case 'searchLost':
         return this.lanes.searchLost(event.segmentId, event.reason);
       case 'end':
-        return this.lanes.endsAt(event);
+        return this.lanes.checkpoints.endsAt(event);
       case 'granted':
         return this.planner.granted();
       case 'written':
@@ -385,7 +385,7 @@ export class SegmentReplicator {
 
   private openForReadBack(): void {
     if (!this.state.isReadBack || this.remote === undefined) return;
-    for (const segment of this.remote.active) if (this.lanes.touchesSource(segment)) this.lanes.prepare(segment);
+    for (const segment of this.remote.active) if (this.state.touchesSource(segment)) this.lanes.prepare(segment);
   }
 
   private moveCursor(): void {
@@ -412,7 +412,7 @@ export class SegmentReplicator {
     const { remote, lanes } = this;
     if (remote === undefined) return false;
     const first = remote.active.find((segment) => {
-      if (!lanes.touchesSource(segment)) return false;
+      if (!this.state.touchesSource(segment)) return false;
       const lane = lanes.ready(segment);
       return lane === undefined || (lane.hasUnknownOutcome && lane.state !== 'open');
     });
@@ -422,7 +422,7 @@ export class SegmentReplicator {
   }
 
   private moveCheckpoints(settled: SourcePosition): void {
-    this.lanes.settledTo(settled);
+    this.lanes.checkpoints.settledTo(settled);
     if (this.copiesUpTo === undefined || comparePositions(settled, this.copiesUpTo) < 0) return;
     // Every entry that a previous process may have sent is now settled, so forget the copies read back from the remote.
     this.state.found.forgetCopies();
@@ -443,12 +443,12 @@ export class SegmentReplicator {
 
   private write(): void {
     const { start, phase, window, isPaused, cursor } = this.state;
-    const { isClear } = this.lanes;
+    const { isClear } = this.lanes.checkpoints;
     if ((isClear && !this.isClear) || (phase === 'stopping' && !cursor.isClean)) cursor.writeSoon();
     this.isClear = isClear;
     const isWaiting = window.size === 0 && !isPaused && this.hasRead && this.reading.retryReason === undefined;
     if (start.notesCatchUp && isWaiting) cursor.caughtUpAtMs = Math.floor(this.state.timeOfDayMs);
-    const record = this.state.cursor.due(this.state.nowMs, this.lanes);
+    const record = this.state.cursor.due(this.state.nowMs, this.lanes.checkpoints);
     if (record !== undefined) this.state.emit({ type: 'write', record });
   }
 

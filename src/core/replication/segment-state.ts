@@ -1,6 +1,8 @@
 import { backoffMs } from '../backoff.js';
 import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
+import { isLegacy, type Segment } from '../layout/index.js';
+import { overlaps } from '../ring/index.js';
 import { count, type HoldReason } from './counters.js';
 import { Cursor } from './cursor.js';
 import type { EntryRecord, Hold, LaneSend } from './entry-record.js';
@@ -171,6 +173,12 @@ export class SegmentState {
     if (this.stopReason?.reason !== reason) this.notice({ type: 'stoppedBy', reason, message });
     this.stopReason = { reason, message };
     if (reason !== 'unauthorized' && reason !== 'unsupported') this.phase = 'failed';
+  }
+
+  /** True if a remote segment can get messages of the source segment. */
+  touchesSource(segment: Segment): boolean {
+    const { source } = this.start;
+    return source.legacy || isLegacy(segment) || overlaps(segment.range, source.range);
   }
 }
 

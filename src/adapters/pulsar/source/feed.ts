@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { backoffMs } from '../../../core/backoff.js';
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
-import { deferred, Notifier, orAborted, Sequence, withSignals } from '../../../platform/index.js';
+import { Notifier, orAborted, Sequence, withSignals } from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
 import {
   type Closed,
@@ -17,7 +17,7 @@ import {
   reasonOf,
 } from '../protocol/index.js';
 import { isAfter, isNext, readerStart } from './positions.js';
-import { lastPositionOf } from './probes.js';
+import { SealedEnd } from './sealed-end.js';
 
 export interface FeedOptions {
   readonly client: PulsarClient;
@@ -54,9 +54,6 @@ const MAX_PERMITS = 1_000_000;
 const REFILL_BELOW = 0.75;
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
 const POLL = { initialMs: 10, maxMs: 500 };
-/** Timeout (milliseconds) and flow permits of the temporary reader that probes whether a segment has more entries. */
-const PROBE_MS = 10_000;
-const PROBE_MESSAGES = 100;
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
 /** A reader of a sealed segment is replaced after this time without an entry or the end, in milliseconds. It doubles each time. */
@@ -78,9 +75,7 @@ export class Feed {
   private mayHaveEnded = false;
   /** The position of the last entry returned to the caller; undefined once it is acknowledged. */
   private unacknowledged: SourcePosition | undefined;
-  /** The segment's last position. Used to verify the broker's end-of-topic notification, which can arrive too early. */
-  private end: EntryPosition | undefined;
-  private isAtEnd = false;
+  private readonly end: SealedEnd;
   private endPolls = 0;
   /** Since when a read of the sealed segment is known to wait. */
   private waitingSinceMs: number | undefined;
@@ -100,7 +95,9 @@ export class Feed {
   constructor(
     private readonly options: FeedOptions,
     private readonly guard?: FeedGuard,
-  ) {}
+  ) {
+    this.end = new SealedEnd(options, this.closing.signal);
+  }
 
   /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
   get isCaughtUp(): boolean {
@@ -127,7 +124,7 @@ export class Feed {
    */
   replaceIfStuck(): void {
     const nowMs = this.options.clock.now();
-    const isWaiting = this.reads.size > 0 && this.buffer.length === 0 && !this.isAtEnd;
+    const isWaiting = this.reads.size > 0 && this.buffer.length === 0 && this.end.reached === undefined;
     this.waitingSinceMs = isWaiting ? (this.waitingSinceMs ?? nowMs) : undefined;
     if (nowMs - (this.waitingSinceMs ?? nowMs) < this.patienceMs) return;
     this.waitingSinceMs = undefined;
@@ -156,7 +153,8 @@ export class Feed {
       await this.reads.run(() => this.open(settled));
     }
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
-    if (this.isAtEnd) return isAfter(this.end, settled) ? this.end : undefined;
+    const { reached } = this.end;
+    if (reached !== undefined) return isAfter(reached, settled) ? reached : undefined;
     this.acknowledge();
     const { reader } = this;
     const answer = await reader.lastMessageId();
@@ -344,18 +342,12 @@ export class Feed {
     throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(answer)}`);
   }
 
-  /**
-   * True if all entries of a sealed segment were read. A broker reports the end of a segment as soon as it begins to seal it,
-   * although writes in flight are still stored after that. It publishes the new layout when these writes have ended. So the end
-   * is the last position that the broker reports after the layout has shown the seal.
-   */
+  /** True if all entries of a sealed segment were read. Otherwise, the question is repeated later. */
   private async hasEnded(): Promise<boolean> {
     const isSealed = await this.options.isSealed();
-    this.isAtEnd = isSealed && (await this.isAtLastPosition());
-    if (this.isAtEnd) return true;
+    if (await this.end.check(isSealed, () => this.cursor())) return true;
     if (isSealed) this.replaceIfStuck();
     this.mayHaveEnded = false;
-    this.end = undefined;
     void this.options.clock.sleep(backoffMs(POLL, this.endPolls++), this.closing.signal).then(
       () => this.endOfTopic(),
       () => undefined,
@@ -363,49 +355,11 @@ export class Feed {
     return false;
   }
 
-  private async isAtLastPosition(): Promise<boolean> {
-    const { client, topic, readerName } = this.options;
-    this.end ??= await lastPositionOf(client, topic, readerName);
+  /** Returns the position up to which the reader has passed all entries; undefined if the broker does not report it. */
+  private async cursor(): Promise<EntryPosition | undefined> {
     this.acknowledge();
     const answer = await this.reader?.lastMessageId();
-    if (answer?.type !== 'answered') return false;
-    if (!isAfter(this.end, answer.markDelete)) return true;
-    // After a broker restart, a segment may end with an empty ledger. In that case, the segment is fully read once the reader has
-    // reached the last entry before that ledger.
-    return this.end.entryId < 0n && answer.markDelete !== undefined && this.isLast(answer.markDelete);
-  }
-
-  /**
-   * True if a sealed segment has no entry after a position. Opens a new reader to find out, because the broker reports the end of
-   * a segment reliably only to readers that were opened after the segment was sealed.
-   */
-  private async isLast(position: EntryPosition): Promise<boolean> {
-    const { client, clock, topic, readerName } = this.options;
-    const { promise: decided, resolve: decide } = deferred<boolean>();
-    let reader: Consumer | undefined;
-    const from = position.entryId < 0n ? { ...position, entryId: 0n } : position;
-    const result = await client.subscribe(
-      { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from },
-      {
-        // The broker redelivers the entry at the reader's start position. Acknowledge it, because the broker signals the end of a
-        // sealed segment only once all entries are acknowledged.
-        onEntry: (entry) => (isAfter(entry, position) ? decide(false) : reader?.ack('cumulative', [entry])),
-        onEndOfTopic: () => decide(true),
-        onClosed: () => decide(false),
-      },
-    );
-    if (result.type !== 'subscribed') return false;
-    reader = result.consumer;
-    reader.flow(PROBE_MESSAGES);
-    const isLast = await withSignals([this.closing.signal], (signal) => {
-      const late = clock.sleep(PROBE_MS, signal).then(
-        () => false,
-        () => false,
-      );
-      return Promise.race([decided, late]);
-    });
-    await reader.close();
-    return isLast;
+    return answer?.type === 'answered' ? answer.markDelete : undefined;
   }
 
   private take(count: number): EntryRead {
