@@ -21,16 +21,21 @@ export async function defaultCodecs(): Promise<Codecs> {
   };
 }
 
+/** Blocks up to this size get their prefix in one reused buffer, which spares the garbage collector work. */
+const LZ4_SCRATCH_BYTES = 256 * 1024;
+
 /** lz4-napi writes a 4-byte little-endian size before the raw block; Pulsar writes only the block. */
 function lz4Codec(): Promise<Codec | undefined> {
   return orUndefined(async () => {
     const { compressSync, uncompressSync } = await import('lz4-napi');
+    const scratch = Buffer.allocUnsafeSlow(LZ4_SCRATCH_BYTES);
     return {
       provider: 'lz4-napi',
       compress: (input) => compressSync(asBuffer(input)).subarray(4),
       decompress(input, declaredSize) {
         if (declaredSize === undefined) refuse('is an LZ4 block without a declared size, which cannot be decoded');
-        const sized = Buffer.allocUnsafe(4 + input.length);
+        const length = 4 + input.length;
+        const sized = length <= scratch.length ? scratch.subarray(0, length) : Buffer.allocUnsafe(length);
         sized.writeUInt32LE(declaredSize, 0);
         sized.set(input, 4);
         return uncompressSync(sized);

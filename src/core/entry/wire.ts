@@ -142,6 +142,19 @@ export function allocate(length: number): Uint8Array {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
+const ASCII = new Uint8Array(64);
+
+/** Encodes a short ASCII text, which is much faster than a call of the encoder. The next call overwrites the result. */
+function shortAscii(text: string): Uint8Array | undefined {
+  if (text.length > ASCII.length) return undefined;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return undefined;
+    ASCII[i] = code;
+  }
+  return ASCII.subarray(0, text.length);
+}
+
 /** Decodes UTF-8. Invalid bytes become U+FFFD. */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string {
   return decoder.decode(bytes.subarray(start, end));
@@ -261,7 +274,7 @@ export class WireWriter {
   }
 
   text(field: number, value: string): void {
-    this.bytesField(field, encoder.encode(value));
+    this.bytesField(field, shortAscii(value) ?? encoder.encode(value));
   }
 
   /** Writes a 64-bit number, given as two 32-bit halves. */

@@ -46,6 +46,12 @@ describe('codecs', () => {
     },
   );
 
+  it('a decompressed LZ4 block stays intact while others are decompressed, small or large', () => {
+    const inputs = [TEXT, mixed(200_000), mixed(MIB), mixed(100)];
+    const outputs = inputs.map((input) => open(codecs.lz4.compress(input), 'lz4', input.length));
+    expect(outputs.map((output, i) => sameBytes(output, inputs[i] ?? TEXT))).toEqual([true, true, true, true]);
+  });
+
   it('each codec writes the same format as Pulsar (E6 codecs, B44 codec framing)', () => {
     const form = (name: (typeof CODEC_NAMES)[number]) => Buffer.from(codecs[name].compress(TEXT)).toString('hex');
     expect(form('zlib')).toMatch(/^7801.*0000ffff$/);
