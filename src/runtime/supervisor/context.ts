@@ -14,6 +14,8 @@ export interface Context {
   /** The rate limit of each destination cluster. */
   readonly rates: ReadonlyMap<string, SharedLimit>;
   readonly clusters: ReadonlyMap<string, SupervisedCluster>;
+  /** The number of replicated topics that the supervisor has found so far. */
+  topicCount(): number;
   codecs(): Promise<Codecs>;
   emit(event: SupervisorEvent): void;
 }

@@ -31,6 +31,12 @@ export interface LayoutLeaderListener {
 /** The retry delay after a failed attempt to disable the cluster's automatic merges. */
 const MERGES_RETRY_MS = 60_000;
 
+/**
+ * The interval at which an unchanged layout is sent again. That is most of the work for an idle topic, so it grows with the number
+ * of topics. It stays below the five minutes after which the layout of a peer counts as unknown.
+ */
+const RESEND = { minMs: 60_000, msPerTopic: 100, maxMs: 240_000 };
+
 interface Running extends Instance {
   readonly controller: LayoutController;
 }
@@ -138,6 +144,7 @@ export class LayoutLeader {
     const controller = createLayoutController(
       { host, channel, policy: topic.autoScale, hasDrained: this.listener.hasDrained, clock, random },
       {
+        antiEntropyMs: Math.min(RESEND.maxMs, Math.max(RESEND.minMs, context.topicCount() * RESEND.msPerTopic)),
         ...context.options.controller,
         ...place,
         members,

@@ -73,6 +73,7 @@ class RunningSupervisor implements Supervisor {
       stopping: this.stopping.signal,
       slowPath: this.slowPath,
       rates: this.rates,
+      topicCount: () => this.topics.byName.size,
       codecs: () => (codecs ??= defaultCodecs()),
       emit: (event) => {
         this.events.emit(event);

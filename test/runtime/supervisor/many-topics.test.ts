@@ -1,4 +1,5 @@
-/** A supervisor with many topics does not block other work. */
+/** A supervisor with many topics does not block other work, and does less for each of them. */
+import type { SupervisedTopic } from 'isthmus';
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
 import { supervise, TestCluster } from './stage.js';
@@ -45,3 +46,33 @@ it('the periodic check visits many topics in slices', async () => {
   expect([...visits.values()].slice(0, 2)).toEqual([249, 51]);
   await supervisor.stop();
 });
+
+it.each([
+  { topics: 10, controller: {}, afterMs: 60_000 },
+  { topics: 1_000, controller: {}, afterMs: 100_000 },
+  { topics: 2_500, controller: {}, afterMs: 240_000 },
+  { topics: 1_000, controller: { antiEntropyMs: 20_000 }, afterMs: 20_000 },
+])(
+  'with $topics topics and $controller, a layout is sent again after $afterMs ms',
+  async ({ topics, controller, afterMs }) => {
+    const clusters = [new TestCluster('a'), new TestCluster('b')];
+    const LAST = `public/default/t${topics - 1}`;
+    // Only one topic has controllers, and none has replicators, so the test is quick.
+    const ports = clusters.map((cluster) =>
+      cluster.ports({
+        openTopic: (name) =>
+          (name === LAST ? { layoutHost: cluster.openTopic(name).layoutHost } : {}) as SupervisedTopic,
+      }),
+    );
+    const { supervisor, advance } = supervise(ports, { topics: topicsOf(topics), controller });
+    const exchanges = () => supervisor.topic(LAST)?.controller('a')?.exchanges().get('b')?.succeeded;
+    await advance(2_000);
+    const atStart = exchanges() ?? Number.NaN;
+    await advance(afterMs - 3_000);
+    expect(exchanges()).toBe(atStart);
+    await advance(3_000);
+    expect(exchanges()).toBe(atStart + 1);
+    await supervisor.stop();
+  },
+  60_000,
+);
