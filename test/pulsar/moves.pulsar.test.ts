@@ -6,6 +6,7 @@ import { type MoveStory, runMoveStory } from '../../scripts/pulsar/move-story.js
 import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
+import { chosenPartition } from '../support/moves.js';
 import { MoveStage } from './move-stage.js';
 
 let stage: MoveStage;
@@ -113,6 +114,27 @@ describe('a move under load, with two kills and a cut-over', () => {
     const laterProducer = { hash: 'Murmur3_32Hash', batching: 'byKey' } as const;
     await expectExact({ ...story, laterProducer }, { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' });
   });
+});
+
+it('with the hash go, each key arrives in the partition that the Go client chooses', async () => {
+  const { old } = stage;
+  const topic = await stage.classic(old, 3);
+  const [as, apps] = [`${topic}-go`, stage.onClassic(old, topic)];
+  await apps.subscribe(APP);
+  await apps.produce({ count: 200, batchMessages: 10, keyPrefix: 'Müller ', keys: 10_000_000 });
+  const isthmus = await start({ [topic]: { from: 'old', to: 'old', as, partitions: 7, hash: 'go' } });
+  await isthmus.until('all is copied', isCaughtUp);
+  await expectCall(isthmus, `verify ${topic}`, 0, '200 messages');
+
+  const arrived = await stage.onClassic(old, as).consume({ ...APP, count: 200 });
+  const partitions = Object.fromEntries(arrived.map(({ key, partition }) => [key, partition]));
+  const misplacedFor = (hash: 'go' | 'java') =>
+    arrived.filter(({ key, partition }) => chosenPartition({ partitionKey: key }, hash, 7) !== partition);
+  expect(numbersOf(arrived)).toEqual(range(0, 200));
+  // The Go client 0.21.0 has chosen these two partitions.
+  expect(partitions).toMatchObject({ 'Müller 7919': 1, 'Müller 71271': 5 });
+  expect(misplacedFor('go')).toEqual([]);
+  expect(misplacedFor('java')).not.toEqual([]);
 });
 
 it('check and run refuse a bad move with the same words, and change nothing', async () => {
