@@ -74,7 +74,10 @@ it('after concurrent layout changes on both clusters, the layouts become equal a
   ];
   await sleep(2_000);
   expectOk(await stage.a.admin.split(topic, 0));
-  expectOk(await stage.a.admin.rebucket(topic, 1, 8));
+  // A request that is repeated after a broken connection is refused, although it has worked. So the layout is checked instead.
+  const answer = await stage.a.admin.rebucket(topic, 1, 8);
+  const { active } = expectOk(await stage.a.admin.scalableLayout(topic));
+  expect(active.at(-1)?.entryBucketSplits, JSON.stringify({ answer, active })).toHaveLength(7);
   await replicator.until('the layouts are equal', isConverged);
   const before = expectOk(await stage.a.admin.scalableLayout(topic)).active;
   const [first, second] = before;

@@ -195,6 +195,8 @@ describe('state topic on a real broker: processes that die', () => {
     const store = stateTopic(topic, { clock }).cursors(NAME);
     expect([...(await store.load()).keys()].sort()).toEqual([1, 2]);
     expect(await store.write(new Map([[1, record(3, '7:9')]]))).toEqual({ type: 'fenced', session: 4 });
+    // Wait for the writes in flight. After the jump of the clock, they would count as unanswered for a minute.
+    await store.load();
     nowMs += 60_000;
     await store.write(new Map([[9, undefined]]));
     await compact(topic);

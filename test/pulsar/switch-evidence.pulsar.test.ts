@@ -16,26 +16,32 @@ const APP = 'app';
 /** Longer than the interval between two checkpoints, so that the messages before and after a pause belong to different ones. */
 const PAUSE_MS = 7_000;
 
-/** Counts how often the application has processed each message. */
+/** Remembers the messages that the application has processed. */
 class Application {
-  private readonly processed = new Map<string | undefined, number>();
+  private readonly processed = new Set<string | undefined>();
+  private fromOldCluster = new Set<string | undefined>();
+  /**
+   * The messages that were processed on the old cluster, and again on the new one. What a broker delivers again to a client that
+   * has reconnected does not count.
+   */
+  repeats = 0;
 
   get distinct(): number {
     return this.processed.size;
   }
 
-  get repeats(): number {
-    return [...this.processed.values()].reduce((sum, times) => sum + times - 1, 0);
-  }
-
   async process(consumer: JavaConsumer, settings: ReadSettings): Promise<number> {
     const { messages } = await consumer.read(settings);
-    for (const { hash } of messages) this.processed.set(hash, (this.processed.get(hash) ?? 0) + 1);
+    for (const { hash } of messages) {
+      this.processed.add(hash);
+      if (this.fromOldCluster.delete(hash)) this.repeats++;
+    }
     return messages.length;
   }
 
-  /** Processes messages until `total` different ones were processed, and then all that still come. */
+  /** Continues on the new cluster until `total` different messages were processed, and then takes all that still come. */
   async finish(consumer: JavaConsumer, total: number): Promise<void> {
+    this.fromOldCluster = new Set(this.processed);
     while (this.distinct < total && (await this.process(consumer, { count: total - this.distinct })) > 0);
     await this.process(consumer, { quietMs: 4_000 });
   }
