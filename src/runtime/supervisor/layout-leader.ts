@@ -32,7 +32,7 @@ export interface LayoutLeaderListener {
 const MERGES_RETRY_MS = 60_000;
 
 /**
- * The interval at which an unchanged layout is sent again. That is most of the work for an idle topic, so it grows with the number
+ * The interval at which an unchanged layout is sent again. That is work for each idle topic, so it grows with the number
  * of topics. It stays below the five minutes after which the layout of a peer counts as unknown.
  */
 const RESEND = { minMs: 60_000, msPerTopic: 100, maxMs: 240_000 };

@@ -60,7 +60,7 @@ export interface SupervisorOptions extends SupervisorSettings {
     ReplicatorOptions,
     'codecs' | 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'trace' | 'move'
   >;
-  /** Options for every layout controller. */
+  /** Options for every layout controller. Here, `antiEntropyMs` grows from 60,000 to 240,000 with the number of topics. */
   readonly controller?: Omit<LayoutControllerOptions, 'cluster' | 'topic' | 'members' | 'caps' | 'term'>;
   /** Returns the replicator's option `trace` for a direction, or undefined if it is not traced. */
   readonly trace?: (direction: DirectionPlace) => ReplicatorOptions['trace'];
