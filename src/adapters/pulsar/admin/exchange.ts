@@ -80,7 +80,7 @@ function send(
     });
     request.on('error', (error: NodeJS.ErrnoException) => {
       if (limit.aborted || signal?.aborted) reject(error);
-      // Retry if the server had already closed this keep-alive connection: the request never reached the server.
+      // The server has closed this keep-alive connection, usually before the request arrived. A call with `isOnce` uses a new one.
       else if (request.reusedSocket && error.code === 'ECONNRESET') resolve(send(options, url, call, attempt, headers));
       else reject(isConnected ? error : new NotConnected(messageOf(error)));
     });
