@@ -19,11 +19,7 @@ const PAUSE_MS = 7_000;
 /** Remembers the messages that the application has processed. */
 class Application {
   private readonly processed = new Set<string | undefined>();
-  private fromOldCluster = new Set<string | undefined>();
-  /**
-   * The messages that were processed on the old cluster, and again on the new one. What a broker delivers again to a client that
-   * has reconnected does not count.
-   */
+  /** How often the current cluster has delivered a message that was already processed. */
   repeats = 0;
 
   get distinct(): number {
@@ -33,15 +29,16 @@ class Application {
   async process(consumer: JavaConsumer, settings: ReadSettings): Promise<number> {
     const { messages } = await consumer.read(settings);
     for (const { hash } of messages) {
+      if (this.processed.has(hash)) this.repeats++;
       this.processed.add(hash);
-      if (this.fromOldCluster.delete(hash)) this.repeats++;
     }
     return messages.length;
   }
 
   /** Continues on the new cluster until `total` different messages were processed, and then takes all that still come. */
   async finish(consumer: JavaConsumer, total: number): Promise<void> {
-    this.fromOldCluster = new Set(this.processed);
+    // isthmus does not announce the messages that the old cluster has delivered again, for example after a reconnect.
+    this.repeats = 0;
     while (this.distinct < total && (await this.process(consumer, { count: total - this.distinct })) > 0);
     await this.process(consumer, { quietMs: 4_000 });
   }
