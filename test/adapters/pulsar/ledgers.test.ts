@@ -1,9 +1,10 @@
 /** Runs a replicator with Pulsar's source on a simulated broker that ends and deletes ledgers, on a virtual clock. */
-import { type Clock, createLayout, createReplicator, type Replicator, readEntry } from 'isthmus';
+import { type Clock, createLayout, createReplicator, type Replicator, readEntry, type SourcePosition } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
 import { seededRandom } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import { readBack } from '../../../src/adapters/pulsar/remote/read-back.js';
 import type { TopicRequests } from '../../../src/adapters/pulsar/requests.js';
 import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
@@ -88,6 +89,27 @@ class World {
     this.layoutChanged.wake();
     for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
     return this.running?.replicator.status().segments[0]?.state;
+  }
+
+  /** Reads three entries back, plays a story, and returns the number of entries if the read-back has ended a minute later. */
+  async readBack(story: string, through: SourcePosition | 'end'): Promise<number | undefined> {
+    const place = { client: this.broker.client(), clock: this.clock, segmentId: 0, topic: 'x-0', readerName: 'r' };
+    const pieces = readBack(
+      { ...place, waitingAfterMs: 5_000, onWaiting: () => undefined },
+      { after: undefined, through },
+      new AbortController().signal,
+    );
+    this.write(3);
+    let total: number | undefined;
+    void (async () => {
+      let count = 0;
+      for await (const piece of pieces) count += piece.length;
+      total = count;
+    })();
+    await this.play(`retain ${story}`);
+    if (through === 'end') this.broker.seal(false);
+    for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
+    return total;
   }
 
   /** The number of messages that the destination lacks. */
@@ -176,6 +198,15 @@ it.each([
   await world.play(`start write forgetReaders ${story}`);
   expect([await world.seal(tellsEnd), world.missing, world.losses]).toEqual(['drained', 0, []]);
   await world.play('stop');
+});
+
+it.each([
+  ['the last entries of a sealed segment', 'write', 'end', 6],
+  ['the end of a sealed segment', 'retain', 'end', 3],
+  ['the entries before a barrier', 'write marker', { ledgerId: 5n, entryId: 6n }, 6],
+  ['a barrier', 'marker', { ledgerId: 5n, entryId: 3n }, 3],
+] as const)('a read-back ends, although the broker keeps %s from the reader', async (_, story, through, entries) => {
+  expect(await new World().readBack(`forgetReaders ${story}`, through)).toBe(entries);
 });
 
 describe('a source that deletes ledgers', () => {

@@ -51,7 +51,7 @@ export async function* readBack(
   try {
     for (let at = after, isComplete = false; !isComplete; ) {
       const reading = feed.read(at, through === 'end' ? limits : { ...limits, through });
-      const { entries, ended } = await reportWaits(place, reading);
+      const { entries, ended } = await watchWait(place, feed, reading);
       const wanted = entries.filter(({ position }) => through === 'end' || !isAfter(position, through));
       if (wanted.length > 0) yield wanted;
       at = entries.at(-1)?.position ?? at;
@@ -62,9 +62,10 @@ export async function* readBack(
   }
 }
 
-/** Awaits a read from the remote segment. While the read is stalled, reports this periodically through `onWaiting`. */
-async function reportWaits<T>(
+/** Awaits a read from the remote segment. While the read is stalled, reports this periodically, and replaces a stuck reader. */
+async function watchWait<T>(
   { clock, segmentId, waitingAfterMs, onWaiting }: ReadBackPlace,
+  feed: Feed,
   reading: Promise<T>,
 ): Promise<T> {
   const ending = new AbortController();
@@ -73,6 +74,7 @@ async function reportWaits<T>(
     const reason =
       'the broker has not delivered the next entries; it may be slow, or the segment may have an open transaction';
     callHost('onWaiting', () => onWaiting({ segmentId, waitedMs: clock.now() - sinceMs, reason }));
+    feed.replaceIfStuck();
     wait();
   };
   const wait = () => void clock.sleep(waitingAfterMs, ending.signal).then(report, () => undefined);

@@ -56,7 +56,7 @@ export interface PulsarRemoteOptions {
   readonly sendTimeoutMs?: number;
   /** Called when a read-back stalls because the broker delivers no entries. */
   readonly onWaiting?: (wait: ReadBackWait) => void;
-  /** How long a read-back may stall before `onWaiting` is called, in milliseconds; default 5,000. */
+  /** How often a stalled read-back calls `onWaiting` and checks whether its reader is stuck, in milliseconds; default 5,000. */
   readonly waitingAfterMs?: number;
   readonly clock?: Clock;
 }

@@ -56,7 +56,7 @@ const REFILL_BELOW = 0.75;
 const POLL = { initialMs: 10, maxMs: 500 };
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
-/** A reader of a sealed segment is replaced after this time without an entry or the end, in milliseconds. It doubles each time. */
+/** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
 const STUCK_MS = 15_000;
 
 export class Feed {
@@ -77,7 +77,7 @@ export class Feed {
   private unacknowledged: SourcePosition | undefined;
   private readonly end: SealedEnd;
   private endPolls = 0;
-  /** Since when a read of the sealed segment is known to wait. */
+  /** Since when a read is known to wait for something that the broker has stored. */
   private waitingSinceMs: number | undefined;
   private patienceMs = STUCK_MS;
   /** The range after `at` that the next read reports instead of entries. */
@@ -119,8 +119,8 @@ export class Feed {
   }
 
   /**
-   * Call this regularly once the segment is sealed. A broker can leave a reader without the last entries or without the end, and no
-   * later entry would wake it. The patience grows, because a dispatch rate can be the cause too.
+   * Call this regularly while a read has a known end. A broker can leave a reader without the last entries or without the end of a
+   * sealed segment, and no later entry may wake it. The patience grows, because a dispatch rate can be the cause too.
    */
   replaceIfStuck(): void {
     const nowMs = this.options.clock.now();
