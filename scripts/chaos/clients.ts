@@ -1,6 +1,6 @@
 /** Runs Clients.java: the producers, readers and consumers of a fault run, all in one Java process. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, createWriteStream, openSync } from 'node:fs';
+import { closeSync, createWriteStream, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -16,10 +16,12 @@ export class Clients {
   readonly crashed: Promise<never>;
   private readonly child: ChildProcess;
   private readonly answers: (() => void)[] = [];
+  private readonly logFile: string;
   private isStopped = false;
 
   constructor(tools: JavaTools, folder: string, history: History) {
-    const log = openSync(join(folder, 'clients.log'), 'a');
+    this.logFile = join(folder, 'clients.log');
+    const log = openSync(this.logFile, 'a');
     const jvm = ['-Xmx512m', CLIENT_STACK, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', ...tools.options];
     this.child = spawn(tools.java, [...jvm, '-cp', tools.brokerPath, SOURCE], { stdio: ['pipe', 'pipe', log] });
     closeSync(log);
@@ -48,6 +50,13 @@ export class Clients {
       const number = this.answers.push(resolve) - 1;
       this.child.stdin?.write(`${[number, command, cluster, ...args].join(' ')}\n`);
     });
+  }
+
+  /** Returns the time and the text of the last error after which a client has tried again. */
+  lastError(): string | undefined {
+    return readFileSync(this.logFile, 'utf8')
+      .match(/\d\d:[\d:.]+ trying again after .*/g)
+      ?.at(-1);
   }
 
   stop(): void {

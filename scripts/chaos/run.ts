@@ -10,7 +10,7 @@ import { groupBy, originalsOf } from './judge.js';
 import { delaysTo, drawRun } from './picture.js';
 import { CLUSTERS, drawSchedule, type Kind } from './schedule.js';
 import { judgeStatus, type StatusJudgement } from './status-judge.js';
-import { awaitConsumers, awaitGreen, awaitRecovery, type Verdict } from './verdict.js';
+import { aborted, awaitConsumers, awaitGreen, awaitRecovery, type Verdict } from './verdict.js';
 import { World } from './world.js';
 
 export interface RunSettings {
@@ -31,6 +31,7 @@ export interface RunSettings {
 /** The files that a run keeps if it has passed. */
 const SMALL_FILES = ['summary.json', 'schedule.json', 'faults.log', 'commands.log', 'picture.svg'];
 const SHOWN_FINDINGS = 5;
+const SHOWN_COMPLAINTS = 12;
 
 /** Returns true if the run has passed. */
 export async function runFaults(settings: RunSettings, tools: JavaTools, programs: Programs): Promise<boolean> {
@@ -82,7 +83,7 @@ export async function runFaults(settings: RunSettings, tools: JavaTools, program
     clusters = await startClusters(settings.twoBrokers);
     verdict = await Promise.race([play(clusters), world.clients.crashed]);
   } catch (error) {
-    verdict = { findings: [{ kind: 'aborted', text: String(error) }] };
+    verdict = { findings: aborted(error) };
   }
   await world.close();
   // The history of an aborted run may lack copies that are stored.
@@ -102,6 +103,7 @@ export async function runFaults(settings: RunSettings, tools: JavaTools, program
   writeFileSync(join(folder, 'findings.txt'), findings.map(({ kind, text }) => `${kind}: ${text}\n`).join(''));
   const title = `Fault run with seed ${seed}: ${summary.messages} messages, ${summary.passed ? 'passed' : 'failed'}`;
   writeFileSync(join(folder, 'picture.svg'), drawRun(title, world.history, outcomes, beginMs));
+  if (findings.length > 0) for (const text of world.complaints().slice(0, SHOWN_COMPLAINTS)) log(text);
   for (const [kind, group] of groupBy(findings, (finding) => finding.kind)) {
     for (const { text } of group.slice(0, SHOWN_FINDINGS)) log(`${kind}: ${text}`);
   }

@@ -184,7 +184,7 @@ function holdUpsOf(trips: readonly Trip[]): Trip[] {
   return holdUps;
 }
 
-function alarmText({ code, from, to, cause }: Alarm): string {
+export function alarmText({ code, from, to, cause }: Alarm): string {
   return `the problem ${code}${from && to ? ` for ${from} -> ${to}` : ''}${cause ? ` (${cause})` : ''}`;
 }
 

@@ -22,6 +22,11 @@ export interface Verdict {
   readonly recoveryMs?: number;
 }
 
+/** Turns the failure of a step into a finding, so that it does not hide the findings before it. */
+export function aborted(error: unknown): Verdict['findings'] {
+  return [{ kind: 'aborted', text: String(error) }];
+}
+
 export async function awaitRecovery(world: World, healedMs: number, boundMs: number): Promise<Verdict> {
   const { history } = world;
   const endMs = healedMs + boundMs;
@@ -32,9 +37,12 @@ export async function awaitRecovery(world: World, healedMs: number, boundMs: num
   }
   const restMs = Date.now();
   // The status is only what isthmus says. A last message for each key proves that the owners work.
-  const writing = CLUSTERS.map((cluster) => world.clients.call('writeEachKey', cluster));
-  await world.within(Promise.all(writing), 'no producer');
-  const stored = await awaitStored(world, endMs);
+  const writing = CLUSTERS.map((name) =>
+    world.within(world.clients.call('writeEachKey', name), `no producer on ${name}`),
+  );
+  const stored = await Promise.all(writing)
+    .then(() => awaitStored(world, endMs))
+    .catch(aborted);
   const findings = [
     ...unrest.map((text) => ({ kind: 'notAtRest', text }) as const),
     ...world.crashes.map((text) => ({ kind: 'crashed', text }) as const),

@@ -9,6 +9,7 @@ import { Fleet, type Programs } from './fleet.js';
 import { History } from './history.js';
 import { type Status, unownedSegments } from './owners.js';
 import { Sampler } from './sampler.js';
+import { alarmText } from './status-judge.js';
 
 const COMPRESSIONS = ['LZ4', 'ZSTD', 'NONE'];
 /** No consumer uses `keep`, so the brokers retain all messages for the judge. */
@@ -69,9 +70,10 @@ export class World extends Fleet {
   async readAgain(): Promise<void> {
     const reading = this.clusters.map(async (cluster) => {
       const segments = await this.retry(() => segmentsOf(cluster));
-      await Promise.all(segments.map((segment) => this.readSegment(cluster, segment)));
+      const failure = ({ segmentId }: Segment) => `segment ${segmentId} of ${cluster.name} cannot be read`;
+      await Promise.all(segments.map((segment) => this.within(this.readSegment(cluster, segment), failure(segment))));
     });
-    await this.within(Promise.all(reading), 'a segment cannot be read');
+    await Promise.all(reading);
   }
 
   /** Describes why the processes are not at rest. Empty if all answer, and each of them knows an owner for every segment. */
@@ -89,6 +91,16 @@ export class World extends Fleet {
       return unownedSegments(JSON.parse(status) as Status, layouts);
     });
     return [...new Set((await Promise.all(reasons)).flat())];
+  }
+
+  /** Describes the last error of Pulsar's clients, and the problems in the last samples. They may explain why a run has failed. */
+  complaints(): string[] {
+    const alarms = [...this.sampler.latest.values()].flatMap(({ alarms }) => alarms.filter(({ cause }) => cause));
+    const error = this.clients.lastError();
+    return [
+      ...(error === undefined ? [] : [`the last error of the clients: ${error}`]),
+      ...new Set(alarms.map((alarm) => `the status has ${alarmText(alarm)}`)),
+    ];
   }
 
   override async close(): Promise<void> {
