@@ -28,6 +28,7 @@ import org.apache.pulsar.client.api.v5.config.CompressionType;
 import org.apache.pulsar.client.api.v5.config.ConnectionPolicy;
 import org.apache.pulsar.client.api.v5.config.SubscriptionInitialPosition;
 import org.apache.pulsar.client.api.v5.schema.Schema;
+import org.apache.pulsar.client.impl.MessageIdImpl;
 import org.apache.pulsar.client.impl.PulsarClientImpl;
 import org.apache.pulsar.client.impl.conf.ReaderConfigurationData;
 
@@ -47,6 +48,8 @@ public final class Clients {
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(2);
     /** A consumer that gets no message for this long subscribes again, as the watchdog of an application would make it. */
     private static final long MAX_SILENCE_MS = 30_000;
+    /** After an unload, a broker of 5.0.1 never opens a reader at {@code MessageId.earliest} on an empty sealed segment. */
+    private static final MessageIdImpl BEFORE_FIRST = new MessageIdImpl(0, -1, -1);
 
     public static void main(String[] args) throws Exception {
         System.setOut(System.err);
@@ -172,7 +175,7 @@ public final class Clients {
             Reader<byte[]> reader = retry(() -> {
                 ReaderConfigurationData<byte[]> settings = new ReaderConfigurationData<>();
                 settings.setTopicName(segmentTopic);
-                settings.setStartMessageId(org.apache.pulsar.client.api.MessageId.earliest);
+                settings.setStartMessageId(BEFORE_FIRST);
                 settings.setReaderListener((ignored, message) -> log("stored", message.getData(), message.getKey(),
                         message.getReplicatedFrom(), segmentId, (MessageIdAdv) message.getMessageId()));
                 return segmentClient.createSegmentReaderAsync(settings, org.apache.pulsar.client.api.Schema.BYTES).get();
