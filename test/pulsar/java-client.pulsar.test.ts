@@ -29,26 +29,22 @@ async function freshTopic(segments = 2): Promise<string> {
   return topic;
 }
 
-// This test is retried, because Pulsar's client 5.0.1 can leave a send without a result during a split. `generate` then waits
-// forever. The client closes the producer of a sealed segment, and `ProducerImpl.sendAsync` checks the state before it takes the
-// lock. If a reconnecting producer is closed between these two steps, the message joins a batch that is never sent and never
-// times out. We reproduced this race on `ProducerImpl` alone. It is not proven that it caused the one hang of this test.
-it('a consumer reads all generated messages across a split, in the order of each key', {
-  retry: { count: 1, condition: /Test timed out/ },
-  timeout: 90_000,
-}, async () => {
+it('a consumer reads all generated messages across a split, in the order of each key', async () => {
   const topic = await freshTopic();
-  // The Java client keeps its message logs across retries of this test, so give the logs unique names.
   const [sent, read, queued] = [`${topic} sent`, `${topic} read`, `${topic} queued`];
+  expect(await admin.putSubscription(topic, 'queue', 'QUEUE')).toMatchObject({ type: 'ok' });
   const producer = await clients.producer(topic, { compression: 'lz4' });
   const sending = producer.generate({ count: 5_000, seed: 7, keys: 40, ratePerSecond: 2_000, tally: sent });
-  const reading = (await clients.streamConsumer(topic, 'stream')).read({ quietMs: 8_000, tally: read });
+  const consumer = await clients.streamConsumer(topic, 'stream');
+  const reading = consumer.read({ quietMs: 8_000, tally: read });
   await sleep(500);
   expect(await admin.split(topic, 0)).toMatchObject({ type: 'ok' });
   expect(await sending).toMatchObject({ stored: 5_000, failed: 0 });
+  // A message that the client has forgotten is sent again late, after the first read has ended.
+  const [first, late] = [await reading, await consumer.read({ quietMs: 2_000, tally: read })];
   // The consumer can get more messages than were sent, because Pulsar's producer sometimes stores one twice during a split.
-  const { count, redelivered } = await reading;
-  expect(redelivered).toBe(0);
+  const count = first.count + late.count;
+  expect(first.redelivered + late.redelivered).toBe(0);
   expect(await java.compare(sent, read)).toMatchObject({ left: 5_000, right: count, missing: 0, orderBreaks: 0 });
   expect(await java.tally(read)).toEqual({ count, distinct: 5_000, keys: 40, origins: { a: count } });
   const queue = await clients.queueConsumer(topic, 'queue');

@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.pulsar.client.api.v5.async.AsyncMessageBuilder;
 
@@ -14,6 +16,9 @@ import org.apache.pulsar.client.api.v5.async.AsyncMessageBuilder;
 final class Generator {
     /** The most sends without an answer. */
     private static final int PENDING = 2000;
+    /** The client fails a send after 30 s. A send that has no result after this time never gets one. */
+    private static final int FORGOTTEN_SECONDS = 75;
+    private static final String FORGOTTEN = "the client has forgotten the send";
 
     private final Producers producers;
     private final Tallies tallies;
@@ -32,6 +37,8 @@ final class Generator {
         final String key;
         final byte[] value;
         volatile Throwable error;
+        /** Null unless the send waits for its result. */
+        volatile CompletableFuture<?> result;
 
         Sent(String cluster, String key, byte[] value) {
             this.item = Tallies.Item.sent(cluster, key, value);
@@ -41,11 +48,13 @@ final class Generator {
 
         /**
          * The client of Pulsar 5.0.1 fails to send a message if its segment is sealed while the producer of
-         * that segment connects. The application then has to send the message again.
+         * that segment connects. It can also add the message to a batch of the closed producer, which is never
+         * sent and never times out. The application then has to send the message again.
          */
         boolean isGivenUp() {
             String text = String.valueOf(error);
-            return text.contains("producer has been closed") || text.contains("Topic was already terminated");
+            return text.contains("producer has been closed") || text.contains("Topic was already terminated")
+                    || text.contains(FORGOTTEN);
         }
     }
 
@@ -64,7 +73,7 @@ final class Generator {
             all.add(sent);
             send(open, sent, free);
         }
-        waitForAll(open, free);
+        waitForAll(open, all, free);
         List<Sent> givenUp = all.stream().filter(Sent::isGivenUp).toList();
         if (!givenUp.isEmpty()) {
             all.removeAll(givenUp);
@@ -72,7 +81,7 @@ final class Generator {
             for (Sent sent : givenUp) {
                 send(open, sent, free);
             }
-            waitForAll(open, free);
+            waitForAll(open, givenUp, free);
         }
         long ms = (System.nanoTime() - begun) / 1_000_000;
         List<Tallies.Item> stored = all.stream().filter(sent -> sent.error == null).map(sent -> sent.item).toList();
@@ -90,15 +99,21 @@ final class Generator {
         if (sent.key != null) {
             message.key(sent.key);
         }
-        message.send().whenComplete((id, error) -> {
+        CompletableFuture<?> result = message.send();
+        sent.result = result;
+        result.whenComplete((id, error) -> {
+            sent.result = null;
             sent.error = error;
             free.release();
         });
     }
 
-    private static void waitForAll(Producers.Open open, Semaphore free) throws InterruptedException {
+    private static void waitForAll(Producers.Open open, List<Sent> all, Semaphore free) throws InterruptedException {
         open.producer().async().flush();
-        free.acquire(PENDING);
+        while (!free.tryAcquire(PENDING, FORGOTTEN_SECONDS, TimeUnit.SECONDS)) {
+            all.stream().map(sent -> sent.result).filter(Objects::nonNull)
+                    .forEach(result -> result.completeExceptionally(new IllegalStateException(FORGOTTEN)));
+        }
         free.release(PENDING);
     }
 
