@@ -17,8 +17,18 @@ const CORE = {
   'core/health': ['core/replication', 'core/convergence'],
 };
 
+/** The entry points of the five modules. They only list names of the core. */
+const MODULES = {
+  'join-lattice': ['core/ring', 'core/layout'],
+  'fit-checks': ['core/entry', 'core/routing'],
+  're-batcher': ['core/entry', 'core/routing'],
+  'dedup-keys': ['core/entry', 'core/dedup'],
+  'merge-rule': ['core/layout', 'core/convergence'],
+};
+
 const FOLDERS = {
   ...CORE,
+  ...MODULES,
   ports: ['core'],
   platform: ['core', 'ports'],
   runtime: ['core', 'ports', 'platform'],

@@ -122,6 +122,7 @@ export {
   executeOperation,
   findActiveSegment,
   formatLayout,
+  formatShape,
   isAtLeastAsFine,
   joinShapes,
   type Layout,
@@ -361,7 +362,7 @@ export {
   isEqualWidth,
   /** @deprecated An internal helper. @hidden */
   isLegacy,
-  /** @deprecated An internal helper. @hidden */
+  /** @deprecated Use `formatShape` of `isthmus/join-lattice`. @hidden */
   shapeText,
 } from './layout/index.js';
 export {

@@ -35,13 +35,15 @@ export function shapeOf(layout: Layout): Shape {
 }
 
 /** Formats a shape as `start hash/bucket count` per segment, e.g. `0/4 8000/2`. For unequal buckets, lists their boundaries. */
-export function shapeText(shape: Shape): string {
+export function formatShape(shape: Shape): string {
   const cells = shape.cells.map(({ range, entryBucketSplits: list }) => {
     const buckets = isEqualWidth(list) ? list.length + 1 : `(${list.map((hash) => hash.toString(16)).join(' ')})`;
     return `${range.start.toString(16)}/${buckets}`;
   });
   return cells.join(' ');
 }
+
+export { formatShape as shapeText };
 
 /** The segment boundaries: the first hash of each segment except the first one. */
 export function boundariesOf(shape: Shape): number[] {
@@ -76,7 +78,10 @@ export function parseShape(value: unknown, place = ''): Shape {
   );
 }
 
-/** Returns the union of the boundaries of two shapes. If the union equals one of the arguments, returns that same object. */
+/**
+ * Returns the union of the boundaries of two or more shapes. If the union equals one of the arguments, returns that same object.
+ * The shapes must be valid: pass those from outside through `parseShape` first.
+ */
 export function joinShapes(a: Shape, b: Shape, ...more: readonly Shape[]): Shape {
   return more.reduce(joinTwo, joinTwo(a, b));
 }
@@ -116,6 +121,7 @@ function rememberingUnion(): (a: readonly number[], b: readonly number[]) => rea
   };
 }
 
+/** True if both shapes have the same segment and bucket boundaries. */
 export function equalShapes(a: Shape, b: Shape): boolean {
   return a === b || (a.cells.length === b.cells.length && a.cells.every((cell, i) => equalCells(cell, b.cells[i])));
 }

@@ -1,0 +1,19 @@
+/**
+ * The dedup keys: identify each copy, and recognise one that a segment has already stored.
+ *
+ * The key of a copy is `producerKey`, which names its source cluster and segment, and its `SourcePosition`: the ledger id, the
+ * entry id and, for a part of a divided batch, the part index. A `DedupWindow` remembers the last stored position of each producer
+ * key. `testDedupKeys` of `isthmus/testing` checks the laws.
+ *
+ * @packageDocumentation
+ */
+export {
+  comparePositions,
+  type DedupSnapshot,
+  DedupWindow,
+  type Offer,
+  type OfferAnswer,
+  producerKey,
+  type SegmentIdentity,
+} from '../core/dedup/index.js';
+export { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../core/entry/index.js';

@@ -1,0 +1,11 @@
+/**
+ * The merge rule: decides when a cluster may remove a boundary that the join would otherwise keep for ever.
+ *
+ * A cluster gives each boundary that it no longer needs a cold mark. `nextShape` adds the boundaries that peers need, and merges
+ * two segments only if they are siblings and no cluster needs their boundary. `testMergeRule` of `isthmus/testing` checks these
+ * laws.
+ *
+ * @packageDocumentation
+ */
+export { type ColdMarks, type NextShape, type NextShapeInput, NO_MARKS, nextShape } from '../core/convergence/index.js';
+export { type Shape, siblingBoundaries } from '../core/layout/index.js';
