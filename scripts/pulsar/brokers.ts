@@ -70,10 +70,18 @@ export async function openClusters(count: number, options: BrokerOptions = {}): 
   };
 }
 
+/** The options of the cluster `old`. It has policies of topics, and never deletes an idle topic. */
+export const OLD_OPTIONS: BrokerOptions = {
+  version: 4,
+  transactions: true,
+  shortChecks: true,
+  settings: { brokerDeleteInactiveTopicsEnabled: false },
+};
+
 /** Returns a cluster of Pulsar 4.0 with the name `old`: the one that PULSAR_OLD names, or a new one. */
 export async function openOldCluster(): Promise<Clusters> {
   const running = runningCluster('old');
-  return running ? { all: [running], stop: async () => undefined } : startNamed(['old'], () => ({ version: 4 }));
+  return running ? { all: [running], stop: async () => undefined } : startNamed(['old'], () => OLD_OPTIONS);
 }
 
 /**

@@ -1,9 +1,11 @@
 /** A cluster of Pulsar 4.0 beside the shared ones, with the Java clients of both versions. */
+import { expect, onTestFinished } from 'vitest';
 import { classicApplications, scalableApplications } from '../../scripts/pulsar/applications.js';
 import { type Cluster, type Clusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
 import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
+import type { Application } from './judge/index.js';
 import { Stage } from './stage.js';
 
 export class MoveStage {
@@ -82,4 +84,53 @@ export class MoveStage {
     await Promise.all([this.clients.stop(), this.stage.close()]);
     await this.olds.stop();
   }
+}
+
+/**
+ * Starts the program for the rest of a test, with moves between the places of two applications. `moves` has the settings by the
+ * name that the applications use, or by a pattern.
+ */
+export async function startMoves(
+  source: Application,
+  destination: Application,
+  moves: Readonly<Record<string, object>> = { '*': {} },
+  more: object = {},
+): Promise<ReplicatorProcess> {
+  const isthmus = await ReplicatorProcess.start(settingsOf(source, destination, moves, more));
+  onTestFinished(async () => void (await isthmus.stop()));
+  return isthmus;
+}
+
+/** The settings of `startMoves`, for a command that runs without a process. */
+export function settingsOf(
+  source: Application,
+  destination: Application,
+  moves: Readonly<Record<string, object>> = { '*': {} },
+  more: object = {},
+) {
+  const [from, to] = [source.place.cluster, destination.place.cluster];
+  const entries = Object.entries(moves).map(([name, own]) => {
+    const [topic, as] = [source.nameOf(name), destination.nameOf(name)];
+    return [topic, { from: from.name, to: to.name, ...(as === topic ? {} : { as }), ...own }];
+  });
+  const stateNamespace = `public/state-${source.place.namespace.replace('/', '-')}`;
+  return { clusters: [...new Set([from, to])], more: { moves: Object.fromEntries(entries), stateNamespace, ...more } };
+}
+
+/** Waits until a number of topics is copied, and cuts all of them over. Returns the output of the command. */
+export async function cutOverAll(isthmus: ReplicatorProcess, topics = 1, ...flags: readonly string[]): Promise<string> {
+  await isthmus.until('all is copied', (now) => now.topics.length >= topics && isCaughtUp(now));
+  return expectCall(isthmus, ['cutover', '--all', ...flags], 0, '');
+}
+
+export async function expectCall(
+  isthmus: ReplicatorProcess,
+  args: string | readonly string[],
+  code: number,
+  text: string | RegExp,
+): Promise<string> {
+  const result = await isthmus.call(...(typeof args === 'string' ? args.split(' ') : args));
+  expect(result.output).toMatch(text);
+  expect(result.code, result.output).toBe(code);
+  return result.output;
 }

@@ -7,7 +7,7 @@ import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.j
 import { rest } from '../../scripts/pulsar/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { chosenPartition } from '../support/moves.js';
-import { MoveStage } from './move-stage.js';
+import { expectCall, MoveStage } from './move-stage.js';
 
 let stage: MoveStage;
 
@@ -50,17 +50,6 @@ async function subscriptionsOf(cluster: Cluster, partition: string): Promise<str
   return Object.entries(stats.subscriptions)
     .flatMap(([name, { isDurable }]) => (isDurable ? name : []))
     .sort();
-}
-
-async function expectCall(
-  isthmus: ReplicatorProcess,
-  args: string,
-  code: number,
-  text: string | RegExp,
-): Promise<void> {
-  const result = await isthmus.call(...args.split(' '));
-  expect(result.output).toMatch(text);
-  expect(result.code, result.output).toBe(code);
 }
 
 describe('a move under load, with two kills and a cut-over', () => {
