@@ -1,6 +1,6 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { DiscardRule, SourceGap, StoredEntry } from '../core/replication/index.js';
+import type { DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
 import type { SegmentHash } from '../core/ring/index.js';
 
 /** The result of a read: entries in position order. */
@@ -46,7 +46,7 @@ export interface EntrySource {
    * replicator does not check the identity. If the promise rejects, the call is repeated, and nothing is sent until it succeeds.
    */
   identity?(): Promise<string | undefined>;
-  /** Yields the layout of the topic now and after every change, until the signal aborts. */
+  /** Yields the layout of the topic now and after every change, also to an earlier epoch, until the signal aborts. */
   layouts(signal: AbortSignal): AsyncIterable<Layout>;
   /**
    * Needed only if several processes share the segments of a topic. Resolves when this process has the exclusive right to
@@ -71,6 +71,22 @@ export interface EntrySource {
    * after a result that is too low, so find the exact position even if that is expensive.
    */
   acknowledged(segmentId: number, options?: { readonly isStart?: boolean }): Promise<SourcePosition | undefined>;
+  /**
+   * Needed if the source can go back in time, as after a restored backup or a failover to a replica that lags. Returns false if
+   * the segment ends before `evidence.position`, or if the entry there has another `entryChecksum`. Returns true if the entry is
+   * there, or was deleted with all entries before it. The replicator asks at the start, after each read, and before each
+   * acknowledgement. The subscription must go back together with the entries.
+   *
+   * `emptyUpTo` is only for a source with markers or gaps. The answer is also false if the segment ends before it, or if `read`
+   * would return an unacknowledged entry after the evidence and up to `emptyUpTo`.
+   */
+  holds?(segmentId: number, evidence: Evidence, emptyUpTo?: SourcePosition): Promise<boolean>;
+  /**
+   * Needed if `read` can return acknowledged entries. Entries up to this position may be deleted, and all later ones are kept;
+   * undefined if none was deleted. If the remote goes back in time, the replicator sends the kept entries again. Without this
+   * method, it reports all acknowledged entries that the remote lacks as lost.
+   */
+  deletedUpTo?(segmentId: number): Promise<SourcePosition | undefined>;
   /** For a source with markers: true if `read` would return no entry after `after` and up to `upTo`, and none was deleted there. */
   hasOnlyMarkers?(
     segmentId: number,
@@ -95,8 +111,10 @@ export interface EntrySource {
    */
   whileIdle?(signal: AbortSignal): Promise<void>;
   /**
-   * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the segment is sealed and has no more, or a gap is reported. Rejects when the signal aborts. Also rejects if the segment does not exist, or the topic was
-   * recreated after `layouts` last yielded.
+   * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the
+   * segment is sealed and has no more, or a gap is reported. Rejects when the signal aborts. Also rejects if the segment does not
+   * exist, or the topic was recreated after `layouts` last yielded. With `holds`, a waiting read should reject when the segment
+   * goes back to before `after`; otherwise only the next poll of the backlog notices that.
    */
   read(
     segmentId: number,

@@ -2,6 +2,7 @@
 import type { SegmentIdentity } from '../core/dedup/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type {
+  Evidence,
   Reasoned,
   RemoteFailure,
   RemoteSupport,
@@ -46,8 +47,11 @@ export interface RemoteProducer {
 
 /** The result of asking a remote segment for its watermark for one source segment. */
 export type WatermarkResult =
-  /** The remote segment has stored all entries sent to it up to `watermark`; none if `watermark` is absent. */
-  | { readonly type: 'known'; readonly watermark?: SourcePosition }
+  /**
+   * The remote segment has stored all entries sent to it up to `watermark`; none if `watermark` is absent. `checksum` came with
+   * the send at that position. Without it, a source that goes back in time and grows past the watermark again may go unnoticed.
+   */
+  | { readonly type: 'known'; readonly watermark?: SourcePosition; readonly checksum?: number }
   /** The segment was deleted. */
   | { readonly type: 'pruned' }
   | RemoteFailure;
@@ -94,7 +98,7 @@ export interface RemoteTopic {
   /** The size of the largest entry that the remote accepts, in bytes. */
   readonly maxEntryBytes: number;
   readonly supports: RemoteSupport;
-  /** Yields the layout of the topic now and after every change, until the signal aborts. */
+  /** Yields the layout of the topic now and after every change, also to an earlier epoch, until the signal aborts. */
   layouts(signal: AbortSignal): AsyncIterable<RemoteTopicLayout>;
   /**
    * Opens a producer that copies a source segment to a remote segment. A deduplicating remote identifies the producer by
@@ -105,7 +109,7 @@ export interface RemoteTopic {
   /**
    * Returns the position up to which a remote segment has all entries of a source segment. If a chunked message is incomplete,
    * the position is before its first chunk. In a sealed segment, the answer must not change any more. Only for remotes with
-   * `dedup: 'window'`.
+   * `dedup: 'window'`. The watermark must go back in time together with the entries, so do not answer from a cache.
    */
   watermark(source: SegmentIdentity, segmentId: number): Promise<WatermarkResult>;
   /**
@@ -118,6 +122,11 @@ export interface RemoteTopic {
     range: { readonly after: SourcePosition | undefined; readonly through: SourcePosition | 'end' },
     signal: AbortSignal,
   ): AsyncIterable<readonly StoredEntry[]>;
+  /**
+   * Like `EntrySource.holds`, for a copy that the remote has confirmed. Only for remotes with `dedup: 'readBack'` that report
+   * where they store each copy.
+   */
+  holds?(segmentId: number, evidence: Evidence): Promise<boolean>;
   /**
    * Stops the remote from deleting entries that the replicator may have to read after a restart. Needed for remotes with `dedup:
    * 'readBack'` that delete what all subscriptions have acknowledged.

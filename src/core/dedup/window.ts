@@ -3,7 +3,7 @@
  * source position per producer. Each send also carries the position of the previous send, which reveals lost entries.
  */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { checkVersion, IsthmusError, isRecord, show } from '../errors.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
 import { comparePositions, isSameEntry, lowestPosition } from './order.js';
 
@@ -21,6 +21,8 @@ export interface Offer {
   readonly completeTo?: SourcePosition | null | undefined;
   /** The range of the source segment. Absent if its keys can have any hash, as in a partition of a classic topic. */
   readonly sourceRange?: HashRange | undefined;
+  /** The `entryChecksum` of the source entry, 0 to 2^32-1. The window keeps it with the watermark. */
+  readonly checksum?: number | undefined;
 }
 
 /** The result of the duplicate check for an incoming entry. */
@@ -57,12 +59,15 @@ export interface DedupSnapshot {
   readonly completeTo?: Readonly<Record<string, string | null>>;
   /** The hash range of the source segment that each producer replicates, keyed by producer. Absent if no range is known. */
   readonly sourceRanges?: Readonly<Record<string, HashRange>>;
+  /** The checksum of the source entry at the last stored position, keyed by producer. Absent if none is known. */
+  readonly checksums?: Readonly<Record<string, number>>;
 }
 
 interface ProducerState {
   readonly watermark: SourcePosition;
   readonly completeTo?: SourcePosition | null | undefined;
   readonly sourceRange?: HashRange | undefined;
+  readonly checksum?: number | undefined;
 }
 
 const SNAPSHOT_VERSION = 1;
@@ -76,7 +81,10 @@ export class DedupWindow {
    * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, store the
    * entry and call the result's `commit` before checking the same producer's next entry.
    */
-  offer(producer: string, { position, previous, lowestHash = 0, completeTo, sourceRange }: Offer): OfferAnswer {
+  offer(
+    producer: string,
+    { position, previous, lowestHash = 0, completeTo, sourceRange, checksum }: Offer,
+  ): OfferAnswer {
     const watermark = this.watermark(producer);
     if (watermark === undefined) {
       if (previous !== undefined) return GAP;
@@ -89,7 +97,7 @@ export class DedupWindow {
         if (stored >= lowestHash) return { type: 'partial', partial: stored };
       }
     }
-    const state: ProducerState = { watermark: position, completeTo, sourceRange };
+    const state: ProducerState = { watermark: position, completeTo, sourceRange, checksum };
     return { type: 'accept', commit: () => void this.producers.set(producer, state) };
   }
 
@@ -110,6 +118,12 @@ export class DedupWindow {
     return completeTo !== undefined && comparePositions(completeTo, watermark) < 0 ? completeTo : watermark;
   }
 
+  /** The checksum of the source entry at the position `handedOn`; undefined if it is unknown. */
+  checksum(producer: string): number | undefined {
+    const state = this.producers.get(producer);
+    return this.handedOn(producer) === state?.watermark ? state?.checksum : undefined;
+  }
+
   /** Returns the dedup state as plain JSON, for all producers or only for the given one. */
   snapshot(producer?: string): DedupSnapshot {
     if (producer === undefined) return snapshotOf(this.producers);
@@ -122,9 +136,15 @@ export class DedupWindow {
    * `invalidState` if a later version of isthmus wrote it.
    */
   static restore(snapshot: unknown): DedupWindow {
-    const { version, producers, completeTo = {}, sourceRanges = {} } = (snapshot ?? {}) as Partial<DedupSnapshot>;
+    const {
+      version,
+      producers,
+      completeTo = {},
+      sourceRanges = {},
+      checksums = {},
+    } = (snapshot ?? {}) as Partial<DedupSnapshot>;
     checkVersion('a dedup snapshot', version, SNAPSHOT_VERSION);
-    if (!isRecord(producers) || !isRecord(completeTo) || !isRecord(sourceRanges)) {
+    if (!isRecord(producers) || !isRecord(completeTo) || !isRecord(sourceRanges) || !isRecord(checksums)) {
       throw new IsthmusError(
         'invalidArgument',
         `dedup snapshot ${show(snapshot)}: expected an object with \`producers\``,
@@ -132,14 +152,18 @@ export class DedupWindow {
     }
     const incomplete = new Map(Object.entries(completeTo));
     const ranges = new Map(Object.entries(sourceRanges));
+    const sums = new Map(Object.entries(checksums));
     const window = new DedupWindow();
     for (const [producer, text] of Object.entries(producers)) {
       const before = incomplete.get(producer);
       const range = ranges.get(producer);
+      const sum = sums.get(producer);
       window.producers.set(producer, {
         watermark: parseSourcePosition(text),
         completeTo: before === undefined || before === null ? before : parseSourcePosition(before),
         sourceRange: range === undefined ? undefined : parseRange(range, `the source range of ${show(producer)}`),
+        checksum:
+          sum === undefined ? undefined : checkInteger(`the checksum of ${show(producer)}`, sum, 0, 2 ** 32 - 1),
       });
     }
     return window;
@@ -159,7 +183,8 @@ export class DedupWindow {
       const source = sourceRange ?? FULL_RANGE;
       const touched = parents.filter(({ window, range }) => window.producers.has(producer) || overlaps(source, range));
       const watermark = lowestPosition(touched.map(({ window }) => window.handedOn(producer)));
-      if (watermark !== undefined) child.producers.set(producer, { watermark, sourceRange });
+      const checksum = touched.find(({ window }) => window.handedOn(producer) === watermark)?.window.checksum(producer);
+      if (watermark !== undefined) child.producers.set(producer, { watermark, sourceRange, checksum });
     }
     return child;
   }
@@ -184,7 +209,9 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
   const producers: [string, string][] = [];
   const incomplete: [string, string | null][] = [];
   const ranges: [string, HashRange][] = [];
-  for (const [producer, { watermark, completeTo, sourceRange }] of states) {
+  const sums: [string, number][] = [];
+  for (const [producer, { watermark, completeTo, sourceRange, checksum }] of states) {
+    if (checksum !== undefined) sums.push([producer, checksum]);
     producers.push([producer, formatSourcePosition(watermark)]);
     if (completeTo !== undefined) incomplete.push([producer, completeTo && formatSourcePosition(completeTo)]);
     if (sourceRange !== undefined) ranges.push([producer, sourceRange]);
@@ -193,6 +220,7 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
     producers: Object.fromEntries(producers),
     ...(incomplete.length === 0 ? {} : { completeTo: Object.fromEntries(incomplete) }),
     ...(ranges.length === 0 ? {} : { sourceRanges: Object.fromEntries(ranges) }),
+    ...(sums.length === 0 ? {} : { checksums: Object.fromEntries(sums) }),
   };
 }
 

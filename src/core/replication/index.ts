@@ -20,6 +20,7 @@ export {
 } from './cursor.js';
 export * from './cursor-json.js';
 export * from './cursor-record.js';
+export { type Evidence, entryChecksum } from './evidence.js';
 export * from './failures.js';
 export { Fifo } from './fifo.js';
 export type { Decoding } from './fingerprint.js';
