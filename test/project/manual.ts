@@ -9,7 +9,7 @@ export function read(path: string): string {
   return readFileSync(join(root, path), 'utf8');
 }
 
-export const DOCS: readonly string[] = ['docs', 'docs/design'].flatMap((folder) =>
+export const DOCS: readonly string[] = ['docs', 'docs/design', 'docs/reference'].flatMap((folder) =>
   readdirSync(join(root, folder))
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}/${name}`),
@@ -45,4 +45,17 @@ export function blocksOf(page: string, language: string): Block[] {
 /** The text of a page without its fenced blocks. */
 export function proseOf(page: string): string {
   return read(page).replace(FENCED, '');
+}
+
+/** What a link to the page can have after `#`. */
+export function anchorsOf(page: string): string[] {
+  return Array.from(
+    proseOf(page).matchAll(/^#+ (.+)$|<a id="(.+?)">/gm),
+    ([, title = '', id]) =>
+      id ??
+      title
+        .toLowerCase()
+        .replace(/[^\w -]/g, '')
+        .replaceAll(' ', '-'),
+  );
 }

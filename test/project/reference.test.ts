@@ -1,0 +1,36 @@
+/** Keeps docs/reference equal to the code. `UPDATE_DOCS=1 npx vitest run project/reference` rewrites its generated parts. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { read, root } from './manual.js';
+import { deprecatedParts, statusParts } from './reference/declarations.js';
+import { fill } from './reference/markdown.js';
+import { errorParts, problemParts, reasonParts } from './reference/problems.js';
+import { commandParts, metricParts, settingParts } from './reference/program.js';
+
+const PAGES: Record<string, () => Record<string, string>> = {
+  'docs/reference/settings.md': settingParts,
+  'docs/reference/commands.md': commandParts,
+  'docs/reference/problems.md': problemParts,
+  'docs/reference/reasons.md': reasonParts,
+  'docs/reference/metrics.md': metricParts,
+  'docs/reference/status.md': statusParts,
+  'docs/reference/errors.md': errorParts,
+  'docs/reference/deprecated.md': deprecatedParts,
+};
+
+/** These pages take their sentences from comments. Only their names are compared, so that an edited comment fails no test. */
+const FROM_COMMENTS = /reference\/(problems|reasons|status|errors|deprecated)/;
+
+/** The headings, the severities, and the names in the first column of each table. */
+function namesOf(page: string): string[] {
+  const parts = page.match(/^#.*|^- \*\*\w+|^\|[^|]*/gm) ?? [];
+  return parts.flatMap((part) => (part.startsWith('|') ? (part.match(/`.+?`/g) ?? []) : part)).sort();
+}
+
+it.each(Object.entries(PAGES))('%s says what the code says', (page, partsOf) => {
+  const current = fill(read(page), partsOf());
+  if (process.env.UPDATE_DOCS) writeFileSync(join(root, page), current);
+  const compared = (text: string) => (FROM_COMMENTS.test(page) ? namesOf(text) : text);
+  expect(compared(read(page)), 'run: UPDATE_DOCS=1 npx vitest run project/reference').toEqual(compared(current));
+});
