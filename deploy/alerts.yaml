@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. They expect that the program is scraped as the job "isthmus".
 # The program decides what is a problem; the rules say only how long it may last. Each code belongs to exactly one rule.
-# docs/runbook.md lists the alerts, and docs/problems.md says what to do for each code.
+# docs/reference/problems.md lists the alerts, and says what to do for each code.
 groups:
   - name: isthmus
     rules:
@@ -10,7 +10,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No process of isthmus answers, so nothing is replicated
-          runbook: docs/runbook.md#isthmusdown
+          runbook: docs/reference/problems.md#isthmusdown
 
       - alert: IsthmusMessagesLost
         expr: >-
@@ -21,7 +21,7 @@ groups:
           summary: >-
             {{ $labels.code }}:{{ with or $labels.topic $labels.namespace }} {{ . }}{{ end }} {{ $labels.cluster }}
             {{- with $labels.remote_cluster }} -> {{ . }}{{ end }}
-          runbook: docs/problems.md#{{ $labels.code | toLower }}
+          runbook: docs/reference/problems.md#{{ $labels.code | toLower }}
 
       - alert: IsthmusNotReplicated
         expr: >-
@@ -109,4 +109,4 @@ groups:
           summary: >-
             If {{ $labels.cluster }} was lost now, {{ $value }} messages of {{ $labels.topic }}
             would come again for {{ $labels.subscription }} on {{ $labels.remote_cluster }}
-          runbook: docs/runbook.md#isthmusmanyrepeats
+          runbook: docs/reference/problems.md#isthmusmanyrepeats

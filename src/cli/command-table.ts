@@ -1,4 +1,4 @@
-/** The commands and options of the program. The parser, the help and `docs/commands.md` all come from these tables. */
+/** The commands and options of the program. The parser, the help and `docs/reference/commands.md` all come from these tables. */
 
 export const DEFAULT_CONFIG = 'isthmus.yaml';
 export const CONFIG_VARIABLE = 'ISTHMUS_CONFIG';

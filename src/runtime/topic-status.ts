@@ -33,14 +33,18 @@ export interface SegmentLine {
   readonly waitingFor: string;
   /** What the operator can do. Absent if the segment does not wait for an operator. */
   readonly remedy?: string;
+  /** All entries up to this position are stored on the destination, or were skipped. */
   readonly settled?: string;
   readonly backlog?: number;
   /** The age of the oldest entry that is not on the remote, in milliseconds. */
   readonly lagMs?: number;
   /** The entries that the source stored before this time are replicated, in milliseconds since the epoch. */
   readonly completeBeforeMs?: number;
+  /** Entries that were read, and are not on the destination yet. */
   readonly unsettledEntries: number;
+  /** The entry that blocks the segment. */
   readonly held?: { readonly position: string; readonly reason: string; readonly message: string };
+  /** The queue to each segment of the destination. */
   readonly lanes: SegmentStatus['lanes'];
 }
 

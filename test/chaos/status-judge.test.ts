@@ -137,7 +137,7 @@ describe('samples', () => {
       directions: [{ ...claims.directions[0], isPartial: false }],
       mayOmit: true,
     });
-    const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../docs/reference/metrics.md', import.meta.url), 'utf8');
     for (const line of metrics) expect(page).toContain(`| \`${line.split('{')[0]}\``);
   });
 

@@ -261,7 +261,7 @@ function commandsIn(file: string): readonly string[] {
   );
 }
 
-const advice = ['docs/runbook.md', 'docs/problems.md', 'docs/reasons.md', 'deploy/alerts.yaml'];
+const advice = ['docs/reference/problems.md', 'docs/reference/reasons.md', 'deploy/alerts.yaml'];
 
 it.each([...new Set(advice.flatMap(commandsIn))])(
   'the command `isthmus %s`, which the runbook names, works exactly as it is written there',
@@ -288,7 +288,7 @@ it.each([...new Set(advice.flatMap(commandsIn))])(
   },
 );
 
-it.each(['README.md', 'docs/pulsar.md', 'deploy/isthmus.service'])(
+it.each(['README.md', 'deploy/isthmus.service'])(
   'the file %s names only commands and options of isthmus that exist',
   (file) => {
     const commands = commandsIn(file);

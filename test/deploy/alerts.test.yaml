@@ -26,7 +26,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: No process of isthmus answers, so nothing is replicated
-              runbook: docs/runbook.md#isthmusdown
+              runbook: docs/reference/problems.md#isthmusdown
 
   - name: a problem of two processes is one alert, which names its place and its entry in the manual
     interval: 1m
@@ -43,14 +43,14 @@ tests:
           - exp_labels: { severity: critical, code: messagesLost, topic: t, cluster: east, remote_cluster: west }
             exp_annotations:
               summary: "messagesLost: t east -> west"
-              runbook: docs/problems.md#messageslost
+              runbook: docs/reference/problems.md#messageslost
       - alertname: IsthmusCritical
         eval_time: 6m
         exp_alerts:
           - exp_labels: { severity: critical, code: ofALaterVersion, cluster: west }
             exp_annotations:
               summary: "ofALaterVersion: west"
-              runbook: docs/problems.md#ofalaterversion
+              runbook: docs/reference/problems.md#ofalaterversion
 
   - name: after the loss of a cluster, many messages would come again for one of two subscriptions
     interval: 1m
@@ -70,4 +70,4 @@ tests:
           - exp_labels: { severity: warning, topic: t, subscription: billing, cluster: east, remote_cluster: west }
             exp_annotations:
               summary: If east was lost now, 20000 messages of t would come again for billing on west
-              runbook: docs/runbook.md#isthmusmanyrepeats
+              runbook: docs/reference/problems.md#isthmusmanyrepeats

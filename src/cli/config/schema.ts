@@ -1,6 +1,6 @@
 /**
  * All settings of the configuration file. The types, the defaults, the JSON Schema, the file of `isthmus init` and the tables in
- * docs/configuration.md come from here. After a change: `UPDATE_DOCS=1 npx vitest run references`.
+ * docs/reference/settings.md come from here. After a change: `UPDATE_DOCS=1 npx vitest run project/reference`.
  */
 import { hostname } from 'node:os';
 import { z } from 'zod';

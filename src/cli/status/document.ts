@@ -92,6 +92,7 @@ export interface ProblemLine extends Problem {
 export interface StatusDocument {
   /** Absent means 1. */
   readonly formatVersion?: number;
+  /** The process that made the document. */
   readonly process: string;
   /** The version of isthmus that `process` runs. */
   readonly version?: string;
@@ -105,6 +106,7 @@ export interface StatusDocument {
   readonly lags?: readonly DirectionLag[];
   /** The continuous comparison of each direction that has one. */
   readonly audits?: readonly DirectionAudit[];
+  /** The limits on re-batching, and their use. */
   readonly budget?: BudgetLine;
   readonly topics: readonly TopicLine[];
   /** The problems that keep clusters and topics from being replicated. The program rechecks them periodically. */
@@ -133,7 +135,9 @@ export interface TopicLine {
   readonly topic: string;
   /** Present if the topic is moved. `convergence` then describes the move, and `clusters` is empty. */
   readonly move?: MoveLine;
+  /** The subscriptions that are kept ready for a failover. */
   readonly subscriptions: readonly SubscriptionLine[];
+  /** Whether the layouts are equal. If they are not, `ranges` covers all hashes. */
   readonly convergence: Convergence;
   readonly clusters: readonly ClusterLine[];
   readonly directions: readonly DirectionLine[];
@@ -143,12 +147,15 @@ export interface ClusterLine {
   readonly cluster: string;
   /** The name of the process that is elected to change this cluster's layout. Absent while there is no leader. */
   readonly leader?: string;
+  /** The election term of the leader. */
   readonly term?: string;
   /** True while the controller changes the layout, or waits before it tries again. */
   readonly changing: boolean;
+  /** What is wrong, in words. */
   readonly notes: readonly string[];
   /** What the leader of this cluster knows about the other clusters. Empty while there is no leader. */
   readonly peers: readonly PeerLine[];
+  /** The number of the layout. */
   readonly epoch?: number;
   /** The segments, in ascending order of their ids. Empty before the layout is known. */
   readonly segments: readonly SegmentBar[];

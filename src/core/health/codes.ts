@@ -25,69 +25,222 @@ const CAUSE = { isCause: true };
 const FAILING = { afterMs: 30_000, isCause: true, isEffect: true };
 const EFFECT = { afterMs: 60_000, isEffect: true };
 
-/** All codes. Causes come before their effects, and the list of problems has the same order. */
+/**
+ * All codes. Causes come before their effects, and the list of problems has the same order. The comment on a code is its entry in
+ * the manual. Without a part `Do:`, the entry has the general remedy.
+ */
 export const PROBLEM_KINDS = Object.freeze({
+  /**
+   * The source has deleted entries before they were replicated. Replication has continued after them. The problem lasts for a
+   * day.
+   * Do: Raise the time to live, quota or expiry that the cause names, so that the backlog survives the longest outage that you
+   * expect. If the source retains acknowledged messages, `isthmus verify TOPIC --repair` sends them. Applications have to send
+   * the others again.
+   */
   messagesLost: critical('remove the limit that deletes the backlog, and look for the missing messages'),
+  /**
+   * The continuous audit has found messages that are missing, doubled, changed or out of order on the destination.
+   * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones.
+   */
   copiesDiffer: critical('compare the clusters, and send the missing messages again'),
+  /**
+   * A later version of isthmus has written a record or a status that this process cannot read. Only the direction of that record
+   * stops.
+   * Do: Upgrade this process. After a rollback, `isthmus reset TOPIC` deletes the record, which may repeat messages.
+   */
   newerVersion: critical('upgrade this process to the version that wrote the record'),
+  /** A record of the direction in the state topic is damaged. Do: Run `isthmus reset TOPIC`. Messages may be repeated. */
   recordUnreadable: critical('delete the record, which may repeat messages', CAUSE),
+  /**
+   * `adminUrls` and `serviceUrls` lead to different clusters, or two configured names lead to one.
+   * Do: Correct the URLs, and restart the program.
+   */
   clustersConfused: critical('correct serviceUrls and adminUrls', CAUSE),
+  /**
+   * The cluster has failed the checks at the start: it does not answer, refuses the role, or lacks something that isthmus needs.
+   * Do: Follow the remedy in the status, or run `isthmus check`. The checks are repeated at least once a minute.
+   */
   clusterUnusable: critical('repair the cluster, or correct its settings', CAUSE),
+  /**
+   * The process has had no connection to the state topic of the cluster for 20 s, or the cluster has not answered since the
+   * start.
+   * Do: Check the brokers and the network. Replication from and to the cluster continues by itself.
+   */
   clusterUnreachable: critical('check that the brokers run, and that this process can reach them', {
     ...FAILING,
     afterMs: 20_000,
   }),
+  /**
+   * The policies or the topics of a namespace cannot be read. New topics there are not found.
+   * Do: Grant the rights that the remedy names, or repair the cluster.
+   */
   namespaceUnreadable: critical('grant the rights on the namespace, or repair the cluster'),
+  /** The program is to create a topic on a cluster, and cannot do it. Do: Look up the reason with which the cause begins. */
   topicMissing: critical('create the topic, or remove it from the configuration', CAUSE),
+  /**
+   * A cluster lacks a selected topic, or the topic cannot be opened there.
+   * Do: Follow the remedy in the status. If you do not want to replicate the topic, remove it from the configuration.
+   */
   topicUnusable: critical('repair the topic, or remove it from the configuration', CAUSE),
+  /**
+   * A move cannot begin, or has stopped because one of its topics or its `hash` has changed.
+   * Do: Follow the remedy in the status. To begin again, remove the move, run `isthmus end TOPIC`, and add it with an empty
+   * destination.
+   */
   moveRefused: critical('remove the cause, or remove the move from the configuration', CAUSE),
+  /**
+   * A cut-over has stopped the producers of a source more than 30 s ago, and has not ended.
+   * Do: If the command no longer runs, run `isthmus cutover TOPIC` again, or with `--undo`.
+   */
   cutoverUnfinished: critical('repeat the cut-over, or undo it', { afterMs: 30_000 }),
+  /**
+   * The source has got messages after its cut-over. They are copied, but may be out of order.
+   * Do: Stop the producers that still use the source. Run `isthmus cutover TOPIC --terminate`, which also ends this problem.
+   */
   fenceBroken: critical('stop the producers of the source, and repeat the cut-over'),
+  /**
+   * The cut-over is done, and for 30 s the program has not been able to lock producers out of the source.
+   * Do: Grant its role `produce` on the namespace, or run `isthmus cutover TOPIC --terminate`.
+   */
   fenceMissing: critical('let the role of isthmus produce on the source, or terminate the source', { afterMs: 30_000 }),
+  /** A policy of the namespace stops replication. */
   policyBlocks: critical('change the policy of the namespace'),
+  /** A name under `subscriptions` exists on no cluster. */
   subscriptionUnknown: critical('correct the name under subscriptions, or create the subscription'),
+  /**
+   * A defect of isthmus or of an adapter has ended the replication of a segment.
+   * Do: Restart the process, and report the error from the log. Another process takes over the segment.
+   */
   segmentFailed: critical('restart the process, and report the error', CAUSE),
+  /** A segment does not continue until an operator acts. Do: Look up the reason with which the cause begins. */
   segmentStopped: critical('remove the cause', CAUSE),
+  /**
+   * The destination cannot store an entry, which blocks the later entries of its segment.
+   * Do: Remove the reason, or run `isthmus skip TOPIC` to continue without the entry.
+   */
   entryHeld: critical('remove the cause, or skip the entry', CAUSE),
+  /**
+   * For 30 s, the replicator could not start, or could not read a layout or its cursors.
+   * Do: Repair the cluster that the cause names. The calls are repeated. If both clusters are one, correct the addresses and
+   * restart.
+   */
   directionBlocked: critical('check the brokers of both clusters; the call is repeated', FAILING),
+  /**
+   * For 30 s, the source has refused the consumer of isthmus, or could not be read.
+   * Do: The cause quotes the broker. Lift the limit on consumers or subscriptions, or repair the source.
+   */
   sourceUnreadable: critical(
     'repair the source, or lift the limit on consumers or subscriptions that its answer names; the call is repeated',
     FAILING,
   ),
+  /**
+   * For 30 s, the destination has refused the producer of isthmus, or its messages.
+   * Do: The cause quotes the broker. Lift the quota or the limit on producers, or repair the destination.
+   */
   destinationUnwritable: critical(
     'repair the destination, or lift the quota or the limit on producers that its answer names; the call is repeated',
     FAILING,
   ),
+  /**
+   * The source has a backlog, nothing was replicated for 2 minutes, and no other problem explains it. For a segment of another
+   * process, the time is 6½ minutes.
+   * Do: The cause says what the segment waits for. Look for a broker that does not answer, a dispatch rate, an open transaction
+   * or a full disk. If no process makes progress, look for another consumer on the subscription `isthmus.DESTINATION`.
+   */
   stalled: critical(
     'look for a broker that does not answer, a dispatch rate, an open transaction or a full disk',
     FAILING,
   ),
+  /**
+   * For a minute, nothing has shown how far the direction is behind. It may have stopped.
+   * Do: Check that the admin REST of the source answers, and that the role may read the statistics of the topic.
+   */
   lagUnknown: critical('check that the source answers requests for the statistics of the topic', EFFECT),
+  /**
+   * The source has deleted entries that isthmus never saw, while a limit or an action could have removed the backlog. The
+   * problem lasts for a day.
+   * Do: As for `messagesLost`.
+   */
   messagesMaybeLost: warning('remove the limit that deletes the backlog, and look for missing messages'),
+  /**
+   * The source has the topic, but keeps no messages for the destination yet. What its consumers acknowledge now may never be
+   * replicated.
+   */
   messagesNotKept: warning('create the topic on the destination, name it in topics, or set createTopics to true'),
+  /**
+   * Messages reach one cluster, but not a third one that this cluster replicates to, because copies are never sent on.
+   * Do: Add the named direction, unless you want it that way.
+   */
   directionMissing: warning('add the direction to the configuration'),
+  /** A pattern selects no topic, or is written as a regular expression. */
   patternEmpty: warning('correct the pattern: * stands for any text without a slash'),
+  /** Only `check` reports it. A setting of the brokers, or a `hash` that does not fit the keys, can affect a move. */
   moveAtRisk: warning('remove the cause before the cut-over, or accept its effect'),
+  /** A policy of the namespace slows replication, or can lose messages in an outage. */
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
+  /** The state namespace lacks a policy or a topic. Do: Follow the remedy of `isthmus check`. */
   stateNotPrepared: warning('prepare the state namespace, or name a layoutToken of a tenant admin'),
+  /**
+   * An operator has paused a direction or a segment. The log names who did it.
+   * Do: Run `isthmus resume TOPIC`. The backlog grows until then.
+   */
   paused: warning('resume replication; the backlog grows until then'),
+  /**
+   * The oldest message that the destination lacks is more than a minute old.
+   * Do: The cause says what the segment waits for. If it waits for results, compare the rate of replication with that of the
+   * applications. If isthmus itself is at its limit, start more processes.
+   */
   lagging: warning('remove the cause; if isthmus itself is at its limit, start more processes', {
     ...EFFECT,
     afterMs: 10_000,
   }),
+  /**
+   * For a minute, the cursor could not be written, or the source not be acknowledged. The source keeps replicated entries.
+   * Do: Repair the state topic of the destination, or the source.
+   */
   progressNotStored: warning('repair the state topic of the destination, or the source; the call is repeated', EFFECT),
+  /**
+   * The configuration no longer selects a topic that was replicated, and no other process replicates it. The source keeps a
+   * growing backlog. A file that was cut off has this effect.
+   * Do: List the topic again, or run `isthmus end TOPIC`.
+   */
   topicRemoved: warning('add the topic to the configuration again, or end its replication for good', {
     afterMs: 10_000,
   }),
+  /** The changed configuration file is invalid. The last valid one stays in force, but a restart would fail. */
   configurationRefused: warning('correct the file; the last valid configuration stays in force'),
+  /** The configuration has changes that apply only after a restart. */
   restartNeeded: warning('restart the process'),
+  /**
+   * A process sends heartbeats, but has not answered the request for its status. Only the status has this problem; the metrics
+   * and the log do not.
+   */
   processSilent: warning('look into the log of that process, and restart it if it hangs'),
+  /**
+   * For a minute, a cluster has refused to split or merge segments. Messages are replicated, but batches that do not fit are
+   * divided, which is slower.
+   * Do: Name a `layoutToken` of a tenant admin. To keep the layouts different, set `convergeLayouts` to `false`.
+   */
   layoutRefused: warning('name a layoutToken of a tenant admin, or set convergeLayouts to false', EFFECT),
+  /**
+   * A cluster has not received the layout of another one for 6 minutes. Segments are not merged until it has.
+   * Do: Check that the state topics of both clusters can be written, and that the log names a leader of each. If a cluster has
+   * none, restart a process that can reach it.
+   */
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
+  /**
+   * For a minute, a subscription under `subscriptions` could not be prepared for the loss of its cluster. A failover would
+   * repeat more messages.
+   */
   failoverAtRisk: warning('replicate the topic in both directions, and check that all its clusters answer', EFFECT),
+  /**
+   * For a minute, a process has replicated a direction although its `nearCluster` is not the source, so that entries cross a
+   * link twice. Nothing is lost, but the traffic between regions is higher than necessary.
+   */
   farFromSource: warning('run a process beside the source, and name that cluster in its nearCluster', {
     afterMs: 60_000,
   }),
+  /** The continuous audit fails, or does not keep up with replication. */
   auditStalled: warning('remove the cause, or raise the rate limit of the audit', EFFECT),
 });
 

@@ -4,16 +4,29 @@ import type { SkipReason } from '../routing/index.js';
 
 /** The error codes that an entry's content can cause. On these errors, the entry is held and blocks its segment. */
 export const UNSENDABLE = [
-  ...(['malformedEntry', 'undecodableBatch', 'encryptedBatch', 'codecUnavailable'] as const),
-  ...(['checksumMismatch', 'tooLarge'] as const),
+  /** The entry does not have the format of Pulsar. Do: Correct its producer, and skip the entry. */
+  'malformedEntry',
+  /** The batch must be divided, but its payload cannot be read. Do: Wait until the layouts are equal, or skip the entry. */
+  'undecodableBatch',
+  /**
+   * The batch fits into no segment, and cannot be divided because it is encrypted.
+   * Do: Wait until the layouts are equal. Let producers of encrypted messages batch by key.
+   */
+  'encryptedBatch',
+  /** The entry must be opened, and the codec of its compression is missing. Do: Install the package that the status names. */
+  'codecUnavailable',
+  /** The stored entry is damaged. Do: Skip the entry, and look for damaged disks on the source. */
+  'checksumMismatch',
+  /** The entry is larger than the destination accepts. Do: Raise `maxMessageSize` there to that of the source. */
+  'tooLarge',
 ] satisfies IsthmusErrorCode[];
 
 /** Why an entry is held: it cannot be sent, and blocks all later entries of its segment. */
 export type HoldReason =
   | (typeof UNSENDABLE)[number]
-  /** The remote refuses the entry because of its content. */
+  /** The destination refuses the entry because of its content. Do: Remove what its answer names, such as a policy. */
   | 'rejected'
-  /** The remote cannot accept the schema of the entry. */
+  /** The destination does not accept the schema of the entry. Do: Allow it in the compatibility strategy there. */
   | 'incompatibleSchema';
 
 /** Why an entry was not sent: because of its metadata or age, or because an operator has skipped it. */
@@ -43,6 +56,7 @@ export interface ReplicatorCounters {
   duplicates: { [cause in DuplicateCause]?: number };
   /** The number of entries that needed no resend after a restart, because their copies were found on the remote. */
   foundStored: number;
+  /** Entries that were not sent. `replicated`: a copy from another cluster. `notListed`: its producer excluded the destination. */
   skipped: { [reason in PassReason]?: number };
   /** How often an entry could not be sent and blocked its segment, by reason. */
   held: { [reason in HoldReason]?: number };

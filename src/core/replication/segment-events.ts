@@ -304,23 +304,31 @@ export type SegmentNotice =
 
 /** The reason why a segment does not make progress at the moment. */
 export type SegmentWait =
-  /** This process does not own the segment: another process does, or it is still unclaimed. */
+  /** Another process owns the segment, or none does yet. Do: If none has it for minutes, restart the one that shows it. */
   | { readonly for: 'claim' }
+  /** The segments from which it was split or merged come first, to keep the order. Do: See what they wait for. */
   | { readonly for: 'parents' }
+  /** The segments of the destination are not known yet. Do: Check that its brokers answer. */
   | { readonly for: 'layout' }
-  /** All entries are replicated. The segment waits for new ones. */
+  /** All entries that the source has delivered are replicated. Do: Nothing, if the backlog is 0. */
   | { readonly for: 'entries' }
-  /** Entries were sent to the remote, and it has not answered yet. */
+  /** Entries were sent, and the destination has not answered yet. Do: Check its load and its storage. */
   | { readonly for: 'results' }
-  /** A remote segment does not accept entries yet. `reason` says why. */
+  /** A segment of the destination does not accept entries yet. Do: Remove the reason, such as an open transaction. */
   | { readonly for: 'remoteSegment'; readonly segmentId: number; readonly reason: string }
+  /** Batches are divided, and the limit for that is reached. Do: Make the layouts equal, or raise `budget`. */
   | { readonly for: 'budget' }
-  /** The replicator waits for the rate limit on sends to the remote cluster. */
+  /** The rate limit is reached. Do: Raise `rate` of the topic, or of the destination cluster. */
   | { readonly for: 'rateLimit' }
+  /** A schema is being copied to the destination. Do: Grant the right to add schemas, or allow the schema there. */
   | { readonly for: 'schema'; readonly reason: string }
+  /** The progress is not stored yet. Do: Check that the state topic of the destination can be written. */
   | { readonly for: 'cursor' }
+  /** The segment cannot be read from the source. Do: Check that its brokers answer. */
   | { readonly for: 'source'; readonly reason: string }
+  /** The segment has stopped. Do: Look up the reason for which it has stopped. */
   | { readonly for: 'operator'; readonly reason: StopReason; readonly message: string }
+  /** The segment is sealed and replicated, or the replicator is stopping. */
   | { readonly for: 'nothing' };
 
 export interface SegmentReport {
