@@ -30,7 +30,7 @@ async function connect(topic: MemoryTopic, remote: RemoteTopic, channel: PeerCha
   await controller.start();
   replicator.start();
   const stop = () => Promise.all([replicator.stop(), controller.stop()]);
-  return { controller, stop };
+  return { controller, replicator, stop };
 }
 
 const topicOn = (cluster: string, segments: number) =>
@@ -55,8 +55,9 @@ for (const { segmentId, buffers } of entries) west.append(segmentId, buffers);
 const [, onWest] = connections;
 onWest?.controller.operate({ type: 'split', segmentId: 0 });
 
-const isCopied = () => entries.every(({ segmentId }) => west.backlog(segmentId, 'east') === 0);
-const isDone = () => east.layout.active.length === 5 && isCopied();
-while (!isDone()) await new Promise((resolve) => setTimeout(resolve, 10));
+await onWest?.replicator.untilReplicated();
+for await (const { active } of east.layoutHost().store.watch(new AbortController().signal)) {
+  if (active.length === 5) break;
+}
 console.log(`east has ${east.layout.active.length} segments, as west`);
 for (const { stop } of connections) await stop();

@@ -3,6 +3,7 @@
  * one that does not answer does not delay the others.
  */
 import type { Codecs } from '../../core/entry/index.js';
+import { IsthmusError } from '../../core/errors.js';
 import { followsPolicies } from '../../core/selection/index.js';
 import {
   defaultCodecs,
@@ -23,6 +24,7 @@ import { type Policies, PolicyReader } from './policies.js';
 import { checkCluster, clustersByName, selectionOf } from './settings.js';
 import { Topics } from './topics.js';
 import type {
+  DirectionChoice,
   Supervisor,
   SupervisorEvent,
   SupervisorOptions,
@@ -31,6 +33,7 @@ import type {
   SupervisorStatus,
   TopicControl,
 } from './types.js';
+import { untilTopicReplicated } from './until-replicated.js';
 
 /** Creates a supervisor, which does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings. */
 export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
@@ -187,6 +190,11 @@ class RunningSupervisor implements Supervisor {
 
   status(): SupervisorStatus {
     return this.monitor.status();
+  }
+
+  async untilReplicated(topic: string, options: DirectionChoice = {}): Promise<void> {
+    if (!this.isStarted) throw new IsthmusError('invalidState', 'the supervisor is not started: call start first');
+    await untilTopicReplicated(this.context, this.topics, topic, options);
   }
 
   health(): ReturnType<Supervisor['health']> {

@@ -202,6 +202,16 @@ export interface TopicControl {
   readonly cutover?: CutoverPorts | undefined;
 }
 
+/** Limits a call to some directions of a topic. Default: all of them. */
+export interface DirectionChoice {
+  /** Only the directions from this cluster. */
+  readonly from?: string | undefined;
+  /** Only the directions to this cluster. */
+  readonly to?: string | undefined;
+  /** Ends the call, which then rejects. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** Replicates many topics. Iterating over it yields the events that occur from then on. `observeReplication` accepts it. */
 export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omit<ObservedReplication, 'slowPath'>> {
   /** Starts in the background. Nothing changes on a cluster before this call. A supervisor can be started once. */
@@ -214,6 +224,13 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
    */
   change(settings: SupervisorSettings): void;
   status(): SupervisorStatus;
+  /**
+   * Resolves when each entry that the topic has now is stored on its destinations, or was left out, for example because it has
+   * expired. It covers the directions whose source this process can read, also if another process replicates them. It keeps
+   * waiting while a cluster is down or lacks the topic, a segment is paused or an entry is held, so give it a signal. Rejects with
+   * `invalidArgument` if there is no such direction, and with `invalidState` if the supervisor does not run.
+   */
+  untilReplicated(topic: string, options?: DirectionChoice): Promise<void>;
   topic(name: string): TopicControl | undefined;
   /** Answers the layout requests that other clusters send to a cluster. */
   exchangeHandler(cluster: string): ExchangeHandler;

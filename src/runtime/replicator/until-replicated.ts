@@ -1,0 +1,61 @@
+/** Waits until the entries that a source has now are replicated. */
+import { backoffMs } from '../../core/backoff.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import type { Layout } from '../../core/layout/index.js';
+import { hasReached } from '../../core/replication/index.js';
+import { orAborted, withSignals } from '../../platform/index.js';
+import type { Clock, EntrySource } from '../../ports/index.js';
+import type { SegmentStatus } from '../segment.js';
+import { withAttempts } from '../subscriptions/attempts.js';
+
+const POLL = { initialMs: 5, maxMs: 200 };
+
+/** Returns the first layout that a watch yields. */
+export function currentLayout<T>(layouts: (signal: AbortSignal) => AsyncIterable<T>, signal: AbortSignal): Promise<T> {
+  return withSignals([signal], async (watching) => {
+    for await (const layout of layouts(watching)) return layout;
+    watching.throwIfAborted();
+    throw new Error('the topic has no layout');
+  });
+}
+
+/**
+ * `segments` returns the segments of the replicator in this process, if one runs. They show progress earlier than the source's
+ * subscription, which moves only after a cursor is stored. Rejects if the signal aborts, or if the source keeps failing.
+ */
+export async function untilReplicated(
+  source: EntrySource,
+  segments: (layout: Layout) => readonly SegmentStatus[],
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<void> {
+  /** The segments that existed at the call, and are not replicated yet. */
+  let pending: Set<number> | undefined;
+  const ends = new Map<number, SourcePosition | undefined>();
+
+  const isReplicated = async (segmentId: number, layout: Layout, status: SegmentStatus | undefined) => {
+    if (!layout.segments.has(segmentId) || status?.state === 'drained') return true;
+    // If processes share the segments, only the owner of a segment can ask for its positions.
+    const isOwn = status !== undefined && status.waitingFor.for !== 'claim';
+    if (isOwn || source.claim === undefined) {
+      if (!ends.has(segmentId)) ends.set(segmentId, await source.lastPosition(segmentId));
+      const reached = isOwn ? status.settled : await source.acknowledged(segmentId);
+      if (hasReached(reached, ends.get(segmentId))) return true;
+    }
+    return (await source.backlog(segmentId)) === 0;
+  };
+
+  const isDone = async () => {
+    const layout = await currentLayout((watching) => source.layouts(watching), signal);
+    pending ??= new Set(layout.segments.keys());
+    const statuses = new Map(segments(layout).map((status) => [status.segmentId, status]));
+    for (const segmentId of pending) {
+      if (await isReplicated(segmentId, layout, statuses.get(segmentId))) pending.delete(segmentId);
+    }
+    return pending.size === 0;
+  };
+
+  const poll = () => orAborted(isDone(), signal);
+  for (let polls = 0; !(await withAttempts(poll, { clock, signal }, () => undefined)); polls++) {
+    await clock.sleep(backoffMs(POLL, polls), signal);
+  }
+}

@@ -1,0 +1,83 @@
+/** Waits until a topic is replicated in its directions, whichever process replicates them. */
+import { IsthmusError, show } from '../../core/errors.js';
+import { type Direction, followsPolicies, moveOf, settingsFor } from '../../core/selection/index.js';
+import { pollUntil, withSignals } from '../../platform/index.js';
+import { untilReplicated } from '../replicator/until-replicated.js';
+import type { Context } from './context.js';
+import { checkCluster } from './settings.js';
+import type { Topics } from './topics.js';
+import type { DirectionChoice, DirectionPlace } from './types.js';
+
+const POLL_MS = 10;
+
+export async function untilTopicReplicated(
+  context: Context,
+  topics: Topics,
+  topic: string,
+  { from, to, signal: given }: DirectionChoice,
+): Promise<void> {
+  const { clock, clusters, stopping } = context;
+  for (const name of [from, to]) if (name !== undefined) checkCluster(topic, name, clusters);
+  const wait = async (signal: AbortSignal) => {
+    const isSelected = () => !followsPolicies(topics.selection) || topics.selection.policies.size === clusters.size;
+    await pollUntil(clock, isSelected, { intervalMs: POLL_MS, signal });
+    const chosen = directionsOf(topics, topic).filter(([a, b]) => a === (from ?? a) && b === (to ?? b));
+    const waited = await Promise.all(
+      chosen.map(([a, b]) => untilDirectionReplicated(context, topics, { topic, from: a, to: b }, signal)),
+    );
+    if (waited.includes(true)) return;
+    const way = `${from === undefined ? '' : ` from ${from}`}${to === undefined ? '' : ` to ${to}`}`;
+    throw new IsthmusError('invalidArgument', `topic ${show(topic)}: this supervisor does not replicate it${way}`);
+  };
+  try {
+    await withSignals(given === undefined ? [stopping] : [stopping, given], wait);
+  } catch (error) {
+    if (!stopping.aborted) throw error;
+    throw new IsthmusError('invalidState', `the supervisor has stopped before ${show(topic)} was replicated`);
+  }
+}
+
+function directionsOf({ selection }: Topics, topic: string): readonly Direction[] {
+  const { directions } = settingsFor(selection, topic);
+  const move = selection.moves && moveOf(selection.moves, topic);
+  return directions.length > 0 || move === undefined ? directions : [[move.from, move.to]];
+}
+
+/** Returns false if this process cannot read the source. That cluster then runs the direction itself. */
+async function untilDirectionReplicated(
+  { clock }: Context,
+  topics: Topics,
+  { topic, from, to }: DirectionPlace,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const direction = () => topics.get(topic)?.direction(from, to);
+  for (; ; await clock.sleep(POLL_MS, signal)) {
+    const replicator = direction()?.replicator;
+    if (replicator !== undefined) {
+      try {
+        await replicator.untilReplicated(signal);
+        return true;
+      } catch (error) {
+        // A replicator that has stopped is replaced.
+        if (signal.aborted || replicator.status().state !== 'stopped') throw error;
+        continue;
+      }
+    }
+    const ports = topics.byName.get(topic)?.portsOn(from);
+    if (ports === undefined || ports.connect !== undefined) continue;
+    if (ports.source === undefined) return false;
+    // Wait for the direction, because a source may create its subscription when it is first used.
+    if (direction() === undefined) continue;
+    // Another process replicates, or this one is about to. Until then, the subscription on the source shows the progress.
+    const source = ports.source(to);
+    const isDone = await withSignals([signal], (racing) =>
+      Promise.race([
+        untilReplicated(source, () => [], { clock, signal: racing }).then(() => true),
+        pollUntil(clock, () => direction()?.replicator !== undefined, { intervalMs: POLL_MS, signal: racing }).then(
+          () => false,
+        ),
+      ]),
+    );
+    if (isDone) return true;
+  }
+}
