@@ -156,6 +156,7 @@ export {
   createSupervisor,
   createTopicCreator,
   cutOver,
+  type DirectionChoice,
   type DirectionControl,
   type DirectionPlace,
   type FailoverOptions,

@@ -17,6 +17,7 @@ export type {
 } from '../core/subscriptions/index.js';
 export type * from './audited-topic.js';
 export type * from './broker-storage.js';
+export type * from './check.js';
 export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';

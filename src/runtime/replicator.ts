@@ -21,7 +21,7 @@ import {
   type SourceLoss,
 } from '../core/replication/index.js';
 import { PARTITION_HASHES } from '../core/ring/index.js';
-import { EventStream, systemClock, systemRandom, Tasks } from '../platform/index.js';
+import { EventStream, systemClock, systemRandom, Tasks, withSignals } from '../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../ports/index.js';
 import { BacklogPolls } from './replicator/backlog-polls.js';
 import { closeVanished } from './replicator/losses.js';
@@ -38,6 +38,7 @@ import type {
   ReplicatorPorts,
   ReplicatorStatus,
 } from './replicator/types.js';
+import { untilReplicated } from './replicator/until-replicated.js';
 import { type SegmentContext, SegmentDriver, type SegmentStatus } from './segment.js';
 import { claimIdOf, laterSessionOf } from './session.js';
 
@@ -211,6 +212,19 @@ class TopicReplicator implements Replicator {
     const { cursors } = this.ports;
     const stored = await cursors.load();
     await cursors.write(new Map([...stored.keys()].map((segmentId) => [segmentId, undefined])));
+  }
+
+  async untilReplicated(signal?: AbortSignal): Promise<void> {
+    const stopping = this.tasks.signal;
+    const { source } = this.ports;
+    // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
+    const segments = (layout: Layout) =>
+      this.stopIfRecreated(source.cluster, this.sourceLayout, layout) ? [] : this.status().segments;
+    const wait = (signal: AbortSignal) => untilReplicated(source, segments, { clock: this.clock, signal });
+    await withSignals(signal === undefined ? [stopping] : [stopping, signal], wait).catch((error: unknown) => {
+      if (!stopping.aborted) throw error;
+      throw new IsthmusError('invalidState', this.refusal ?? 'the replicator has stopped before all was replicated');
+    });
   }
 
   status(): ReplicatorStatus {

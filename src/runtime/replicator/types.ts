@@ -97,6 +97,12 @@ export interface Replicator extends AsyncIterable<ReplicatorEvent> {
    * new remote.
    */
   leave(): Promise<void>;
+  /**
+   * Resolves when each entry that the source has now is stored on the remote, or was left out, for example because it has expired.
+   * It keeps waiting while the remote is down, a segment is paused or an entry is held. Rejects when the signal aborts, and with
+   * `invalidState` if the replicator stops first.
+   */
+  untilReplicated(signal?: AbortSignal): Promise<void>;
   status(): ReplicatorStatus;
   /** Skips the held entry at `position`. Returns false, and changes nothing, if no entry is held at that position. */
   skip(segmentId: number, position: SourcePosition): boolean;

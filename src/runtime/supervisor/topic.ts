@@ -63,6 +63,11 @@ export class ReplicatedTopic implements TopicControl {
     return this.members.has(cluster);
   }
 
+  /** Undefined until the topic is open on that cluster. */
+  portsOn(cluster: string): SupervisedTopic | undefined {
+    return this.members.get(cluster)?.ports;
+  }
+
   get directions(): readonly Direction[] {
     return [...this.directionsByKey.values()];
   }
