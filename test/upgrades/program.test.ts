@@ -47,7 +47,7 @@ describe.each(RELEASES)('the program of release %s', (release) => {
     const settings = configFiles(release).flatMap((file) => {
       parseConfig(sample(release, file), file);
       return pathsOfValue(parse(sample(release, file))).map((path) =>
-        path.replace(/^(clusters|topics)\.[^.]+/, '$1.*'),
+        path.replace(/^(clusters|topics|moves)\.[^.]+/, '$1.*'),
       );
     });
     expect(listed(release, 'setting').filter((setting) => !settings.includes(setting))).toEqual([]);
@@ -102,12 +102,13 @@ describe('the status server', () => {
 });
 
 describe('configuration files of the releases', () => {
-  it.each(configFiles('a25858d3'))('%s gives the values that release a25858d3 has read from it', (file) => {
-    const config = parseConfig(sample('a25858d3', file), '/etc/isthmus.yaml');
+  const files = RELEASES.slice(1).flatMap((release) => configFiles(release).map((file) => [file, release] as const));
+  it.each(files)('%s gives the values that release %s has read from it', (file, release) => {
+    const config = parseConfig(sample(release, file), '/etc/isthmus.yaml');
     const plain = JSON.stringify(config, (_, value: unknown) =>
       value instanceof Map ? Object.fromEntries(value) : value,
     );
-    expect(JSON.parse(plain)).toMatchObject(JSON.parse(sample('a25858d3', file.replace('.yaml', '.parsed.json'))));
+    expect(JSON.parse(plain)).toMatchObject(JSON.parse(sample(release, file.replace('.yaml', '.parsed.json'))));
     expect(config.hints).toBeUndefined();
   });
 

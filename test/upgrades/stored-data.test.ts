@@ -9,6 +9,7 @@ import { parseSourcePosition as at, encodeMessage, joinBuffers, segmentHash } fr
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RELEASES, type Release } from '../../scripts/releases.js';
 import { readCopyCall } from '../../src/adapters/http/copy-messages.js';
+import { parseAuditProgress } from '../../src/core/comparison/audit-progress.js';
 import { systemClock } from '../../src/platform/index.js';
 import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
 import { storeFolder } from '../support/lmdb.js';
@@ -116,12 +117,25 @@ function cursorOf(release: Release, settled: string) {
   return { session: 2, settled: at(settled), drained: false, skipped: [at('7:1')], checkpoints, ...times };
 }
 
-it('a cursor that a host has stored with formatCursor of release a25858d3 is read whole', () => {
-  expect(parseCursor(json('a25858d3', 'cursor.json'))).toEqual(cursorOf('a25858d3', '7:5'));
+it.each(RELEASES.slice(1))(
+  'a cursor that a host has stored with formatCursor of release %s is read whole',
+  (release) => {
+    expect(parseCursor(json(release, 'cursor.json'))).toEqual(cursorOf(release, '7:5'));
+  },
+);
+
+it.each(RELEASES.slice(2))('the progress of an audit of release %s is read whole', (release) => {
+  expect(parseAuditProgress(json(release, 'audit.json'))).toMatchObject({
+    ...{ sinceMs: CREATED_MS, upToMs: CREATED_MS + 9, compared: 50, notCompared: 3 },
+    differences: { missing: 1, extra: 2, example: 'entry 7:2' },
+    source: new Map([[0, { createdAtMs: CREATED_MS, after: at('7:5') }]]),
+    destination: new Map([[4, { createdAtMs: CREATED_MS, copiesAfter: undefined, resume: at('9:2'), seen: 'end' }]]),
+    spans: [{ first: at('7:0'), last: at('7:5') }],
+  });
 });
 
-it('an HTTP request with copies from release a25858d3 is read whole', () => {
-  expect(readCopyCall(sample('a25858d3', 'copy-request.bin'))).toMatchObject({
+it.each(RELEASES.slice(1))('an HTTP request with copies from release %s is read whole', (release) => {
+  expect(readCopyCall(sample(release, 'copy-request.bin'))).toMatchObject({
     topic: 'orders',
     call: {
       type: 'store',
