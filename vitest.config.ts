@@ -1,10 +1,76 @@
+/**
+ * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `simulations`, `postgres` and `brokers`, and
+ * `npm run test:long` has the others.
+ */
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { longFirst } from './test/support/long-first.js';
 
+type Options = NonNullable<TestProjectInlineConfiguration['test']>;
+
 const src = fileURLToPath(new URL('./src', import.meta.url));
-const compiled = process.env.ISTHMUS_TEST_COMPILED;
-const countsFile = process.env.ISTHMUS_TEST_JSON;
+const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
+
+/** Tests without a server that take seconds, and those of the manual and of our own judges, fakes and benchmarks. */
+const SLOW = ['test/{bench,chaos,project}/**/*.test.ts', 'test/**/*.slow.test.ts'];
+const SIMULATIONS = 'test/simulator/*.test.ts';
+const MUTANTS = 'test/simulator/mutants.test.ts';
+const COMPILED = 'test/**/*.compiled.test.ts';
+
+const IN_PROCESS: Options = {
+  // A property that shrinks, or a real file on a slow disk, may take its time; a test that hangs must still end.
+  testTimeout: 120_000,
+  hookTimeout: 30_000,
+  // No test changes a module, so they need not be loaded again for each file.
+  isolate: false,
+  // Some files mostly wait for timers or disks, so it takes three at a time to keep two cores busy.
+  maxWorkers: 3,
+  // Both cores are busy, so rare garbage collections without helper threads are the cheapest.
+  // Tests are short, so inlining costs the optimising compiler more time than it saves.
+  execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc', '--no-turbo-inlining'],
+};
+
+const ON_BROKERS: Options = { globalSetup: ['test/pulsar/setup.ts'], testTimeout: 240_000, hookTimeout: 300_000 };
+
+const PROJECTS: Readonly<Record<string, Options>> = {
+  quick: {
+    ...IN_PROCESS,
+    include: ['test/**/*.test.ts'],
+    exclude: [...SLOW, SIMULATIONS, COMPILED, 'test/**/*.pulsar.test.ts'],
+  },
+  slow: { ...IN_PROCESS, include: SLOW },
+  simulations: { ...IN_PROCESS, include: [SIMULATIONS], exclude: [MUTANTS], maxWorkers: 2 },
+  postgres: { include: ['test/postgres/**/*.postgres.ts'], maxWorkers: 2, testTimeout: 300_000, hookTimeout: 120_000 },
+  brokers: { ...ON_BROKERS, include: ['test/gate/*.pulsar.test.ts'], maxWorkers: 2 },
+  // These tests wait more than they work; but brokers and clients share the machine with them.
+  pulsar: { ...ON_BROKERS, include: ['test/pulsar/**/*.pulsar.test.ts'], maxWorkers: 3 },
+  mutants: { ...IN_PROCESS, include: [MUTANTS] },
+  compiled: {
+    ...IN_PROCESS,
+    include: [COMPILED, 'test/core/entry/{codecs,batch}.test.ts'],
+    env: { ISTHMUS_TEST_COMPILED: 'zstd-napi' },
+  },
+  browser: { include: ['test/browser/**/*.browser.ts'], maxWorkers: 1, testTimeout: 60_000 },
+  deploy: { include: ['test/deploy/**/*.deploy.ts'], testTimeout: 600_000 },
+};
+
+/** `npm run mutation` repeats these for each change of the code: the tests of one folder, with few cases of each property. */
+const OF_MUTATION: Options = {
+  ...IN_PROCESS,
+  include: [`test/${mutatedFolder}/**/*.test.ts`],
+  exclude: [
+    ...SLOW,
+    'test/core/convergence/convergence.test.ts',
+    'test/core/layout/model.test.ts',
+    'test/core/*/{controller,segment}-events.test.ts',
+  ],
+  setupFiles: ['test/testing/few-runs.ts'],
+  maxWorkers: 1,
+};
+
+/** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
+const LONG =
+  'simulation deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh';
 
 export default defineConfig({
   resolve: {
@@ -15,26 +81,18 @@ export default defineConfig({
     ],
   },
   test: {
-    include: ['test/**/*.test.ts'],
-    // On real brokers: vitest.pulsar.config.ts. With packages that may have to be compiled: `npm run test:compiled`.
-    exclude: ['**/*.pulsar.test.ts', '**/node_modules/**', ...(compiled ? [] : ['**/*.compiled.test.ts'])],
-    setupFiles: ['test/support/fixed-seed.ts'],
-    // A property that shrinks, or a real file on a slow disk, may take its time; a test that hangs must still end.
-    testTimeout: 120_000,
-    hookTimeout: 30_000,
+    projects: Object.entries(mutatedFolder === undefined ? PROJECTS : { mutation: OF_MUTATION }).map(
+      ([name, options], groupOrder) => ({
+        extends: true,
+        test: { name, setupFiles: ['test/support/fixed-seed.ts'], sequence: { groupOrder }, ...options },
+      }),
+    ),
     // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
     expect: { poll: { timeout: 30_000 } },
-    // No test changes a module, so they need not be loaded again for each file.
-    isolate: false,
-    // Some files mostly wait for timers or disks, so it takes four at a time to keep two cores busy.
-    maxWorkers: 4,
-    sequence: { sequencer: longFirst(['simulation', 'mutants', 'claims']) },
-    // Both cores are busy, so rare garbage collections without helper threads are the cheapest.
-    // Tests are short, so inlining costs the optimising compiler more time than it saves.
-    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc', '--no-turbo-inlining'],
+    sequence: { sequencer: longFirst(LONG.split(' ')) },
     experimental: { fsModuleCache: true },
-    reporters: countsFile ? ['default', 'json'] : ['default'],
-    ...(countsFile ? { outputFile: { json: countsFile } } : {}),
+    // This reporter prints only failures and the totals.
+    reporters: report === undefined ? ['minimal'] : ['minimal', ['json', { outputFile: report }]],
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['text-summary', 'html'] },
   },
 });

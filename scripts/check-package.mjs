@@ -28,6 +28,7 @@ const entryPoints = Object.keys(exports).filter((entryPoint) => entryPoint !== '
 const project = mkdtempSync(join(tmpdir(), `${name}-package-`));
 try {
   execFileSync(process.execPath, [join(root, 'scripts/install-packed.mjs'), project], { stdio: 'inherit' });
+  lintTarball();
   checkProgram();
   checkSize();
   linkPeers();
@@ -44,6 +45,13 @@ try {
   process.exitCode = 1;
 } finally {
   rmSync(project, { recursive: true, force: true });
+}
+
+function lintTarball() {
+  const tarball = join(project, 'isthmus.tgz');
+  const how = { cwd: root, encoding: 'utf8', shell: process.platform === 'win32' };
+  execFileSync('npx', ['publint', 'run', tarball, '--strict'], how);
+  execFileSync('npx', ['attw', tarball, '--profile', 'esm-only'], how);
 }
 
 /** Runs the subcommands of the installed `isthmus` CLI with npx, without any cluster, and checks their output. */

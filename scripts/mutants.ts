@@ -1,23 +1,15 @@
 /**
  * `npm run mutants`: injects known bugs, one at a time, into a copy of the sources, and simulates until an invariant breaks.
- * Prints the invariant and the seed. `-- TEXT` selects bugs by description or file, `-- --write` writes the results into
- * docs/mutants.md, and `-- --check` compares them with that page.
+ * Prints the invariant and the seed. `-- TEXT` selects bugs by description or file.
  * For a bug in code that the simulator does not run, it runs a test file and prints the test that fails.
  */
 import { parseArgs } from 'node:util';
-import { type Row, readRows, rowOf, writeRows } from '../test/simulator/mutant-table.js';
 import { ALL_MUTANTS } from '../test/simulator/mutants.js';
 import { caughtByTest, firstCaught, timesFound } from '../test/simulator/mutated.js';
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { write: { type: 'boolean', default: false }, check: { type: 'boolean', default: false } },
-});
+const { positionals } = parseArgs({ allowPositionals: true });
 const chosen = ALL_MUTANTS.filter(({ what, file }) => positionals.every((text) => `${what} ${file}`.includes(text)));
-const written = readRows();
-const rows: Row[] = [];
-let caughtByTests = 0;
-let isWrong = false;
+let caught = 0;
 
 for (const mutant of chosen) {
   if (timesFound(mutant) !== 1) {
@@ -28,7 +20,7 @@ for (const mutant of chosen) {
     const title = await caughtByTest(mutant);
     if (title === undefined) complain(mutant.what, `${mutant.test} must pass without this mutant, and fail with it`);
     else {
-      caughtByTests++;
+      caught++;
       console.log(`${'test'.padEnd(28)} ${mutant.what}\n${''.padEnd(30)} ${mutant.test}: ${title}`);
     }
     continue;
@@ -39,20 +31,16 @@ for (const mutant of chosen) {
   else if (!mutant.breaks.includes(failure.invariant)) {
     complain(mutant.what, `breaks ${failure.invariant} at seed ${failure.seed}: ${failure.message}`);
   } else {
-    const row = rowOf(mutant, failure.invariant, failure.seed);
-    rows.push(row);
-    console.log(`${failure.invariant.padEnd(12)} seed ${row[3].padEnd(10)} ${mutant.what}`);
-    if (values.check && written.get(mutant.what)?.join() !== row.join()) {
-      complain(mutant.what, 'docs/mutants.md has another result: npm run mutants -- --write');
-    }
+    caught++;
+    console.log(
+      `${failure.invariant.padEnd(12)} seed ${`${failure.seed} of ${mutant.seeds}`.padEnd(10)} ${mutant.what}`,
+    );
   }
 }
-if (values.write) writeRows(rows);
-console.log(`${rows.length + caughtByTests} of ${chosen.length} mutants are caught`);
+console.log(`${caught} of ${chosen.length} mutants are caught`);
 // Overwrite the exit code, because Vitest sets it to 1 when a test catches a mutant.
-process.exitCode = isWrong ? 1 : 0;
+process.exitCode = caught > 0 && caught === chosen.length ? 0 : 1;
 
 function complain(what: string, why: string): void {
-  isWrong = true;
   console.log(`FAILED       ${what}: ${why}`);
 }

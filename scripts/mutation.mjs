@@ -1,7 +1,7 @@
 /**
  * Mutation testing: changes the code in many places and reports the changes that no test notices. `npm run mutation -- core/ring`
- * tests a folder, `npm run mutation -- core/layout/shape` a single file. It runs the tests of that folder
- * (vitest.mutation.config.ts). Code that has not changed since the last run is not tested again.
+ * tests a folder, `npm run mutation -- core/layout/shape` a single file. It runs the tests of that folder.
+ * Code that has not changed since the last run is not tested again.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';

@@ -16,14 +16,14 @@ import type { Cluster } from './brokers.js';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /**
- * Builds and packs the program, and installs it into a new folder as users do. From then on, `ReplicatorProcess` runs it from
- * there, even in child processes. Returns a function that deletes the folder.
+ * Builds and packs the program, unless ISTHMUS_TARBALL names its package, and installs it into a new folder as users do. From then
+ * on, `ReplicatorProcess` runs it from there, even in child processes. Returns a function that deletes the folder.
  */
 export async function installProgram(): Promise<() => void> {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-program-'));
   const remove = () => rmSync(folder, { recursive: true, force: true });
   try {
-    await build({ silent: true, clean: false });
+    if (process.env.ISTHMUS_TARBALL === undefined) await build({ silent: true, clean: false });
     await promisify(execFile)(process.execPath, [join(ROOT, 'scripts/install-packed.mjs'), folder]);
   } catch (error) {
     remove();

@@ -1,4 +1,4 @@
-/** Tests the deployment files with the real tools, such as Prometheus and systemd. A test is skipped if its tool is missing. */
+/** Tests the deployment files with the real tools, such as Prometheus and systemd. Only the test with Docker may be skipped. */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -26,16 +26,14 @@ function needs({ skip }: TestContext, command: string, ...args: string[]): void 
   skip(reason);
 }
 
-it('the alerts pass their unit tests', (context) => {
-  needs(context, 'promtool', '--version');
+it('the alerts pass their unit tests', () => {
   execFileSync('promtool', ['check', 'rules', 'deploy/alerts.yaml']);
   execFileSync('promtool', ['test', 'rules', 'test/deploy/alerts.test.yaml']);
 });
 
 it.for(INCIDENTS.map((one) => [one.what, one] as const))(
   'if %s, its alerts fire on the metrics of the program, and end with it',
-  async ([, incident], context) => {
-    needs(context, 'promtool', '--version');
+  async ([, incident]) => {
     const { scrapes, scrape, world, end } = await play(incident, 15);
     expectAlerts(
       scrapes,
@@ -47,8 +45,7 @@ it.for(INCIDENTS.map((one) => [one.what, one] as const))(
   },
 );
 
-it('each Grafana dashboard query returns data from a Prometheus that has scraped the metrics of isthmus', async (context) => {
-  needs(context, 'prometheus', '--version');
+it('each Grafana dashboard query returns data from a Prometheus that has scraped the metrics of isthmus', async () => {
   const ask = await scraped();
   const { panels, templating } = JSON.parse(readFileSync('deploy/grafana-dashboard.json', 'utf8')) as {
     readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
@@ -68,15 +65,13 @@ it('each Grafana dashboard query returns data from a Prometheus that has scraped
   }
 });
 
-it('systemd accepts the unit file of isthmus', (context) => {
-  needs(context, 'systemd-analyze', '--version');
+it('systemd accepts the unit file of isthmus', () => {
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', 'deploy/isthmus.service'], { encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
 
 it('the container image runs isthmus', (context) => {
-  const base = /^ARG BASE=(.+)$/m.exec(readFileSync('deploy/Dockerfile', 'utf8'))?.[1] ?? '';
-  needs(context, 'docker', 'pull', base);
+  needs(context, 'docker', 'info');
   copyFileSync('deploy/Dockerfile', join(folder, 'Dockerfile'));
   execFileSync('npm', ['pack', '--pack-destination', folder]);
   const image = `isthmus-test-${process.pid}`;

@@ -4,7 +4,7 @@ import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import type { ProblemCode } from '../../src/core/health/index.js';
 import { freePort } from '../support/free-port.js';
-import { expectAlerts, hasPromtool } from '../support/promtool.js';
+import { expectAlerts } from '../support/promtool.js';
 import { FORTH, waitFor, write } from './scenario.js';
 import { expectOk, Stage } from './stage.js';
 
@@ -41,7 +41,7 @@ async function problem(replicator: ReplicatorProcess, code: ProblemCode, ...aler
   );
   const metrics = await (await fetch(`${replicator.url}metrics`)).text();
   expect(metrics).toContain(`isthmus_problem{code="${code}"`);
-  if (alerts.length > 0 && hasPromtool()) {
+  if (alerts.length > 0) {
     const own = metrics.replace(new RegExp(`^isthmus_problem\\{(?!code="${code}").*\n`, 'gm'), '');
     expectAlerts(
       Array(12).fill(own),

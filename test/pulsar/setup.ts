@@ -1,9 +1,9 @@
 /**
- * Prepares what all test files share: the program, installed from its package, and two clusters, unless PULSAR_A and PULSAR_B
- * name running ones. Test files that kill brokers or need other settings start their own clusters.
+ * Prepares what all test files share: the program, installed from its package, two clusters of Pulsar 5.0 and one of 4.0. If
+ * PULSAR_A and PULSAR_B name running clusters, it starts none. Test files that kill brokers or need other settings start their own.
  */
 import { writeFileSync } from 'node:fs';
-import { type BrokerOptions, startBrokers } from '../../scripts/pulsar/brokers.js';
+import { type BrokerOptions, startNamed } from '../../scripts/pulsar/brokers.js';
 import { installProgram } from '../../scripts/pulsar/replicator.js';
 
 const OPTIONS: BrokerOptions = { shortChecks: true, quickTakeOver: true, transactions: true };
@@ -13,7 +13,7 @@ export async function setup(): Promise<() => Promise<void>> {
   const end = await installProgram();
   try {
     if (process.env.PULSAR_A !== undefined && process.env.PULSAR_B !== undefined) return async () => end();
-    const brokers = await startBrokers(2, OPTIONS);
+    const brokers = await startNamed(['a', 'b', 'old'], (i) => (i < 2 ? OPTIONS : { version: 4 }));
     for (const { name, serviceUrl, adminUrl } of brokers.all) {
       process.env[`PULSAR_${name.toUpperCase()}`] = `${serviceUrl},${adminUrl}`;
     }

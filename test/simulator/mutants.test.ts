@@ -1,49 +1,35 @@
-/**
- * Checks that the list of mutants and the table in docs/mutants.md are up to date, and runs a few mutants. `npm run mutants` runs
- * all of them.
- */
+/** The tests that quote lines of the source. They run with all mutants, in `npm run test:long mutants`. */
 import { readdirSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
-import { readRows, rowOf } from './mutant-table.js';
-import { ALL_MUTANTS, MUTANTS } from './mutants.js';
-import { firstCaught, timesFound } from './mutated.js';
+import { expect, it } from 'vitest';
+import { ALL_MUTANTS } from './mutants.js';
+import { buildSimulator, timesFound } from './mutated.js';
 
-const rows = readRows();
-
-const FEW = [
-  'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
-  'a boundary is removed although a peer demands it (C9, merge rule)',
-];
-
-describe('the list of mutants', () => {
-  it('the source text that a mutant replaces occurs exactly once in its file', () => {
-    expect(new Set(ALL_MUTANTS.map(({ what }) => what)).size).toBe(ALL_MUTANTS.length);
-    const outdated = ALL_MUTANTS.filter((mutant) => timesFound(mutant) !== 1);
-    expect(outdated.map((mutant) => `${mutant.what}: ${timesFound(mutant)} times in ${mutant.file}`)).toEqual([]);
-  });
-
-  it('every file of src/runtime except index.ts has a mutant', () => {
-    const names = readdirSync(new URL('../../src/runtime', import.meta.url)).filter((name) => name.endsWith('.ts'));
-    expect(names.filter((name) => !ALL_MUTANTS.some(({ file }) => file === `runtime/${name}`))).toEqual(['index.ts']);
-  });
-
-  it('the list of mutants agrees with the table in docs/mutants.md, where every mutant is caught', () => {
-    expect([...rows.keys()]).toEqual(MUTANTS.map(({ what }) => what));
-    for (const mutant of MUTANTS) {
-      const [, , invariant = '', found = ''] = rows.get(mutant.what) ?? [];
-      expect(mutant.breaks).toContain(invariant);
-      expect(rows.get(mutant.what)).toEqual(rowOf(mutant, invariant, Number.parseInt(found, 10)));
-    }
-  });
+it('the source text that a mutant replaces occurs exactly once in its file', () => {
+  expect(new Set(ALL_MUTANTS.map(({ what }) => what)).size).toBe(ALL_MUTANTS.length);
+  const outdated = ALL_MUTANTS.filter((mutant) => timesFound(mutant) !== 1);
+  expect(outdated.map((mutant) => `${mutant.what}: ${timesFound(mutant)} times in ${mutant.file}`)).toEqual([]);
 });
 
-describe('simulator with a changed source file', () => {
-  it.each(MUTANTS.filter(({ what }) => FEW.includes(what)).map((mutant) => [mutant.what, mutant] as const))(
-    'the simulator finds this deliberate error: %s',
-    { timeout: 60_000 },
-    async (_, mutant) => {
-      const seeds = Array.from({ length: mutant.seeds }, (_, i) => i + 1);
-      expect(mutant.breaks).toContain((await firstCaught(mutant, seeds))?.invariant);
-    },
+it('every file of src/runtime except index.ts has a mutant', () => {
+  const names = readdirSync(new URL('../../src/runtime', import.meta.url)).filter((name) => name.endsWith('.ts'));
+  expect(names.filter((name) => !ALL_MUTANTS.some(({ file }) => file === `runtime/${name}`))).toEqual(['index.ts']);
+});
+
+it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {
+  const broken = await buildSimulator({
+    file: 'core/replication/planner.ts',
+    from: 'this.lanes.enqueue(lane, laneSend);',
+    to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
+  });
+  const { failure } = await broken.simulate({ seeds: 50, steps: 10 });
+  if (failure === undefined) throw new Error('the mutant is not caught');
+  const { shortest, schedule, invariant } = failure;
+  expect(invariant).toBe('cursor');
+  expect(shortest.schedule.happenings.length).toBeLessThan(6);
+  expect(shortest.schedule.happenings.length).toBeLessThanOrEqual(schedule.happenings.length);
+  await expect(broken.runSimulation(shortest.schedule)).rejects.toThrow(shortest.message);
+  await (await buildSimulator()).runSimulation(shortest.schedule);
+  expect(broken.describeFailure(failure)).toMatch(
+    /^seed \d+ breaks cursor: .*\nin a world of seed .*,\n\d+ of \d+ happenings/,
   );
 });

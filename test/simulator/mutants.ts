@@ -12,7 +12,7 @@ import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './super
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
 export interface SourceChange {
-  /** Describes the injected bug, as in the table of docs/mutants.md. */
+  /** Describes the injected bug. */
   readonly what: string;
   /** The file into which the bug is injected, relative to src. */
   readonly file: string;

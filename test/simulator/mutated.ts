@@ -45,6 +45,7 @@ async function firstFailedTest(test: string, plugins: Plugin[]): Promise<string 
   const options = {
     root,
     watch: false,
+    project: ['quick', 'slow', 'simulations'],
     bail: 1,
     maxWorkers: 1,
     reporters: [{}],

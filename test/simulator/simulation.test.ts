@@ -3,8 +3,6 @@ import type { SimulateOptions } from 'isthmus/simulator';
 import { describe, expect, it } from 'vitest';
 import { clientHash } from '../../src/simulator/moves/client-hashes.js';
 import { cases } from '../support/cases.js';
-import { MOVE_MUTANTS } from './move-mutants.js';
-import { readRows } from './mutant-table.js';
 import { buildSimulator } from './mutated.js';
 
 // A bundle runs much faster than the same modules in the test runner.
@@ -160,22 +158,10 @@ describe('simulated moves', () => {
   });
 
   it('cut-overs that fail, are repeated and are undone break no invariant', { timeout: TIMEOUT_MS }, async () => {
-    const { failure, counts } = await simulate({ seeds: cases(20), steps: 10, scenario: 'cutover' });
+    const { failure, counts } = await simulate({ seeds: cases(60), steps: 10, scenario: 'cutover' });
     expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
     if (SEEDS < 100) return;
     expect(rareIn(counts, OF_CUTOVERS)).toEqual([]);
-  });
-
-  // The table of mutants has the seed of the first simulation that notices each of these errors.
-  it.each([
-    'move: a partition whose entries are all deleted waits for a new one before it starts',
-    'cut-over: a repeat hides the new messages of the destination from an undo',
-    'cut-over: a message whose chunks are in two comparisons is not awaited',
-    'cut-over: the pin stays after the source is terminated',
-  ])('the code does not have this error: %s', { timeout: TIMEOUT_MS }, async (error) => {
-    const seed = Number.parseInt(readRows().get(error)?.[3] ?? '', 10);
-    const options = MOVE_MUTANTS.find(({ what }) => what === error)?.options;
-    expect(await failureIn({ ...options, seeds: [seed] })).toBe('none');
   });
 
   it('a loss report covers the entries that a process had read, and not sent before it died', async () => {
@@ -215,27 +201,6 @@ describe('simulate', () => {
     const once = await simulate({ seeds: [7, 8] });
     expect(await simulate({ seeds: 2, firstSeed: 7 })).toEqual(once);
     expect(once.schedules).toBe(2);
-  });
-
-  it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', {
-    timeout: TIMEOUT_MS,
-  }, async () => {
-    const broken = await buildSimulator({
-      file: 'core/replication/planner.ts',
-      from: 'this.lanes.enqueue(lane, laneSend);',
-      to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
-    });
-    const { failure } = await broken.simulate({ seeds: 50, steps: 10 });
-    if (failure === undefined) throw new Error('the mutant is not caught');
-    const { shortest, schedule, invariant } = failure;
-    expect(invariant).toBe('cursor');
-    expect(shortest.schedule.happenings.length).toBeLessThan(6);
-    expect(shortest.schedule.happenings.length).toBeLessThanOrEqual(schedule.happenings.length);
-    await expect(broken.runSimulation(shortest.schedule)).rejects.toThrow(shortest.message);
-    await runSimulation(shortest.schedule);
-    expect(describeFailure(failure)).toMatch(
-      /^seed \d+ breaks cursor: .*\nin a world of seed .*,\n\d+ of \d+ happenings/,
-    );
   });
 
   it.each([

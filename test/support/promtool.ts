@@ -5,8 +5,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
 
-export const hasPromtool = (): boolean => spawnSync('promtool', ['--version']).status === 0;
-
 /** Expects that exactly these alerts fire after the last scrape, each given as `alert code`. The scrapes are a minute apart. */
 export function expectAlerts(scrapes: readonly string[], expected: readonly string[]): void {
   const values = new Map<string, string[]>([['up{job="isthmus"}', scrapes.map(() => '1')]]);

@@ -1,0 +1,97 @@
+/** The areas of `npm run test:long`. Together they have every test that the gate does not run. */
+import { readdirSync } from 'node:fs';
+import { project } from './common.js';
+import type { Tool } from './provide.js';
+import type { Step } from './steps.js';
+
+export interface Area {
+  readonly about: string;
+  /** The time that the area takes on two cores. */
+  readonly minutes: number;
+  readonly tools?: readonly Tool[];
+  /** True if its steps use the packed package. */
+  readonly isPacked?: boolean;
+  readonly steps: readonly Step[];
+}
+
+/** The areas of the files in test/pulsar, by the start of their names. Any other file belongs to `replication`. */
+const BROKER_FILES = {
+  moves: /^(move|cutover)/,
+  operations: /^(switch|verify|check|commands|config|health|losses|policies|topic-creation|back-in-time)/,
+  deployments: /^(deployments|secure|bad-input|broker-limits|message-size)/,
+  adapter: /^(admin|identity|layout|leader|remote|restore|source|state|java-client|fault-run-clients)/,
+};
+
+function onBrokers(area: keyof typeof BROKER_FILES | 'replication', minutes: number, about: string): Area {
+  const areaOf = (file: string) => Object.entries(BROKER_FILES).find(([, start]) => start.test(file))?.[0];
+  const files = readdirSync(new URL('../../test/pulsar', import.meta.url), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.pulsar.test.ts') && (areaOf(file) ?? 'replication') === area)
+    .map((file) => `test/pulsar/${file}`);
+  const command = `vitest run --project pulsar ${files.join(' ')}`;
+  return {
+    about: `on real brokers: ${about}`,
+    minutes,
+    tools: area === 'operations' ? ['pulsar', 'prometheus'] : ['pulsar'],
+    isPacked: true,
+    steps: [{ name: area, command, hasTests: true }],
+  };
+}
+
+const faultRun = (name: string, options: string): Step => ({
+  name,
+  command: `npm run --silent chaos -- --seed 1 --minutes 3 --rate 50 ${options}`,
+});
+
+export const AREAS: Readonly<Record<string, Area>> = {
+  replication: onBrokers('replication', 10, 'takeovers, outages, limits, three clusters, many topics'),
+  moves: onBrokers('moves', 10, 'moves and cut-overs, also from older versions of Pulsar'),
+  operations: onBrokers('operations', 10, 'switch, verify, check, losses, policies, topic creation'),
+  deployments: onBrokers('deployments', 10, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
+  adapter: onBrokers('adapter', 5, 'each port of the Pulsar adapter'),
+  faults: {
+    about: 'random faults on real clusters, for replication and for moves',
+    minutes: 13,
+    tools: ['pulsar'],
+    steps: [faultRun('faults', ''), faultRun('faults:moves', '--move')],
+  },
+  seeds: {
+    about: 'all random cases and 300 simulations, with a new seed',
+    minutes: 4,
+    steps: [{ name: 'seeds', command: 'npm run --silent test:random', hasTests: true }],
+  },
+  mutants: {
+    about: 'each deliberate error in the source must be caught',
+    minutes: 15,
+    steps: [project('mutants'), { name: 'mutants:all', command: 'npm run --silent mutants' }],
+  },
+  installs: {
+    about: 'installations from a git URL and from a tarball',
+    minutes: 3,
+    steps: [{ name: 'installs', command: 'node scripts/check-installs.mjs' }],
+  },
+  compiled: {
+    about: 'packages that are compiled when they are installed: zstd-napi and SQLite',
+    minutes: 3,
+    steps: [
+      {
+        name: 'tools:compiled',
+        command: 'node scripts/install.mjs zstd-napi@0.0.13 better-sqlite3@12.11.1',
+        // Without optimisation, the packages compile in a third of the time.
+        env: { CFLAGS: '-O0', CXXFLAGS: '-O0', JOBS: 'max' },
+      },
+      project('compiled'),
+    ],
+  },
+  browser: {
+    about: 'the status page and the playground',
+    minutes: 2,
+    tools: ['chromium'],
+    steps: [project('browser')],
+  },
+  deploy: {
+    about: 'alerts, dashboard, unit file and container image',
+    minutes: 2,
+    tools: ['prometheus', 'systemd'],
+    steps: [project('deploy')],
+  },
+};

@@ -1,0 +1,24 @@
+/**
+ * The checks that a change must pass; `.ci/run` starts them. They are laid out for two cores: tests run alone, because they use
+ * both, and the other steps run in pairs. All seeds are fixed.
+ */
+import { build, project, provide } from './common.js';
+import { exitOnSignals, type Step, Steps } from './steps.js';
+
+const script = (name: string): Step => ({ name, command: `npm run --silent ${name}` });
+
+exitOnSignals();
+const steps = new Steps();
+await steps.run({ name: 'npm test', command: 'npm test', hasTests: true });
+await steps.runInPairs([
+  [provide('pulsar', 'postgres')],
+  [build(steps.scratch), script('packages'), script('old-programs')],
+  ...['types', 'surface', 'docs', 'types:src', 'layers', 'lint', 'portable'].map((name) => [script(name)]),
+]);
+await steps.run(script('demo'));
+await steps.run(script('demo:remote'));
+await steps.run(project('slow'));
+await steps.run(project('simulations', { env: { ISTHMUS_CASES: 'all' } }));
+await steps.run(project('postgres'));
+await steps.run(project('brokers', { limitMinutes: 30 }));
+process.exitCode = steps.finish();
