@@ -1,6 +1,7 @@
 /**
- * For tests of your own adapters: an acceptance suite for each port, fast-check arbitraries for common values, and a virtual
- * clock. Needs the package `fast-check`. Pass `it` or `test` of your test runner to a suite.
+ * For tests of your own code: the laws of the five modules, an acceptance suite for each port, fast-check arbitraries for common
+ * values, and a virtual clock. Needs the package `fast-check`.
+ * Pass `it` or `test` of your test runner to a suite.
  *
  * @packageDocumentation
  */
@@ -10,6 +11,11 @@ export { type CursorStoreFactory, type CursorStoreSetup, testCursorStore } from 
 export { arbCursorRecord } from './cursor-values.js';
 export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
 export { arbEntry } from './entries.js';
+export { type DedupKeys, type TestedWindow, testDedupKeys } from './laws/dedup-keys.js';
+export { type FitChecks, testFitChecks } from './laws/fit-checks.js';
+export { type JoinLattice, testJoinLattice } from './laws/join-lattice.js';
+export { type MergeRule, testMergeRule } from './laws/merge-rule.js';
+export { type ReBatcher, testReBatcher } from './laws/re-batcher.js';
 export { layoutChanges } from './layout-changes.js';
 export { type LayoutHostFactory, type LayoutHostSetup, testLayoutStore, testSegmentHost } from './layout-suites.js';
 export {

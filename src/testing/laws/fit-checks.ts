@@ -1,0 +1,92 @@
+import { type Entry, encodeMessage, joinBuffers, type OuterFields, parseEntry } from '../../core/entry/index.js';
+import type { Segment } from '../../core/layout/index.js';
+import { covers } from '../../core/ring/index.js';
+import type { Path, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
+import { check, checkEqual, type RegisterTest } from '../suite/index.js';
+import { lawsOf } from './law.js';
+import { arbRoutedBatch, batchOf, checkFit, isInOneBucket, OUTER, type RoutedBatch } from './routed-batches.js';
+
+/** An implementation of `isthmus/fit-checks`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
+export interface FitChecks {
+  choosePath(entry: Entry, source: SourceSegment, remote: RemoteLayout): Path | Promise<Path>;
+}
+
+const ENCRYPTED: OuterFields = { ...OUTER, encryptionKeys: [{ key: 'app', value: Uint8Array.of(1) }] };
+
+/**
+ * Registers the laws of the fit checks as property tests: an entry is copied unopened if its metadata proves that it fits, and
+ * never if it does not fit. The remote is a scalable topic.
+ *
+ * @example
+ * ```ts
+ * testFitChecks({ choosePath: myChoosePath }, it);
+ * ```
+ */
+export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
+  const law = lawsOf('fit checks', test);
+  const pathOf = async (entry: Entry, { source, remote }: RoutedBatch) => checks.choosePath(entry, source, remote);
+  const batches = arbRoutedBatch();
+
+  law('a batch is copied verbatim only into the segment and bucket of all its keys', batches, async (batch) => {
+    for (const stamp of [true, false]) {
+      const path = await pathOf(batchOf(batch.messages, { stamp }), batch);
+      if (path.kind === 'verbatim') checkFit(batch.remote, path.segmentId, batch.messages);
+      else
+        check(path.kind === 'rebatch' || path.kind === 'inspect', `a readable local batch gets the path ${path.kind}`);
+    }
+  });
+
+  law('a stamped batch that fits one segment and one bucket is copied verbatim', batches, async (batch) => {
+    const segmentId = fittingSegment(batch)?.segmentId;
+    if (segmentId === undefined) return;
+    const path = await pathOf(batchOf(batch.messages), batch);
+    checkEqual(path, { kind: 'verbatim', reason: 'fits', segmentId }, 'a batch that fits is not copied verbatim');
+  });
+
+  law(
+    'a stamped batch that does not fit is re-batched, with the check that failed as its reason',
+    batches,
+    async (batch) => {
+      if (fittingSegment(batch) !== undefined || batch.messages[0]?.partitionKey === undefined) return;
+      const reason = coveringSegment(batch) === undefined ? 'segmentFit' : 'bucketFit';
+      checkEqual(await pathOf(batchOf(batch.messages), batch), { kind: 'rebatch', reason }, 'the path is wrong');
+    },
+  );
+
+  law('a single message is copied verbatim into the segment of its key', batches, async (batch) => {
+    for (const keys of batch.messages) {
+      const entry = parseEntry(joinBuffers(encodeMessage(Uint8Array.of(1), { outer: { ...OUTER, ...keys } })));
+      const path = await pathOf(entry, batch);
+      check(path.kind === 'verbatim', `a single message gets the path ${path.kind}`);
+      checkFit(batch.remote, path.segmentId, [keys]);
+    }
+  });
+
+  law('the path of a batch does not depend on its payload', batches, async (batch) => {
+    const entry = batchOf(batch.messages);
+    const unreadable = parseEntry(entry.bytes.slice().fill(0xff, -entry.payloadLength));
+    checkEqual(await pathOf(unreadable, batch), await pathOf(entry, batch), 'the payload changes the path');
+  });
+
+  law('an encrypted batch is copied verbatim if it fits, and held otherwise', batches, async (batch) => {
+    const { kind } = await pathOf(batchOf(batch.messages, { outer: ENCRYPTED }), batch);
+    checkEqual(kind, fittingSegment(batch) === undefined ? 'hold' : 'verbatim', 'an encrypted batch cannot be opened');
+  });
+
+  law('a copy from another cluster is skipped, so that no entry travels in a circle', batches, async (batch) => {
+    const path = await pathOf(batchOf(batch.messages, { outer: { ...OUTER, replicatedFrom: 'north' } }), batch);
+    checkEqual(path, { kind: 'skip', reason: 'replicated' }, 'a copy is replicated again');
+  });
+}
+
+/** The keys in a partition of a classic topic can have any hash, so only a segment with all hashes covers it. */
+function coveringSegment({ source, remote }: RoutedBatch): Segment | undefined {
+  return source.legacy && remote.active.length > 1
+    ? undefined
+    : remote.active.find(({ range }) => covers(range, source.range));
+}
+
+function fittingSegment(batch: RoutedBatch): Segment | undefined {
+  const segment = coveringSegment(batch);
+  return segment !== undefined && isInOneBucket(segment, batch.messages) ? segment : undefined;
+}

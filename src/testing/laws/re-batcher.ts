@@ -1,0 +1,188 @@
+import fc from 'fast-check';
+import {
+  type BatchMessage,
+  type Entry,
+  formatSourcePosition,
+  joinBuffers,
+  parseEntry,
+  readBatch,
+  SOURCE_POSITION_PROPERTY,
+} from '../../core/entry/index.js';
+import type { Part, RebatchOptions, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
+import { check, checkEqual, type RegisterTest, sameValue } from '../suite/index.js';
+import { lawsOf } from './law.js';
+import { arbRoutedBatch, batchOf, bucketHashOf, checkFit, type Keys, type RoutedBatch } from './routed-batches.js';
+
+/** An implementation of `isthmus/re-batcher`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
+export interface ReBatcher {
+  rebatch(
+    entry: Entry,
+    source: SourceSegment,
+    remote: RemoteLayout,
+    options: RebatchOptions,
+  ): readonly Part[] | Promise<readonly Part[]>;
+}
+
+/** A part with the messages that its bytes contain. `indexes` are their places in the original batch. */
+interface OpenedPart extends Part {
+  readonly entry: Entry;
+  readonly records: readonly BatchMessage[];
+  readonly indexes: readonly number[];
+  readonly keys: readonly Keys[];
+}
+
+const POSITION = { ledgerId: 7n, entryId: 3n };
+const OPTIONS: RebatchOptions = {
+  codecs: {},
+  stamp: { replicatedFrom: 'east', sourcePosition: POSITION },
+  maxEntryBytes: 1_000_000,
+};
+const LARGE_PAYLOAD_BYTES = 1_000;
+/** More than the metadata of a generated entry, or of one of its messages, can take. */
+const METADATA_BYTES = 200;
+
+/**
+ * Registers the laws of the re-batcher as property tests: each message arrives once, unchanged, in its segment and bucket, and in
+ * the order of its key, also if the layout changes between two attempts. The batches are not compressed, and the remote is a
+ * scalable topic.
+ *
+ * @example
+ * ```ts
+ * testReBatcher({ rebatch: myRebatch }, it);
+ * ```
+ */
+export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
+  const law = lawsOf('re-batcher', test);
+  const batches = arbRoutedBatch();
+  const divide = async (batch: RoutedBatch, options: Partial<RebatchOptions> = {}, entry = batchOf(batch.messages)) => {
+    const parts = await batcher.rebatch(entry, batch.source, batch.remote, { ...OPTIONS, ...options });
+    return parts.map((part) => openPart(part, batch));
+  };
+
+  law('each message is in exactly one part, with its payload and metadata unchanged', batches, async (batch) => {
+    const parts = await divide(batch);
+    checkEachOnce(parts, batch);
+    const originals = readBatch(batchOf(batch.messages), {}).map(bytesOf);
+    for (const { records, indexes } of parts) {
+      checkEqual(
+        records.map(bytesOf),
+        indexes.map((i) => originals[i]),
+        'a message has changed',
+      );
+    }
+  });
+
+  law('each part fits one segment and one bucket of the remote', batches, async (batch) => {
+    for (const { segmentId, keys } of await divide(batch)) checkFit(batch.remote, segmentId, keys);
+  });
+
+  law('the messages of a key stay in one part, in their order', batches, async (batch) => {
+    const names = batch.messages.map(({ partitionKey, orderingKey }) => `${partitionKey} ${orderingKey}`);
+    for (const { indexes } of await divide(batch)) {
+      for (const name of new Set(indexes.map((i) => names[i]))) {
+        const all = names.flatMap((other, i) => (other === name ? [i] : []));
+        checkEqual(
+          indexes.filter((i) => names[i] === name),
+          all,
+          'the messages of a key are separated or reordered',
+        );
+      }
+    }
+  });
+
+  law('the metadata of a part states its source, its position and its bucket hashes', batches, async (batch) => {
+    for (const { entry, position, keys, lowestHash, messageCount } of await divide(batch)) {
+      const { replicatedFrom, properties, stamp } = entry.metadata;
+      const hashes = keys.map(bucketHashOf);
+      checkEqual(replicatedFrom, 'east', 'a part does not name its source cluster');
+      checkEqual({ ...position, part: undefined }, POSITION, 'a part does not have the position of its batch');
+      const stored = properties.filter(([name]) => name === SOURCE_POSITION_PROPERTY).map(([, text]) => text);
+      checkEqual(stored, [formatSourcePosition(position)], 'the bytes of a part do not have its position');
+      checkEqual(stamp, { min: Math.min(...hashes), max: Math.max(...hashes) }, 'the stamp of a part is wrong');
+      checkEqual(
+        [lowestHash, messageCount],
+        [Math.min(...hashes), keys.length],
+        '`lowestHash` or `messageCount` is wrong',
+      );
+    }
+  });
+
+  law(
+    'a part index is at least each bucket hash of its part, and below those of the next part',
+    batches,
+    async (batch) => {
+      checkIndexes(await divide(batch));
+    },
+  );
+
+  law('the same batch and layout give the same parts', batches, async (batch) => {
+    const bytes = async () => (await divide(batch)).map(({ segmentId, entry }) => `${segmentId}: ${entry.bytes}`);
+    const [first, second] = [await bytes(), await bytes()];
+    check(sameValue(first, second), 'a second attempt gives other parts');
+  });
+
+  law('a part that would exceed the size limit is divided further', batches, async (batch) => {
+    const hashes = batch.messages.map(bucketHashOf);
+    const inseparable = Math.max(...hashes.map((hash) => hashes.filter((other) => other === hash).length));
+    const maxEntryBytes = METADATA_BYTES + inseparable * (LARGE_PAYLOAD_BYTES + METADATA_BYTES);
+    const parts = await divide(
+      batch,
+      { maxEntryBytes },
+      batchOf(batch.messages, { payloadBytes: LARGE_PAYLOAD_BYTES }),
+    );
+    for (const { entry } of parts) {
+      check(
+        entry.bytes.length <= maxEntryBytes,
+        `a part has ${entry.bytes.length} bytes; the limit is ${maxEntryBytes}`,
+      );
+    }
+    checkEachOnce(parts, batch);
+    checkIndexes(parts);
+  });
+
+  const attempts = fc.record({ batch: batches, isStored: fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }) });
+  law(
+    'after a layout change, a second attempt sends exactly the messages that are not stored',
+    attempts,
+    async (input) => {
+      const stored = (await divide(input.batch)).filter((_, i) => input.isStored[i]);
+      const done = stored.map(({ rectangle }) => rectangle);
+      const rest = await divide({ ...input.batch, remote: input.batch.later }, { done });
+      checkEachOnce([...stored, ...rest], input.batch);
+    },
+  );
+}
+
+function openPart(part: Part, { messages }: RoutedBatch): OpenedPart {
+  const entry = parseEntry(joinBuffers(part.buffers));
+  const records = readBatch(entry, {});
+  check(records.length > 0, 'a part has no message');
+  const indexes = records.map(({ payload }) => payload[0] ?? -1);
+  const keys = indexes.map((index) => {
+    const message = messages[index];
+    check(message !== undefined, 'a part has a message that the batch does not have');
+    return message;
+  });
+  return { ...part, entry, records, indexes, keys };
+}
+
+function bytesOf({ metadataBytes, payload }: BatchMessage): string {
+  return `${metadataBytes} ${payload}`;
+}
+
+function checkEachOnce(parts: readonly OpenedPart[], { messages }: RoutedBatch): void {
+  const found = parts.flatMap(({ indexes }) => indexes).sort((a, b) => a - b);
+  checkEqual(found, [...messages.keys()], 'a message is lost or doubled');
+}
+
+/** A dedup window takes a part index as the promise that the segment has all messages up to that bucket hash. */
+function checkIndexes(parts: readonly OpenedPart[]): void {
+  const lastIndexes = new Map<number, number>();
+  for (const { segmentId, position, keys } of parts) {
+    const [last = -1, index = -1] = [lastIndexes.get(segmentId), position.part];
+    for (const hash of keys.map(bucketHashOf)) {
+      check(last < hash && hash <= index, `part ${index} has the bucket hash ${hash}, and follows part ${last}`);
+    }
+    lastIndexes.set(segmentId, index);
+  }
+}

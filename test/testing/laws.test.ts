@@ -1,0 +1,350 @@
+/** The five modules keep their laws, and each law fails for an implementation that breaks it. */
+import fc from 'fast-check';
+import { encodeBatch, readBatch } from 'isthmus/core';
+import * as dedupKeys from 'isthmus/dedup-keys';
+import * as fitChecks from 'isthmus/fit-checks';
+import * as joinLattice from 'isthmus/join-lattice';
+import * as mergeRule from 'isthmus/merge-rule';
+import * as reBatcher from 'isthmus/re-batcher';
+import {
+  type FitChecks,
+  type JoinLattice,
+  type MergeRule,
+  type ReBatcher,
+  type RegisterTest,
+  testDedupKeys,
+  testFitChecks,
+  testJoinLattice,
+  testMergeRule,
+  testReBatcher,
+} from 'isthmus/testing';
+import { describe, expect, it } from 'vitest';
+import { cases } from '../support/cases.js';
+
+type Suite = (test: RegisterTest) => void;
+
+async function withSettings(settings: Parameters<typeof fc.configureGlobal>[0], work: () => Promise<void>) {
+  const before = fc.readConfigureGlobal();
+  fc.configureGlobal({ ...before, ...settings });
+  await work().finally(() => fc.configureGlobal(before));
+}
+
+const SUITES: readonly Suite[] = [
+  (test) => testJoinLattice(joinLattice, test),
+  (test) => testFitChecks(fitChecks, test),
+  (test) => testReBatcher(reBatcher, test),
+  (test) => testDedupKeys(dedupKeys, test),
+  (test) => testMergeRule(mergeRule, test),
+];
+
+describe('the modules of isthmus', () => {
+  for (const suite of SUITES) suite((title, law) => it(title, () => withSettings({ numRuns: cases(120) }, law)));
+});
+
+const { joinShapes } = joinLattice;
+const { choosePath } = fitChecks;
+const { rebatch, parseEntry, joinBuffers } = reBatcher;
+const { DedupWindow, producerKey, comparePositions } = dedupKeys;
+const { nextShape, NO_MARKS } = mergeRule;
+
+const join =
+  (joinShapes: JoinLattice['joinShapes']): Suite =>
+  (test) =>
+    testJoinLattice({ joinShapes }, test);
+const route =
+  (choosePath: FitChecks['choosePath']): Suite =>
+  (test) =>
+    testFitChecks({ choosePath }, test);
+const divide =
+  (rebatch: ReBatcher['rebatch']): Suite =>
+  (test) =>
+    testReBatcher({ rebatch }, test);
+const merge =
+  (nextShape: MergeRule['nextShape']): Suite =>
+  (test) =>
+    testMergeRule({ nextShape }, test);
+const eachPart = (change: (part: reBatcher.Part) => reBatcher.Part) =>
+  divide((...args) => rebatch(...args).map(change));
+
+type Window = dedupKeys.DedupWindow;
+type Parents = Parameters<typeof DedupWindow.inherit>[0];
+const inheriting = (inherit: (parents: Parents) => Window): Suite => {
+  const Wrong = Object.assign(class extends DedupWindow {}, { inherit });
+  return (test) => testDedupKeys({ producerKey, DedupWindow: Wrong }, test);
+};
+function offering(offer: (window: Window, producer: string, offer: dedupKeys.Offer) => dedupKeys.OfferAnswer): Suite {
+  class Wrong {
+    constructor(readonly inner = new DedupWindow()) {}
+    offer = (producer: string, given: dedupKeys.Offer) => offer(this.inner, producer, given);
+    snapshot = () => this.inner.snapshot();
+    static restore = (snapshot: unknown) => new Wrong(DedupWindow.restore(snapshot));
+    static inherit = (parents: readonly { window: Wrong; range: joinLattice.HashRange }[]) =>
+      new Wrong(DedupWindow.inherit(parents.map(({ window, range }) => ({ window: window.inner, range }))));
+  }
+  return (test) => testDedupKeys({ producerKey, DedupWindow: Wrong }, test);
+}
+
+const withSplits = <T extends joinLattice.Cell>(
+  cells: readonly T[],
+  change: (splits: readonly number[]) => readonly number[],
+) => cells.map((cell) => ({ ...cell, entryBucketSplits: change(cell.entryBucketSplits) }));
+const withoutBuckets = (remote: fitChecks.RemoteLayout) => ({ ...remote, active: withSplits(remote.active, () => []) });
+const withMetadata = (entry: fitChecks.Entry, fields: object): fitChecks.Entry => {
+  const metadata = new Proxy(entry.metadata, { get: (own, name) => Reflect.get(name in fields ? fields : own, name) });
+  return Object.create(entry, { metadata: { value: metadata } });
+};
+const rewritten = (
+  part: reBatcher.Part,
+  change: (messages: ReturnType<typeof readBatch>) => ReturnType<typeof readBatch>,
+) => {
+  const entry = parseEntry(joinBuffers(part.buffers));
+  const options = { outer: entry.metadata, compression: 'none', codecs: {} } as const;
+  return { ...part, buffers: encodeBatch(change(readBatch(entry, {})), options) };
+};
+let attempts = 0;
+
+/** What is wrong, the words of the law that must fail, and the suite with the wrong implementation. */
+const WRONG: readonly (readonly [string, string, Suite])[] = [
+  ['keeps its first argument', 'order of the arguments', join((a) => a)],
+  [
+    'drops every second bucket boundary',
+    'grouping',
+    join((a, b) => ({ cells: withSplits(joinShapes(a, b).cells, (splits) => splits.filter((_, i) => i % 2 === 0)) })),
+  ],
+  ['forgets buckets', 'with itself', join((a, b) => ({ cells: withSplits(joinShapes(a, b).cells, () => []) }))],
+  [
+    'takes the shape with more segments',
+    'segment boundaries of both',
+    join((a, b) => (a.cells.length > b.cells.length ? a : b)),
+  ],
+  [
+    'gives each segment all bucket boundaries of the topic',
+    'bucket boundaries of both',
+    join((a, b) =>
+      joinShapes(
+        a,
+        b,
+        ...[...a.cells, ...b.cells].map((cell) => ({ cells: [{ ...cell, range: { start: 0, end: 0xffff } }] })),
+      ),
+    ),
+  ],
+  ['writes into its argument', 'arguments unchanged', join((a, b) => Object.assign(a, joinShapes(a, b)))],
+
+  [
+    'ignores buckets',
+    'verbatim only',
+    route((entry, source, remote) => choosePath(entry, source, withoutBuckets(remote))),
+  ],
+  [
+    'puts a hash at a boundary into the lower bucket',
+    'verbatim only',
+    route((entry, source, remote) =>
+      choosePath(entry, source, {
+        ...remote,
+        active: withSplits(remote.active, (splits) => splits.map((split) => split + 1)),
+      }),
+    ),
+  ],
+  [
+    'checks only the start of the source range',
+    'verbatim only',
+    route((entry, source, remote) =>
+      choosePath(entry, { ...source, range: { ...source.range, end: source.range.start } }, remote),
+    ),
+  ],
+  ['re-batches everything', 'that fits one segment', route(() => ({ kind: 'rebatch', reason: 'segmentFit' }))],
+  [
+    'always blames the segment',
+    'check that failed',
+    route((...args) => {
+      const path = choosePath(...args);
+      return path.kind === 'rebatch' ? { ...path, reason: 'segmentFit' } : path;
+    }),
+  ],
+  [
+    'ignores the key of a single message',
+    'single message',
+    route((entry, ...rest) => choosePath(withMetadata(entry, { keyHash: 0 }), ...rest)),
+  ],
+  ['opens each batch', 'its payload', route((entry, ...rest) => readBatch(entry, {}) && choosePath(entry, ...rest))],
+  [
+    'ignores encryption',
+    'encrypted',
+    route((entry, ...rest) => choosePath(withMetadata(entry, { encrypted: false }), ...rest)),
+  ],
+  [
+    'sends copies on',
+    'in a circle',
+    route((entry, ...rest) => choosePath(withMetadata(entry, { replicatedFrom: undefined }), ...rest)),
+  ],
+
+  ['keeps only two parts', 'exactly one part', divide((...args) => rebatch(...args).slice(0, 2))],
+  [
+    'ignores buckets',
+    'each part fits',
+    divide((entry, source, remote, options) => rebatch(entry, source, withoutBuckets(remote), options)),
+  ],
+  ['reverses each part', 'in their order', eachPart((part) => rewritten(part, (messages) => messages.toReversed()))],
+  [
+    'reports another position than it writes',
+    'metadata of a part',
+    eachPart((part) => ({ ...part, position: { ...part.position, part: 1 } })),
+  ],
+  [
+    'counts its parts from 0',
+    'part index',
+    divide((...args) => rebatch(...args).map((one, part) => ({ ...one, position: { ...one.position, part } }))),
+  ],
+  [
+    'writes a counter into each part',
+    'same parts',
+    divide((entry, source, remote, options) =>
+      rebatch(entry, source, remote, {
+        ...options,
+        stamp: { ...options.stamp, schemaVersion: Uint8Array.of(attempts++) },
+      }),
+    ),
+  ],
+  [
+    'ignores the size limit',
+    'size limit',
+    divide((entry, source, remote, options) => rebatch(entry, source, remote, { ...options, maxEntryBytes: 1e9 })),
+  ],
+  [
+    'ignores stored parts',
+    'second attempt',
+    divide((entry, source, remote, options) => rebatch(entry, source, remote, { ...options, done: [] })),
+  ],
+
+  [
+    'omits the creation time',
+    'producer key',
+    (test) =>
+      testDedupKeys({ DedupWindow, producerKey: (cluster, { segmentId }) => producerKey(cluster, segmentId) }, test),
+  ],
+  [
+    'rounds ids to doubles',
+    'by ledger, entry and part',
+    offering((window, producer, offer) =>
+      window.offer(producer, {
+        ...offer,
+        position: { ...offer.position, entryId: BigInt(Number(offer.position.entryId)) },
+      }),
+    ),
+  ],
+  [
+    'ignores part indexes',
+    'by ledger, entry and part',
+    offering((window, producer, { position: { ledgerId, entryId } }) =>
+      window.offer(producer, { position: { ledgerId, entryId } }),
+    ),
+  ],
+  [
+    'ignores gaps',
+    'once and in order',
+    offering((window, producer, offer) => window.offer(producer, { ...offer, previous: undefined })),
+  ],
+  [
+    'has one position for all producers',
+    'once and in order',
+    offering((window, _, offer) => window.offer('all', offer)),
+  ],
+  [
+    'commits before the write',
+    'once and in order',
+    offering((window, producer, offer) => {
+      const answer = window.offer(producer, offer);
+      if (answer.type === 'accept') answer.commit();
+      return answer;
+    }),
+  ],
+  [
+    'overlooks an overlap of one hash',
+    'overlaps a stored part',
+    offering((window, producer, offer) =>
+      window.offer(producer, { ...offer, lowestHash: (offer.lowestHash ?? 0) + 1 }),
+    ),
+  ],
+  ['starts each segment empty', 'after a split', inheriting(() => new DedupWindow())],
+  [
+    'inherits the highest position',
+    'after a merge',
+    inheriting((parents) =>
+      DedupWindow.inherit(
+        parents.filter(({ window }) =>
+          parents.every((other) => {
+            const [own, theirs] = [window.watermark('a'), other.window.watermark('a')];
+            return own && (!theirs || comparePositions(own, theirs) >= 0);
+          }),
+        ),
+      ),
+    ),
+  ],
+  [
+    'ignores the source range',
+    'never sends',
+    offering((window, producer, offer) => window.offer(producer, { ...offer, sourceRange: undefined })),
+  ],
+  [
+    'ignores incomplete messages',
+    'all chunks',
+    offering((window, producer, offer) => window.offer(producer, { ...offer, completeTo: undefined })),
+  ],
+
+  [
+    'hears only its first peer',
+    'that a cluster needs',
+    merge((input) => nextShape({ ...input, peers: input.peers.slice(0, 1) })),
+  ],
+  [
+    'adopts cold boundaries',
+    'added only',
+    merge((input) => nextShape({ ...input, peers: input.peers.map((peer) => ({ ...peer, coldMarks: NO_MARKS })) })),
+  ],
+  ['never merges', 'if and only if', merge((input) => nextShape({ ...input, localMarks: NO_MARKS }))],
+  [
+    'removes initial boundaries',
+    'if and only if',
+    merge((input) => nextShape({ ...input, base: [], peers: input.peers.map((peer) => ({ ...peer, base: [] })) })),
+  ],
+  [
+    'never removes a bucket',
+    'bucket boundaries',
+    merge((input) => nextShape({ ...input, localMarks: { ...input.localMarks, buckets: [] } })),
+  ],
+  ['ignores unheard clusters', 'has not reported', merge((input) => nextShape({ ...input, unheard: [] }))],
+  ['ignores the limit', 'segment limit', merge((input) => nextShape({ ...input, foldLimit: 64 }))],
+  [
+    'prefers the peer that comes first',
+    'order of the peers',
+    merge((input) => nextShape({ ...input, peers: input.peers.map((peer, i) => ({ ...peer, cluster: `${i}` })) })),
+  ],
+];
+
+function lawsOf(suite: Suite) {
+  const laws = new Map<string, () => Promise<void>>();
+  suite((title, law) => laws.set(title, law));
+  return laws;
+}
+
+const brokenLaws = WRONG.map(([fault, words, suite]) => {
+  const [title = `no law has "${words}"`, law] = [...lawsOf(suite)].find(([one]) => one.includes(words)) ?? [];
+  return { fault, title, law };
+});
+
+describe('a wrong implementation', () => {
+  // The seed is fixed also in a random run: a law finds a rare fault only with some probability.
+  it.each(brokenLaws.map((one) => [one.fault, one.title, one.law] as const))('that %s breaks "%s"', (_, __, law) =>
+    withSettings({ seed: 1, endOnFailure: true }, () => expect(law?.()).rejects.toThrow(/Counterexample/)),
+  );
+
+  it('exists for each law', () => {
+    const titles = SUITES.flatMap((suite) => [...lawsOf(suite).keys()]);
+    expect([...new Set(brokenLaws.map(({ title }) => title))]).toEqual(titles);
+  });
+
+  it('is reported with the broken rule, the seed and a reduced input', async () => {
+    const [law] = lawsOf(join(async (a) => a)).values();
+    await expect(law?.()).rejects.toThrow(/^the join is not commutative: expected "0\/\d", found "0\/\d.*\n.*\n{ seed/);
+  });
+});
