@@ -1,0 +1,15 @@
+/** Helpers that write the inputs of vectors. */
+import fc from 'fast-check';
+import { cutRange, equalWidthSplits, FULL_RANGE, type Shape } from 'isthmus/core';
+
+/** A shape with these segment boundaries. Each segment has this number of equal buckets, or these bucket boundaries. */
+export function shape(boundaries: readonly number[], buckets: number | readonly number[] = 1): Shape {
+  const entryBucketSplits = typeof buckets === 'number' ? equalWidthSplits(buckets) : buckets;
+  return { cells: cutRange(FULL_RANGE, boundaries).map((range) => ({ range, entryBucketSplits })) };
+}
+
+/** Cases with the names `random 1`, `random 2` and so on. They are the same in each run. */
+export function randomCases<Input>(inputs: fc.Arbitrary<Input>, count = 12): Record<string, Input> {
+  const drawn = fc.sample(inputs, { seed: 495, numRuns: count, unbiased: true });
+  return Object.fromEntries(drawn.map((input, i) => [`random ${i + 1}`, input]));
+}
