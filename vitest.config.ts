@@ -11,9 +11,22 @@ type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 const src = fileURLToPath(new URL('./src', import.meta.url));
 const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
 
-/** Tests without a server that take seconds, and those of the manual and of our own judges, fakes and benchmarks. */
-const SLOW = ['test/{bench,chaos,project}/**/*.test.ts', 'test/**/*.slow.test.ts'];
-const SIMULATIONS = 'test/simulator/*.test.ts';
+/** Tests that need no server, and are not in `npm test`. A new test that takes seconds gets a name that ends in `.slow.test.ts`. */
+const SLOW = [
+  'test/**/*.slow.test.ts',
+  // The manual, the examples and the releases.
+  'test/{project,examples,upgrades}/**/*.test.ts',
+  // Our own judges, suites, fakes and benchmarks.
+  'test/{bench,chaos,https-sender/testing}/**/*.test.ts',
+  'test/{adapters,testing}/broken-*.test.ts',
+  // Tests with child processes, disks or real time.
+  'test/adapters/{lmdb*,http-listener,http-slow-link}.test.ts',
+  'test/cli/{commands,heap,switch}.test.ts',
+  'test/https-sender/{real-server,runtime/*}.test.ts',
+  // Tests with very many cases or topics.
+  'test/{core/entry/fuzz,runtime/supervisor/many-topics,https-sender/machine/https-schedules}.test.ts',
+];
+const SIMULATIONS = 'test/{simulator/*,runtime/audit/simulation}.test.ts';
 const MUTANTS = 'test/simulator/mutants.test.ts';
 const COMPILED = 'test/**/*.compiled.test.ts';
 
@@ -23,8 +36,7 @@ const IN_PROCESS: Options = {
   hookTimeout: 30_000,
   // No test changes a module, so they need not be loaded again for each file.
   isolate: false,
-  // Some files mostly wait for timers or disks, so it takes three at a time to keep two cores busy.
-  maxWorkers: 3,
+  maxWorkers: 2,
   // Both cores are busy, so rare garbage collections without helper threads are the cheapest.
   // Tests are short, so inlining costs the optimising compiler more time than it saves.
   execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc', '--no-turbo-inlining'],
@@ -38,8 +50,9 @@ const PROJECTS: Readonly<Record<string, Options>> = {
     include: ['test/**/*.test.ts'],
     exclude: [...SLOW, SIMULATIONS, COMPILED, 'test/**/*.pulsar.test.ts'],
   },
-  slow: { ...IN_PROCESS, include: SLOW },
-  simulations: { ...IN_PROCESS, include: [SIMULATIONS], exclude: [MUTANTS], maxWorkers: 2 },
+  // Many of these mostly wait for timers or disks.
+  slow: { ...IN_PROCESS, include: SLOW, exclude: [COMPILED], maxWorkers: 3 },
+  simulations: { ...IN_PROCESS, include: [SIMULATIONS], exclude: [MUTANTS] },
   postgres: { include: ['test/postgres/**/*.postgres.ts'], maxWorkers: 2, testTimeout: 300_000, hookTimeout: 120_000 },
   brokers: { ...ON_BROKERS, include: ['test/gate/*.pulsar.test.ts'], maxWorkers: 2 },
   // These tests wait more than they work; but brokers and clients share the machine with them.
