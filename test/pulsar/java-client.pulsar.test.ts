@@ -1,9 +1,9 @@
 /** Tests the Java clients with which other tests write, read and compare messages. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
 import { JavaClients, type JavaCluster } from '../../scripts/pulsar/java-client.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
+import { waitFor } from './scenario.js';
 
 let clusters: Clusters;
 let admin: PulsarAdmin;
@@ -37,7 +37,7 @@ it('a consumer reads all generated messages across a split, in the order of each
   const sending = producer.generate({ count: 5_000, seed: 7, keys: 40, ratePerSecond: 2_000, tally: sent });
   const consumer = await clients.streamConsumer(topic, 'stream');
   const reading = consumer.read({ quietMs: 8_000, tally: read });
-  await sleep(500);
+  await waitFor('messages arrive', async () => (await java.tally(read)).count > 0);
   expect(await admin.split(topic, 0)).toMatchObject({ type: 'ok' });
   expect(await sending).toMatchObject({ stored: 5_000, failed: 0 });
   // A message that the client has forgotten is sent again late, after the first read has ended.

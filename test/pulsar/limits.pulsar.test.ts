@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { isCaughtUp, isConverged, type ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
-import { backlogsOf, expectEqual, FORTH, read, settle, waitFor, write } from './scenario.js';
+import { backlogsOf, expectEqual, FORTH, read, settle, untilCopied, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 
 let stage: Stage;
@@ -65,7 +65,7 @@ it.concurrent(
     const topic = await stage.topic('left');
     const replicator = await stage.replicate(topic, FORTH, 'left');
     const writing = write(stage.a, topic, { count: 1_500, seed: 4, ratePerSecond: 300 });
-    await sleep(2_500);
+    await untilCopied(replicator);
     expectOk(await stage.b.admin.split(topic, 0));
     const written = await writing;
     await settle(stage, topic, replicator);
@@ -182,8 +182,8 @@ describe('limits with immediate effect', () => {
     const topic = await stage.topic('unloaded', 2, 'public/moved');
     const replicator = await stage.replicate(topic, FORTH);
     const writing = write(stage.a, topic, { count: 3_000, seed: 5, ratePerSecond: 300 });
-    for (const { broker } of [stage.b, stage.b, stage.a, stage.b]) {
-      await sleep(2_000);
+    for (const [i, { broker }] of [stage.b, stage.b, stage.a, stage.b].entries()) {
+      await untilCopied(replicator, 20 + 100 * i);
       await rest(broker, 'PUT', 'namespaces/public/moved/unload');
     }
     const written = await writing;

@@ -1,5 +1,4 @@
 /** Brokers are killed, paused and restarted. Replication must continue, and no stored entry may be lost. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { SendResult } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
@@ -32,7 +31,6 @@ it('after the destination broker was killed and restarted, every message is stor
   const entries = (status: StatusDocument) => status.topics[0]?.directions[0]?.counters.verbatimEntries ?? 0;
   await replicator.until('replication is running', (status) => entries(status) > 100);
   await b.kill();
-  await sleep(2_000);
   await b.restart();
   const tally = await written;
   await settle(stage, topic, replicator);

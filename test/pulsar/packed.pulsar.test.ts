@@ -3,7 +3,6 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installedIn } from '../../scripts/pulsar/replicator.js';
@@ -44,17 +43,9 @@ it('the packed package replicates between two clusters with npx isthmus init, ch
     await producer.generate({ count: 100, seed: 1, name: 'a', keyPrefix: 'a', tally: 'packed' });
     const consumer = await stage.b.java.streamConsumer(`topic://${topic}`, 'check');
     expect((await consumer.read({ count: 100 })).count).toBe(100);
-    let status = '';
-    for (
-      const endMs = Date.now() + 60_000;
-      Date.now() < endMs && !status.includes('a -> b  up to date, 0 ');
-      await sleep(500)
-    ) {
-      status = await isthmus('status', topic).catch(String);
-    }
-    expect(status).toMatch(
-      new RegExp(`^${topic}: the layouts are equal\n {2}a -> b {2}up to date, 0 entries left$`, 'm'),
-    );
+    await expect
+      .poll(() => isthmus('status', topic), { timeout: 60_000, interval: 500 })
+      .toMatch(new RegExp(`^${topic}: the layouts are equal\n {2}a -> b {2}up to date, 0 entries left$`, 'm'));
     expect(await isthmus('status')).toMatch(/^topic public\/default\/nowhere on cluster b: it does not exist$/m);
     const watching = spawn(program.spawnfile, ['status', '--watch', '--json'], { cwd: folder });
     for (let answers = 0; answers < 2; answers++) await once(watching.stdout, 'data');

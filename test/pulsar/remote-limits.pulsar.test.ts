@@ -1,5 +1,4 @@
 /** Tests replication to a broker with quotas and connection limits, open transactions, or a migrated classic topic. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { createLayout, type Layout, type SourcePosition } from 'isthmus';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
@@ -93,12 +92,8 @@ describe('pulsarRemote with limits', () => {
     await until(() => lane.results.length === 100);
     // The broker checks the quota periodically, so it may already have refused the last sends.
     const last = lane.results.findLast(({ type }) => type === 'stored') as { at: SourcePosition };
-    let answer = 'opened';
-    for (let tries = 0; answer !== 'throttled'; tries++) {
-      expect(tries).toBeLessThan(60);
-      await sleep(500);
-      answer = (await remote.open({ segmentId: 6, createdAtMs: 0 }, 0, () => undefined)).type;
-    }
+    const open = () => remote.open({ segmentId: 6, createdAtMs: 0 }, 0, () => undefined);
+    await expect.poll(open, { interval: 500 }).toMatchObject({ type: 'throttled' });
     await lane.producer.close();
     await remote.pin.move(0, last.at);
     const next = await openLane(remote, 0);

@@ -95,6 +95,14 @@ export async function settle(
   }
 }
 
+/** Waits until a process has stored a number of copies since its start, so that a fault hits it while it replicates. */
+export async function untilCopied(replicator: ReplicatorProcess, entries = 20): Promise<void> {
+  await replicator.until(`${entries} entries are copied`, ({ topics }) => {
+    const all = topics.flatMap(({ directions }) => directions.map(({ counters }) => counters));
+    return all.reduce((sum, { verbatimEntries, parts }) => sum + verbatimEntries + parts, 0) >= entries;
+  });
+}
+
 export const BOTH = [
   ['a', 'b'],
   ['b', 'a'],

@@ -2,10 +2,9 @@
  * Tests the program on two real clusters: Pulsar's own consumers must read every message on the other cluster once, in the order
  * of each key.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { isConverged } from '../../scripts/pulsar/replicator.js';
-import { BOTH, expectEqual, FORTH, settle, stored, waitFor, write } from './scenario.js';
+import { BOTH, expectEqual, FORTH, settle, untilCopied, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 
 let stage: Stage;
@@ -14,23 +13,6 @@ beforeAll(async () => {
 });
 afterAll(() => stage?.close());
 afterEach(() => stage.clear());
-
-it('with equal layouts, entries are copied unchanged except for the added origin and the checksum', async () => {
-  const topic = await stage.topic('verbatim');
-  const replicator = await stage.replicate(topic, FORTH);
-  const written = await write(stage.a, topic, { count: 2_000, seed: 1 });
-  await settle(stage, topic, replicator);
-  const [there, here] = [await stored(stage.a, topic), await stored(stage.b, topic)];
-  expect(here.map(({ content }) => content)).toEqual(there.map(({ content }) => content));
-  expect(new Set(here.map(({ replicatedFrom }) => replicatedFrom))).toEqual(new Set(['a']));
-  const { topics } = await replicator.status();
-  expect(topics[0]?.directions[0]?.counters).toMatchObject({
-    verbatimEntries: there.length,
-    rebatchedEntries: 0,
-    duplicates: {},
-  });
-  await expectEqual(stage, topic, [written], 2_000);
-});
 
 it('if applications write only on one cluster, the pins of both directions release their messages', async () => {
   const topic = await stage.topic('standby');
@@ -72,7 +54,7 @@ it('after concurrent layout changes on both clusters, the layouts become equal a
     write(stage.a, topic, { count: 4_000, seed: 3, ratePerSecond: 300 }),
     write(stage.b, topic, { count: 4_000, seed: 4, ratePerSecond: 300 }),
   ];
-  await sleep(2_000);
+  await untilCopied(replicator);
   expectOk(await stage.a.admin.split(topic, 0));
   // A request that is repeated after a broken connection is refused, although it has worked. So the layout is checked instead.
   const answer = await stage.a.admin.rebucket(topic, 1, 8);

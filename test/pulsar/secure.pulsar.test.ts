@@ -6,7 +6,6 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, type Brokers, type Cluster, startBrokers } from '../../scripts/pulsar/brokers.js';
 import { JavaClients } from '../../scripts/pulsar/java-client.js';
@@ -14,7 +13,7 @@ import { isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/pulsar
 import { rest } from '../../scripts/pulsar/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
 import { startTokenServer } from '../support/token-server.js';
-import { BOTH, expectEqual, settle, waitFor, write } from './scenario.js';
+import { BOTH, expectEqual, settle, untilCopied, waitFor, write } from './scenario.js';
 import { expectOk, type Side, subscribeCheck } from './stage.js';
 
 let brokers: Brokers;
@@ -104,7 +103,7 @@ it('with one role for data and one for layouts, topics are replicated in both di
     write(stage.a, topic, { count: 1_500, seed: 1, ratePerSecond: 300 }),
     write(stage.b, topic, { count: 1_500, seed: 2, ratePerSecond: 300 }),
   ];
-  await sleep(1_500);
+  await untilCopied(replicator);
   expectOk(await stage.a.admin.split(topic, 0));
   const there = async () => expectOk(await stage.b.admin.scalableLayout(topic)).active;
   await waitFor('the split is copied', async () => (await there()).length === 3);
@@ -154,7 +153,7 @@ it('without permission to change layouts, the layouts stay different and batches
   const topic = await freshTopic('data');
   const replicator = await replicate(topic, files('worker', ''), { defaults: { convergeLayouts: false } });
   const writing = write(stage.a, topic, { count: 1_500, seed: 3, ratePerSecond: 300 });
-  await sleep(1_500);
+  await untilCopied(replicator);
   expectOk(await stage.b.admin.split(topic, 0));
   const written = await writing;
   await settle(stage, topic, replicator);
@@ -182,7 +181,7 @@ it('connections continue after their first token has expired, if the token file 
     const early = await write(stage.a, topic, { count: 200, seed: 4, tally: `${topic} early` });
     await settle(stage, topic, replicator, BOTH);
     const writing = write(stage.a, topic, { count: 3_000, seed: 5, ratePerSecond: 100 });
-    await sleep(3_000);
+    await untilCopied(replicator, 300);
     const before = await connections();
     expect(Math.min(...before)).toBeGreaterThan(0);
     const written = await writing;

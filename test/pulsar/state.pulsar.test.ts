@@ -69,12 +69,7 @@ function record(session: number, settled: string): CursorRecord {
 async function compact(topic: string): Promise<void> {
   const path = `${topic.replace('://', '/')}/compaction`;
   await rest(cluster, 'PUT', path);
-  for (;;) {
-    const { status } = (await rest(cluster, 'GET', path)) as { status: string };
-    if (status === 'SUCCESS') return;
-    if (status === 'ERROR') throw new Error('compaction failed');
-    await sleep(50);
-  }
+  await expect.poll(() => rest(cluster, 'GET', path), { timeout: 120_000 }).toMatchObject({ status: 'SUCCESS' });
 }
 
 /** The keys that a new reader finds in the compacted topic. */

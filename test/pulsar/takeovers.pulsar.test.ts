@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Segment } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { isConverged } from '../../scripts/pulsar/replicator.js';
-import { BOTH, expectEqual, FORTH, settle, write } from './scenario.js';
+import { BOTH, expectEqual, FORTH, settle, untilCopied, write } from './scenario.js';
 import { expectOk, Stage } from './stage.js';
 
 let stage: Stage;
@@ -54,7 +54,7 @@ it('two processes share the segments, and when one is killed, the other one take
   for (const process of [one, two])
     await process.until('each process has its share', (status) => owners(status) === 'one,one,two,two');
   const written = write(stage.a, topic, { count: 3_000, seed: 7, ratePerSecond: 200 });
-  await sleep(3_000);
+  await untilCopied(one);
   await one.kill();
   await two.until('the other process has all segments', (status) => owners(status) === 'two,two,two,two');
   const tally = await written;
@@ -70,7 +70,7 @@ it('if the leader hangs for a minute, another process becomes the leader, and th
   await one.until('the first process leads', isLedBy('one'));
   const two = await stage.replicate(topic, FORTH, 'two');
   const written = write(stage.a, topic, { count: 6_000, seed: 9, ratePerSecond: 100 });
-  await sleep(2_000);
+  await untilCopied(one);
   await one.kill('SIGSTOP');
   const minute = sleep(60_000);
   expectOk(await stage.a.admin.split(topic, 0));

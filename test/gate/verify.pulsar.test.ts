@@ -7,8 +7,8 @@ import { addEntry, createPulsarClient, readSegment } from '../../src/adapters/pu
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { defaultCodecs, sharedAbortController, systemClock } from '../../src/platform/index.js';
 import { verifyDirection } from '../../src/runtime/audit/index.js';
-import { FORTH, settle, waitFor, write } from './scenario.js';
-import { CHECK, expectOk, type Side, Stage } from './stage.js';
+import { FORTH, settle, waitFor, write } from '../pulsar/scenario.js';
+import { CHECK, expectOk, type Side, Stage } from '../pulsar/stage.js';
 
 let stage: Stage;
 beforeAll(async () => {

@@ -1,0 +1,50 @@
+/** `isthmus switch` with Pulsar's own consumers. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { ReadSettings } from '../../scripts/pulsar/java-client.js';
+import { FORTH, untilCopied, write } from '../pulsar/scenario.js';
+import { CHECK, expectOk, type Side, Stage } from '../pulsar/stage.js';
+
+let stage: Stage;
+beforeAll(async () => {
+  stage = await Stage.open({ quickTakeOver: true });
+});
+afterAll(() => stage?.close());
+
+it('consumers that stop within a batch get every other message once, although the destination splits and isthmus is killed', async () => {
+  const { a, b } = stage;
+  const topic = await stage.topic('switched', [1, 2]);
+  for (const { admin } of [a, b]) {
+    expectOk(await admin.putSubscription(topic, 'stream', 'STREAM'));
+    expectOk(await admin.putSubscription(topic, 'queue', 'QUEUE'));
+  }
+  const consume = async ({ java }: Side, name: string, ...reads: readonly ReadSettings[]) => {
+    const consumer = await java[name === 'queue' ? 'queueConsumer' : 'streamConsumer'](`topic://${topic}`, name);
+    const hashes = [];
+    for (const settings of reads) hashes.push(...(await consumer.read(settings)).messages.map(({ hash }) => hash));
+    await consumer.close();
+    return hashes;
+  };
+  const names = ['stream', 'queue'];
+  const replicator = await stage.replicate(topic, {
+    defaults: { ...FORTH.defaults, subscriptions: names, convergeLayouts: false },
+  });
+  const load = { count: 300, ratePerSecond: 100, batchDelayMs: 300, keys: 6 };
+  await write(a, topic, { ...load, seed: 1 });
+  await untilCopied(replicator, 1);
+  const before = await Promise.all(names.map((name) => consume(a, name, { count: 77 })));
+  await replicator.kill();
+  expectOk(await b.admin.split(topic, 0));
+  await write(a, topic, { ...load, seed: 2 });
+  await replicator.restart();
+
+  const all = await consume(a, CHECK, { count: 600 }, { quietMs: 2_000 });
+  expect(new Set(all).size).toBe(600);
+  for (const [i, name] of names.entries()) {
+    expect(await replicator.call('switch', topic, name, '--from', 'a', '--to', 'b')).toEqual({
+      code: 0,
+      output: expect.stringContaining(`continue with ${all.length - 77} messages`),
+    });
+    const after = await consume(b, name, { count: all.length - 77 }, { quietMs: 2_000 });
+    expect([...(before[i] ?? []), ...after].sort()).toEqual(all.toSorted());
+  }
+});
