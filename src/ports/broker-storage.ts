@@ -24,6 +24,13 @@ export interface StorageChange {
  * names are case-sensitive ASCII of at most 1,500 characters. Every read must see each update that has resolved, in any process.
  */
 export interface BrokerStorage {
+  /**
+   * Needed if the database limits a transaction. No call then has more than `maxOperations` keys, and no change has more writes or
+   * more than `maxBytes` of keys, values and entries. Each appended or trimmed entry counts as one write. At least 16 and 65,536.
+   */
+  readonly updateLimits?: { readonly maxOperations: number; readonly maxBytes: number };
+  /** Set this if `update` starts again after a conflict. Busy writers then pause briefly, so that other processes get a turn. */
+  readonly isOptimistic?: boolean;
   /** Returns the value of each key, in the order of the keys; undefined for a key without a record. */
   get(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
   /**
@@ -34,7 +41,8 @@ export interface BrokerStorage {
   /**
    * One transaction: locks the keys, also those without a record, gives their values to `decide`, and writes the returned change
    * completely or not at all. Resolves when the change survives a crash. If it rejects, the change may be stored or not.
-   * `decide` never throws. A storage without locks may call it again after a conflict.
+   * `decide` never throws. A storage without locks may call it again after a conflict. It must end within a time limit, because
+   * the next update of these keys waits for it. Keys that start with `lease/` should not wait for a connection behind others.
    */
   update(keys: readonly string[], decide: (values: readonly (string | undefined)[]) => StorageChange): Promise<void>;
   /**

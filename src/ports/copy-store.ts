@@ -13,6 +13,8 @@ export interface CopySegment {
 export interface CopyStore {
   /** The largest entry that the topic stores, in bytes. */
   readonly maxEntryBytes: number;
+  /** The most entries and bytes that one call of `store` or `update` gets. A larger entry comes alone. Default: a whole request. */
+  readonly writeLimits?: { readonly maxEntries: number; readonly maxBytes: number };
   /** Yields the layout now and after every change, until the signal aborts. */
   layouts(signal: AbortSignal): AsyncIterable<Layout>;
   /** Returns undefined if the segment does not exist, or was deleted. */

@@ -1,5 +1,5 @@
 /** Interrupts a call of an adapter before each of its statements in turn: with a failure, or with a call of another process. */
-import { check, needed, pause, type Work } from './suite/index.js';
+import { check, needed, pause, skip, type Work } from './suite/index.js';
 
 export interface StepSetup {
   /**
@@ -11,8 +11,11 @@ export interface StepSetup {
 }
 
 const MAX_STEPS = 200;
-/** How long a delayed statement waits for the rival, in milliseconds. A rival that takes longer is waiting for a lock. */
-const RIVAL_MS = 100;
+/**
+ * How long a delayed statement waits for the rival, in milliseconds: `factor` times as long as the rival needs alone. A rival that
+ * takes longer is waiting for a lock.
+ */
+const RIVAL = { factor: 3, leastMs: 100, mostMs: 3_000 };
 
 /** Runs a call whose statement fails. Returns undefined if the call has rejected. */
 export type Failing = <Result>(call: () => Promise<Result>) => Promise<{ readonly result: Result } | undefined>;
@@ -32,19 +35,51 @@ export function failEachStep<Made extends StepSetup>(
 /** Runs a call, and starts the rival in the middle of it. Returns both results. */
 export type Racing = <A, B>(call: () => Promise<A>, rival: () => Promise<B>) => Promise<readonly [A, B]>;
 
-/** Returns a test that runs once for each statement of a call, and then once more with the rival after the call. */
+/**
+ * Returns a test that first runs with the rival after the call, to measure it, and then once for each statement of the call. The
+ * test is skipped, with the reason, if no race can take place.
+ */
 export function raceEachStep<Made extends StepSetup>(test: (made: Made, racing: Racing) => Promise<void>): Work<Made> {
-  return eachStep((made, interrupted) =>
+  let aloneMs = 0;
+  let hasWaited = false;
+  const measuring: Racing = async (call, rival) => {
+    const first = await call();
+    const startMs = performance.now();
+    const second = await rival();
+    aloneMs = performance.now() - startMs;
+    return [first, second];
+  };
+  const race = eachStep<Made>((made, interrupted) =>
     test(made, async (call, rival) => {
       let started: ReturnType<typeof rival> | undefined;
       const start = () => {
         started ??= Promise.resolve().then(rival);
         return started;
       };
-      const first = await interrupted(call, () => Promise.race([start().then(noResult, noResult), pause(RIVAL_MS)]));
+      let isOver = false;
+      const wait = async () => {
+        const waitMs = Math.min(RIVAL.mostMs, Math.max(RIVAL.leastMs, RIVAL.factor * aloneMs));
+        await Promise.race([start().then(noResult, noResult), pause(waitMs)]);
+        hasWaited ||= !isOver;
+      };
+      const first = await interrupted(call, wait);
+      isOver = true;
       return [first, await start()];
     }),
   );
+  return async (made, round): Promise<'again' | undefined> => {
+    if (round === 0) {
+      needed(made.intercept, 'intercept');
+      hasWaited = false;
+      await test(made, measuring);
+      return 'again';
+    }
+    if ((await race(made, round - 1)) === 'again') return 'again';
+    if (aloneMs > RIVAL.mostMs)
+      skip(`the other process needs ${Math.round(aloneMs)} ms for one call, so no race has run`);
+    if (!hasWaited) skip('no statement has waited for `step`, so no race has run; a synchronous database cannot wait');
+    return undefined;
+  };
 }
 
 type Interrupted = <Result>(call: () => Promise<Result>, interrupt: () => Promise<void>) => Promise<Result>;

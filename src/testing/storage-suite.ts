@@ -1,7 +1,7 @@
 /** Acceptance suite for `BrokerStorage`. A storage that passes it needs no other suite. */
 import type { BrokerStorage, StorageChange } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
-import { check, checkEqual, type RegisterTest, type SuiteSetup, skip, testsOf } from './suite/index.js';
+import { check, checkEqual, type RegisterTest, rejects, type SuiteSetup, skip, testsOf } from './suite/index.js';
 
 /** An empty storage. */
 export interface BrokerStorageSetup extends SuiteSetup, StepSetup {
@@ -14,6 +14,8 @@ export interface BrokerStorageSetup extends SuiteSetup, StepSetup {
 export type BrokerStorageFactory = () => Promise<BrokerStorageSetup> | BrokerStorageSetup;
 
 const PLENTY = { maxEntries: 1_000, maxBytes: 100_000_000 };
+/** More entries than a database keeps whose lists are capped at 10,000. */
+const LONG_LOG = 11_000;
 const NOTHING: StorageChange = { puts: [], deletes: [], appends: [], trims: [] };
 /** Names that a careless storage confuses: by case, as patterns, as prefixes, or because it cuts them off. */
 const NAMES = ['a', 'A', 'a/1', 'a/10', 'a_1', 'a%', "a'", ...['1', '2'].map((end) => end.padStart(1_500, 'x'))];
@@ -27,8 +29,11 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
     reopen,
   }) => {
     checkEqual(await storage.get([]), [], 'a call without keys returns values');
-    const puts = NAMES.map((key, i) => ({ key, value: `{"b": ${i},  "a":"größe \\u0000 🌉 '${'x'.repeat(i ** 6)}"}` }));
-    await write(storage, { puts });
+    const puts = NAMES.map((key, i) => ({
+      key,
+      value: `{"b": ${i},  "a":"größe \\u0000 🌉 '${'x'.repeat(Math.min(i ** 6, largestOf(storage)))}"}`,
+    }));
+    for (const put of puts) await write(storage, { puts: [put] });
     for (const process of [storage, await reopen()]) {
       const [missing, ...values] = await process.get(['missing', ...NAMES.toReversed()]);
       check(missing === undefined, 'a key without a record does not have the value undefined');
@@ -55,7 +60,7 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
   });
 
   it('a log returns its entries in numerical order, from an index and up to a count', async ({ storage, reopen }) => {
-    for (const from of [0, 60]) await write(storage, { appends: entriesOf('log', from, 60) });
+    for (const from of [0, 60]) await append(storage, entriesOf('log', from, 60));
     for (const process of [storage, await reopen()]) {
       await checkLog(process, 'log', range(0, 120), 'a log does not return its entries in order');
       for (const [from, maxEntries, count] of [
@@ -76,7 +81,7 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
   });
 
   it('entries keep all their bytes, and an entry that exceeds `maxBytes` is returned', async ({ storage }) => {
-    const large = new Uint8Array(5 * 1024 * 1024).map((_, i) => i + (i >> 8));
+    const large = new Uint8Array(largestOf(storage)).map((_, i) => i + (i >> 8));
     const index = 2 ** 40;
     const appends = [large, large.subarray(7, 300)].map((bytes, i) => ({ log: 'log', index: index + i, bytes }));
     await write(storage, { appends });
@@ -90,13 +95,51 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
 
   it('a trim deletes the entries before an index in one log, and an empty log can start again', async (made) => {
     const { storage, reopen } = made;
-    await write(storage, { appends: NAMES.flatMap((log) => entriesOf(log, 0, 12)) });
-    await write(storage, { trims: [...NAMES, 'missing'].map((log, i) => ({ log, before: 12 - i })) });
+    await append(
+      storage,
+      NAMES.flatMap((log) => entriesOf(log, 0, 12)),
+    );
+    const trims = [...NAMES, 'missing'].map((log, i) => ({ log, before: 12 - i }));
+    for (const some of storage.updateLimits ? trims.map((trim) => [trim]) : [trims])
+      await write(storage, { trims: some });
     for (const [i, log] of NAMES.entries()) {
       await checkLog(await reopen(), log, range(12 - i, i), 'a log has the wrong entries after a trim');
     }
     await write(storage, { appends: entriesOf('a', 0, 2) });
     await checkLog(storage, 'a', range(0, 2), 'a log does not start again after all its entries were deleted');
+  });
+
+  it('a long log keeps its oldest entries', async ({ storage }) => {
+    await append(storage, entriesOf('log', 0, LONG_LOG));
+    for (const index of [0, LONG_LOG - 1]) {
+      const [found] = await storage.read('log', index, { ...PLENTY, maxEntries: 1 });
+      checkEqual(found?.index, index, `a log of ${LONG_LOG} entries has lost one`);
+    }
+  });
+
+  it('an update as large as a broker makes it is stored', async ({ storage }) => {
+    const { maxOperations = Infinity, maxBytes = Infinity } = storage.updateLimits ?? {};
+    const advice = storage.updateLimits ? 'lower `updateLimits`' : 'state the limits of the database in `updateLimits`';
+    const refused = (what: string) => (cause: unknown) => {
+      throw new Error(`${what} fails: ${advice}. The cause: ${String(cause)}`, { cause });
+    };
+    const count = Math.min(1_000, maxOperations);
+    const bytes = new Uint8Array(Math.max(1, Math.floor(Math.min(4 * 1024 * 1024, maxBytes) / count) - 40));
+    const appends = range(0, count).map((index) => ({ log: 'log', index, bytes }));
+    await write(storage, { appends }).catch(refused(`an update with ${count} entries of ${bytes.length} bytes`));
+    const keys = range(0, Math.min(500, count)).map(String);
+    await storage.get(keys).catch(refused(`a read of ${keys.length} records`));
+    await write(storage, { trims: [{ log: 'log', before: count }] }).catch(refused(`a trim of ${count} entries`));
+    await checkLog(storage, 'log', [], 'a log has entries after all were trimmed');
+  });
+
+  it('an update that the database refuses does not resolve', async ({ storage }) => {
+    await write(storage, { appends: entriesOf('log', 0, 1) });
+    // Most databases refuse a second entry with one index, some of them only in the commit. Others replace the entry.
+    const bytes = Uint8Array.of(1, 2, 3);
+    if (await rejects(write(storage, { appends: [{ log: 'log', index: 0, bytes }] }))) return;
+    const isStored = (await storage.read('log', 0, PLENTY)).some((entry) => Buffer.compare(entry.bytes, bytes) === 0);
+    check(isStored, 'an update resolves although its entry is not stored: look for errors in the result of the commit');
   });
 
   it('concurrent updates of two processes take turns, also on keys without a record', async ({ storage, reopen }) => {
@@ -115,6 +158,28 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
         () => count(other, ['a']),
       );
       checkEqual(await other.get(['a']), ['2'], 'concurrent updates overwrite each other');
+    }),
+  );
+
+  it(
+    'an update locks each of its keys, also one that it only reads',
+    raceEachStep(async ({ storage, reopen }, racing) => {
+      const other = await reopen();
+      // Each process writes one key, from the value of the key that the other writes.
+      const follow = (process: BrokerStorage, keys: readonly [own: string, read: string, last: string]) =>
+        process.update(keys, (values) => ({
+          ...NOTHING,
+          puts: [{ key: keys[0], value: `${Number(values[1] ?? 0) + 1}` }],
+        }));
+      await racing(
+        () => follow(storage, ['a', 'b', 'c']),
+        () => follow(other, ['b', 'a', 'd']),
+      );
+      checkEqual(
+        (await other.get(['a', 'b'])).toSorted(),
+        ['1', '2'],
+        'another process changes a key that an update reads',
+      );
     }),
   );
 
@@ -170,6 +235,19 @@ function write(storage: BrokerStorage, part: Partial<StorageChange>): Promise<vo
   const change = { ...NOTHING, ...part };
   const logs = [...change.appends, ...change.trims].map(({ log }) => log);
   return storage.update([...new Set([...change.puts.map(({ key }) => key), ...change.deletes, ...logs])], () => change);
+}
+
+/** The size of the largest entry that the suite writes. It leaves room for the other writes of an update. */
+const largestOf = ({ updateLimits }: BrokerStorage) =>
+  Math.min(5 * 1024 * 1024, (updateLimits?.maxBytes ?? Infinity) - 4_096);
+
+/** Appends small entries in as many updates as the limits of the storage need. */
+async function append(storage: BrokerStorage, appends: StorageChange['appends']): Promise<void> {
+  const { maxOperations = Infinity, maxBytes = Infinity } = storage.updateLimits ?? {};
+  const longest = Math.max(...appends.map(({ log }) => log.length));
+  const step = Math.min(1_000, maxOperations, Math.floor(maxBytes / (longest + 50)));
+  for (let from = 0; from < appends.length; from += step)
+    await write(storage, { appends: appends.slice(from, from + step) });
 }
 
 function count(storage: BrokerStorage, keys: readonly string[]): Promise<void> {

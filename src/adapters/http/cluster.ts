@@ -1,6 +1,8 @@
 import type { SupervisedCluster } from '../../ports/index.js';
-import { checkedPeer, createHttpPeerChannel, type HttpPeer } from './peer-channel.js';
-import { createHttpRemoteTopic, type HttpRemoteTopicOptions } from './remote-topic.js';
+import { Link } from './link.js';
+import { createHttpPeerChannel, type HttpPeer } from './peer-channel.js';
+import { type HttpRemoteTopicOptions, remoteTopicOn } from './remote-topic.js';
+import { SharedCalls } from './shared-calls.js';
 
 export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOptions, 'cluster' | 'topic' | 'peer'> {
   /** The name of the other cluster. */
@@ -13,11 +15,11 @@ export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOption
  */
 export function createHttpCluster(options: HttpClusterOptions): SupervisedCluster {
   const { name } = options;
-  checkedPeer(name, options);
+  const shared = new SharedCalls(new Link({ ...options, cluster: name, peer: options }));
   return {
     name,
     openTopic: (topic) => ({
-      remote: () => createHttpRemoteTopic({ ...options, cluster: name, topic, peer: options }),
+      remote: () => remoteTopicOn(shared, { ...options, cluster: name, topic }),
     }),
     channel: (from) => createHttpPeerChannel({ ...options, cluster: from, peers: { [name]: options } }),
   };

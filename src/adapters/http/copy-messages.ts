@@ -8,6 +8,7 @@ import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../
 import { parseRange } from '../../core/ring/index.js';
 import type { Send } from '../../ports/index.js';
 import { parseJson } from './body.js';
+import type { CallErrorCode } from './messages.js';
 
 export const COPY_CONTENT_TYPE = 'application/octet-stream';
 
@@ -32,6 +33,46 @@ export interface CopySend extends Offer {
   readonly bytes: Uint8Array;
 }
 
+/** The calls that change nothing and wait for no other call, so that they can share a request. */
+export type Question = { readonly type: 'layout' } | ({ readonly type: 'watermark' } & CopyLane);
+
+/** A topic, and the tag of its layout as the sender knows it. */
+export type WatchedTopic = readonly [topic: string, tag: string];
+
+/** Receivers of version 0.2 know only the first kind, and answer the others with status 400. */
+export type CopyRequest =
+  | { readonly type: 'call'; readonly topic: string; readonly call: CopyCall }
+  /** The response has an `Answer` for each question. */
+  | {
+      readonly type: 'questions';
+      readonly topic?: undefined;
+      readonly questions: readonly { readonly topic: string; readonly call: Question }[];
+    }
+  /** Long-polls until a topic has another tag, or fails. The response has the indexes of those topics. */
+  | {
+      readonly type: 'watch';
+      readonly topic?: undefined;
+      readonly topics: readonly WatchedTopic[];
+      readonly waitMs: number;
+    };
+
+/** The largest entry that a topic takes over HTTP, and the option that sets this limit. */
+export interface EntryLimit {
+  readonly bytes: number;
+  readonly option: string;
+}
+
+/** Only a layout has `tag` and `limit`. The tag changes with both. */
+export type Answer =
+  | { readonly result: unknown; readonly tag?: string; readonly limit?: EntryLimit }
+  | { readonly error: { readonly code: CallErrorCode; readonly message: string } };
+
+/** JSON needs many times its size in memory, so the header has a limit of its own. */
+export const MAX_HEADER_BYTES = 1024 * 1024;
+export const MAX_QUESTIONS = 250;
+export const MAX_WATCHED = 2_000;
+/** The time that a long poll waits, in milliseconds. Proxies commonly end a request after 30 seconds. */
+export const WAIT_MS = { least: 5_000, most: 25_000 };
 const HEADER_LENGTH_BYTES = 4;
 /** The format version of a request, which also determines the format of its response. */
 const VERSION = 1;
@@ -46,15 +87,24 @@ export function formatStoreCall(
   sends: readonly Send[],
 ): Uint8Array {
   const entries = sends.map(({ buffers }) => joinBuffers(buffers));
-  const headers = sends.map(({ position, previous, completeTo, lowestHash, sourceRange }, i) => ({
+  const headers = sends.map(({ position, previous, completeTo, lowestHash, sourceRange, checksum }, i) => ({
     position: formatSourcePosition(position),
     previous: previous && formatSourcePosition(previous),
     completeTo: completeTo && formatSourcePosition(completeTo),
     lowestHash,
     sourceRange,
+    checksum,
     length: entries[i]?.length,
   }));
   return frame({ topic, type: 'store', ...lane, sends: headers }, entries);
+}
+
+export function formatQuestions(questions: readonly { readonly topic: string; readonly call: Question }[]): Uint8Array {
+  return frame({ type: 'questions', questions: questions.map(({ topic, call }) => ({ topic, ...call })) }, []);
+}
+
+export function formatWatch(topics: readonly WatchedTopic[], waitMs: number): Uint8Array {
+  return frame({ type: 'watch', topics, waitMs }, []);
 }
 
 function frame(header: object, entries: readonly Uint8Array[]): Uint8Array {
@@ -65,13 +115,45 @@ function frame(header: object, entries: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Parses the body of a replicator's HTTP request. If a field is invalid, throws an `IsthmusError` that names it. */
-export function readCopyCall(body: Uint8Array): { readonly topic: string; readonly call: CopyCall } {
+export function readCopyCall(body: Uint8Array): CopyRequest {
   const view = new DataView(body.buffer, body.byteOffset, body.length);
   const start = HEADER_LENGTH_BYTES + (body.length < HEADER_LENGTH_BYTES ? 0 : view.getUint32(0));
   if (start > body.length) throw invalid('body', `${body.length} bytes`, 'as long as its header says');
+  if (start > MAX_HEADER_BYTES) throw invalid('header', `${start} bytes`, `at most ${MAX_HEADER_BYTES}`);
   const header = parseJson(body.subarray(HEADER_LENGTH_BYTES, start));
   if (!isRecord(header)) throw invalid('header', header, 'an object');
   checkVersion('the request', header.version, VERSION);
+  if (header.type === 'questions') {
+    return { type: 'questions', questions: listOf(header.questions, 'questions', MAX_QUESTIONS).map(readQuestion) };
+  }
+  if (header.type !== 'watch') return { type: 'call', ...readCall(header, body.subarray(start)) };
+  const waitMs = checkInteger('waitMs', header.waitMs, 0, WAIT_MS.most, 'invalidState');
+  return { type: 'watch', topics: listOf(header.topics, 'topics', MAX_WATCHED).map(readWatched), waitMs };
+}
+
+function listOf(value: unknown, name: string, maxLength: number): readonly unknown[] {
+  if (Array.isArray(value) && value.length <= maxLength) return value;
+  throw invalid(name, value, `a list of at most ${maxLength}`);
+}
+
+function readWatched(value: unknown): WatchedTopic {
+  const [topic, tag] = listOf(value, 'a member of topics', 2);
+  if (typeof topic === 'string' && typeof tag === 'string') return [topic, tag];
+  throw invalid('a member of topics', value, 'a name and a tag');
+}
+
+function readQuestion(value: unknown): { readonly topic: string; readonly call: Question } {
+  if (!isRecord(value)) throw invalid('a question', value, 'an object');
+  const { topic, call } = readCall(value, new Uint8Array());
+  if (call.type === 'layout') return { topic, call: { type: 'layout' } };
+  if (call.type === 'watermark') return { topic, call };
+  throw invalid('the type of a question', call.type, 'layout or watermark');
+}
+
+function readCall(
+  header: Readonly<Record<string, unknown>>,
+  entries: Uint8Array,
+): { readonly topic: string; readonly call: CopyCall } {
   const { topic, type, source, producer, sends } = header;
   if (typeof topic !== 'string') throw invalid('topic', topic, 'a text');
   const optional = (name: string) => (header[name] === undefined ? undefined : integer(header[name], name));
@@ -91,14 +173,14 @@ export function readCopyCall(body: Uint8Array): { readonly topic: string; readon
   if (type === 'open' || type === 'close') return { topic, call: { type, producer, ...lane } };
   if (type !== 'store') throw invalid('type', type, 'layout, watermark, open, store or close');
   if (!Array.isArray(sends)) throw invalid('sends', sends, 'a list');
-  return { topic, call: { type, producer, ...lane, sends: readSends(sends, body.subarray(start)) } };
+  return { topic, call: { type, producer, ...lane, sends: readSends(sends, entries) } };
 }
 
 function readSends(sends: readonly unknown[], entries: Uint8Array): CopySend[] {
   let end = 0;
   const read = sends.map((send): CopySend => {
     if (!isRecord(send)) throw invalid('sends', send, 'a list of objects');
-    const { previous, completeTo, lowestHash, sourceRange } = send;
+    const { previous, completeTo, lowestHash, sourceRange, checksum } = send;
     const start = end;
     end += integer(send.length, 'length');
     return {
@@ -107,6 +189,7 @@ function readSends(sends: readonly unknown[], entries: Uint8Array): CopySend[] {
       completeTo: completeTo === undefined || completeTo === null ? completeTo : readPosition(completeTo),
       lowestHash: lowestHash === undefined ? undefined : integer(lowestHash, 'lowestHash'),
       sourceRange: sourceRange === undefined ? undefined : parseRange(sourceRange, 'sourceRange'),
+      checksum: checksum === undefined ? undefined : checkInteger('checksum', checksum, 0, 2 ** 32 - 1, 'invalidState'),
       bytes: entries.subarray(start, end),
     };
   });

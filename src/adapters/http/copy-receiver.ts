@@ -1,14 +1,14 @@
 /** Deduplicates and stores the entries that replicators of other clusters send. */
 import { type DedupSnapshot, DedupWindow, producerKey } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { formatLayout } from '../../core/layout/index.js';
+import { firstEntries } from '../../core/replication/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
 import type { CopyCall, CopySend } from './copy-messages.js';
 
 /** Idle timeout of a producer, in milliseconds. After it, another process can take over the producer name. */
 const PRODUCER_EXPIRES_MS = 5_000;
-/** Timeout of a long poll for a new layout, in milliseconds. On timeout, the answer is empty and the client polls again. */
-const LAYOUT_WAIT_MS = 5_000;
+
+export const STORE_LIMIT = '`maxEntryBytes` of the broker on the destination';
 
 const SEALED = { type: 'sealed', reason: 'the segment takes no more writes' } as const;
 const RECREATED = { type: 'unavailable', reason: 'the topic was deleted and created again' } as const;
@@ -17,7 +17,7 @@ const FENCED = { type: 'fenced', reason: 'another process writes from the same s
 /** A placeholder for a deleted segment: sealed, with an empty dedup state. */
 const GONE: CopySegment = { sealed: true, window: { producers: {} } };
 
-type LaneCall = Exclude<CopyCall, { type: 'layout' }>;
+export type LaneCall = Exclude<CopyCall, { type: 'layout' }>;
 
 export class CopyReceiver {
   /** The id and last request time of each open producer, keyed by topic, segment and producer name. */
@@ -25,20 +25,14 @@ export class CopyReceiver {
   /** The request in progress for each segment. Requests for the same segment run one at a time. */
   private readonly running = new Map<string, Promise<unknown>>();
 
-  /** Handles a replicator's request and returns the JSON response; undefined if a long poll for a new layout times out. */
-  async answer(
-    from: string,
-    topic: string,
-    store: CopyStore,
-    call: CopyCall,
-    signal: AbortSignal,
-  ): Promise<object | undefined> {
-    if (call.type === 'layout') return newLayout(store, call, signal);
-    return this.inTurn(`${call.segmentId} ${topic}`, async () => {
+  /** Handles a replicator's request and returns the JSON response. */
+  answer(from: string, topic: string, store: CopyStore, call: LaneCall, signal: AbortSignal): Promise<object> {
+    const work = async () => {
       if (await isRecreated(store, call, signal))
         return call.type === 'store' ? call.sends.map(() => RECREATED) : RECREATED;
       return this.answerLane(topic, store, producerKey(from, call.source), call);
-    });
+    };
+    return call.type === 'watermark' ? work() : this.inTurn(`${call.segmentId} ${topic}`, work);
   }
 
   private async answerLane(topic: string, store: CopyStore, name: string, call: LaneCall): Promise<object> {
@@ -52,7 +46,7 @@ export class CopyReceiver {
     const window = DedupWindow.restore(snapshot);
     if (call.type === 'watermark') {
       if (snapshot === GONE.window) return { type: 'pruned' };
-      return { type: 'known', ...watermarkOf(window.handedOn(name)) };
+      return { type: 'known', ...watermarkOf(window.handedOn(name)), checksum: window.checksum(name) };
     }
     // With several receiving processes, this one may have missed the `close` of an earlier producer. So a producer that any of them
     // has opened may store here; `update` keeps its entries from being stored twice.
@@ -87,7 +81,7 @@ export class CopyReceiver {
   }
 }
 
-/** Stores the entries that the segment does not have yet. Returns one result for each entry. */
+/** Stores the entries that the segment does not have yet, in as many writes as the store needs. Returns one result for each. */
 async function storeNew(
   store: CopyStore,
   segmentId: number,
@@ -95,19 +89,26 @@ async function storeNew(
   name: string,
   sends: readonly CopySend[],
 ): Promise<object[]> {
-  if (store.update === undefined) {
-    const { entries, window, results } = judge(snapshot, name, sends, store.maxEntryBytes);
-    if (entries.length === 0 || (await store.store(segmentId, entries, window)) === 'stored') return results;
-    return results.map((result) => (result.type === 'stored' ? SEALED : result));
+  const all: object[] = [];
+  let known = snapshot;
+  while (all.length < sends.length) {
+    const waiting = sends.slice(all.length);
+    const some = store.writeLimits === undefined ? waiting : firstEntries(waiting, store.writeLimits);
+    let results: object[] = [];
+    const decide = (window: DedupSnapshot) => {
+      const judged = judge(window, name, some, store.maxEntryBytes);
+      [results, known] = [judged.results, judged.window];
+      return judged;
+    };
+    // Another process may have moved the window since it was read, so `update` judges the entries while the segment is locked.
+    const outcome = await (store.update?.(segmentId, decide) ?? storeUnlocked(store, segmentId, decide(known)));
+    all.push(...(outcome === 'stored' ? results : waiting.map(() => SEALED)));
   }
-  // Another process may have moved the window since it was read, so judge the entries while the segment is locked.
-  let results: object[] = [];
-  const outcome = await store.update(segmentId, (locked) => {
-    const judged = judge(locked, name, sends, store.maxEntryBytes);
-    results = judged.results;
-    return judged;
-  });
-  return outcome === 'stored' ? results : sends.map(() => SEALED);
+  return all;
+}
+
+async function storeUnlocked(store: CopyStore, segmentId: number, { entries, window }: ReturnType<typeof judge>) {
+  return entries.length === 0 ? 'stored' : store.store(segmentId, entries, window);
 }
 
 /** Returns the new entries, the window that includes them, and the result of each send once both are stored. */
@@ -117,7 +118,7 @@ function judge(snapshot: DedupSnapshot, name: string, sends: readonly CopySend[]
   const results = sends.map((send) => {
     const size = send.bytes.length;
     if (size > maxEntryBytes)
-      return { type: 'tooLarge', reason: `an entry of ${size} bytes; the limit is ${maxEntryBytes}` };
+      return { type: 'tooLarge', reason: `an entry of ${size} bytes; the limit is ${maxEntryBytes} (${STORE_LIMIT})` };
     const answer = window.offer(name, send);
     if (answer.type !== 'accept') return answer;
     answer.commit();
@@ -133,22 +134,6 @@ async function isRecreated(store: CopyStore, call: LaneCall, signal: AbortSignal
     return (segments.get(call.segmentId)?.createdAtMs ?? call.createdAtMs) !== call.createdAtMs;
   }
   throw new Error('the store has yielded no layout');
-}
-
-async function newLayout(
-  store: CopyStore,
-  { epoch, createdAtMs }: Exclude<CopyCall, LaneCall>,
-  signal: AbortSignal,
-): Promise<object | undefined> {
-  const end = AbortSignal.any([signal, AbortSignal.timeout(LAYOUT_WAIT_MS)]);
-  try {
-    for await (const layout of store.layouts(end)) {
-      if (layout.epoch !== epoch || layout.active[0]?.createdAtMs !== createdAtMs) return formatLayout(layout);
-    }
-  } catch (error) {
-    if (!end.aborted) throw error;
-  }
-  return undefined;
 }
 
 function watermarkOf(position: SourcePosition | undefined): { watermark?: string } {

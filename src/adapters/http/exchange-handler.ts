@@ -10,14 +10,15 @@ import {
   type RefusedTopic,
   readExchangeRequests,
 } from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { checkInteger, isRecord, show } from '../../core/errors.js';
 import { callHost } from '../../platform/index.js';
 import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
 import { bearerIdentity } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
+import { CopyHandler } from './copy-handler.js';
 import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';
-import { CopyReceiver } from './copy-receiver.js';
-import { CALL_ERRORS, type CallErrorCode, CONTENT_TYPE } from './messages.js';
+import { CALL_ERRORS, CONTENT_TYPE } from './messages.js';
+import { Refusal, refusing } from './refusal.js';
 
 export interface HttpExchangeHandlerOptions {
   readonly cluster: string;
@@ -44,7 +45,10 @@ export interface HttpExchangeHandlerOptions {
   readonly maxTopics?: number;
   /** Returns the URL of a topic's leader, or undefined if unknown. Used to redirect requests that fail with `notLeader`. */
   readonly leaderUrl?: (topic: string) => string | undefined;
-  /** Called with the error if `handler` fails. The caller only gets status 500, without the reason. */
+  /**
+   * Called with the error if `handler` or a store of `copies` fails. The caller gets status 500, and for a store also the first line
+   * of the message, so that the status of the sending cluster names the cause.
+   */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -75,15 +79,18 @@ export function createHttpExchangeHandler(
   checkInteger('maxTopics', maxTopics, 1);
   checkInteger('maxCopyBytes', maxCopyBytes, 1);
   const identify = bearerIdentity(options.credentials);
-  const receiver = new CopyReceiver();
+  const report = (error: unknown) => callHost('onError', () => onError?.(error));
+  const copyHandler = copies && new CopyHandler(copies, maxCopyBytes, report);
 
   async function answerCopy(from: string, request: Request): Promise<Response> {
-    if (copies === undefined) throw new Refusal('unsupportedMediaType', 'this cluster takes no entries: set `copies`');
-    const body = await readBody(request, maxCopyBytes);
-    const { topic, call } = refusing(() => readCopyCall(body));
-    const store = callHost('copies', () => copies(topic));
-    if (store === undefined) throw new Refusal('unknownTopic', `there is no topic ${show(topic)} here`);
-    const result = await receiver.answer(from, topic, store, call, request.signal);
+    if (copyHandler === undefined)
+      throw new Refusal('unsupportedMediaType', 'this cluster takes no entries: set `copies`');
+    const body = await readBody(request, maxCopyBytes, 'maxCopyBytes');
+    const result = await copyHandler.answer(
+      from,
+      refusing(() => readCopyCall(body)),
+      request.signal,
+    );
     return result === undefined ? new Response(null, { status: 204 }) : jsonResponse(200, result);
   }
 
@@ -91,7 +98,7 @@ export function createHttpExchangeHandler(
     const from = admit(request, identify);
     if (request.headers.get('content-type') === COPY_CONTENT_TYPE) return answerCopy(from, request);
     checkContent(request);
-    const topics = readCall(await readBody(request, maxRequestBytes), from, maxTopics);
+    const topics = readCall(await readBody(request, maxRequestBytes, 'maxRequestBytes'), from, maxTopics);
     const results = await answerRequests(topics, (requests) => handler.exchange(from, requests));
     const [only] = results;
     if (only !== undefined && results.length === 1) return answerOne(only);
@@ -113,21 +120,11 @@ export function createHttpExchangeHandler(
       return await answer(request);
     } catch (error) {
       const refusal = error instanceof Refusal ? error : new Refusal('internal', 'the call failed here');
-      if (refusal !== error) callHost('onError', () => onError?.(error));
+      if (refusal !== error) report(error);
       const { code, message, headers } = refusal;
       return jsonResponse(CALL_ERRORS[code], { cluster, error: { code, message } }, headers);
     }
   };
-}
-
-class Refusal extends Error {
-  constructor(
-    readonly code: CallErrorCode,
-    message: string,
-    readonly headers: Readonly<Record<string, string>> = {},
-  ) {
-    super(message);
-  }
 }
 
 /** Checks the method and the token before the body is read, and returns the name of the calling cluster. */
@@ -157,11 +154,12 @@ function checkContent({ headers }: Request): void {
 
 const trimmed = (text: string): string => text.trim();
 
-async function readBody(request: Request, maxBytes: number): Promise<Uint8Array> {
+async function readBody(request: Request, maxBytes: number, option: string): Promise<Uint8Array> {
   const bytes = await readLimited(request, maxBytes).catch(() => {
     throw new Refusal('invalidRequest', 'the body was cut off');
   });
-  if (bytes === undefined) throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes`);
+  if (bytes === undefined)
+    throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes (\`${option}\` of this handler)`);
   return bytes;
 }
 
@@ -187,15 +185,6 @@ function readCall(bytes: Uint8Array, from: string, maxTopics: number): (Exchange
     );
   }
   return topics;
-}
-
-function refusing<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof IsthmusError) throw new Refusal('invalidRequest', error.message);
-    throw error;
-  }
 }
 
 function jsonResponse(status: number, body: object, headers: Readonly<Record<string, string>> = {}): Response {

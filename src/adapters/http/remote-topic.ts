@@ -1,14 +1,14 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
 import { randomUUID } from 'node:crypto';
 import type { SegmentIdentity } from '../../core/dedup/index.js';
-import { checkInteger, IsthmusError, isRecord } from '../../core/errors.js';
+import { IsthmusError, isRecord } from '../../core/errors.js';
 import { type Layout, parseLayout } from '../../core/layout/index.js';
-import { after, systemClock, withSignals } from '../../platform/index.js';
+import { systemClock } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
-import { redact } from './bearer.js';
-import { parseJson, readLimited } from './body.js';
-import { COPY_CONTENT_TYPE, type CopyLane, formatCopyCall, formatStoreCall, readPosition } from './copy-messages.js';
-import { checkedPeer, describe, describeRefusal, type HttpPeer } from './peer-channel.js';
+import { type CopyLane, type EntryLimit, formatStoreCall, readPosition } from './copy-messages.js';
+import { CallError, Link } from './link.js';
+import { describe, type HttpPeer } from './peer-channel.js';
+import { SharedCalls } from './shared-calls.js';
 
 export interface HttpRemoteTopicOptions {
   /** The name of the destination cluster. */
@@ -16,7 +16,7 @@ export interface HttpRemoteTopicOptions {
   readonly topic: string;
   /** The URL of the other cluster's handler, and the token for it. Redirects are not followed. */
   readonly peer: Pick<HttpPeer, 'url' | 'token'>;
-  /** The largest entry that the other cluster stores, in bytes; default 5 MiB. */
+  /** The largest entry to send, in bytes. Default: the limit that the other cluster states, or 5 MiB if it states none. */
   readonly maxEntryBytes?: number;
   /**
    * The slowest expected link, in bytes per second; default 16,384. A request may take 10 seconds, plus the time that its bytes
@@ -26,43 +26,38 @@ export interface HttpRemoteTopicOptions {
   readonly fetch?: typeof globalThis.fetch;
 }
 
-/** Timeout of a small request in milliseconds. It must be longer than the server's long poll for a new layout. */
-const TIMEOUT_MS = 10_000;
 /** The limits for the total size of the entries in one request, in bytes. A larger entry is sent alone. */
 const CALL_BYTES = { least: 64 * 1024, most: 4 * 1024 * 1024 };
 /** Requests get smaller if they take longer than this, in milliseconds, so that a broken link is noticed soon. */
 const SLOW_CALL_MS = 3_000;
 const CALL_ENTRIES = 1_000;
-const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+const OWN_LIMIT = '`maxEntryBytes` of createHttpCluster or createHttpRemoteTopic on the source';
 
 /**
  * Writes to a topic of another cluster, which must use `createHttpExchangeHandler` with the option `copies`. Throws
- * `invalidArgument` for an invalid URL, token or rate.
+ * `invalidArgument` for an invalid URL, token or rate. For many topics, use `createHttpCluster`, whose topics share requests.
  */
 export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTopic {
-  const { cluster, topic, maxEntryBytes = 5 * 1024 * 1024 } = options;
-  const { url, token } = checkedPeer(cluster, options.peer);
+  return remoteTopicOn(new SharedCalls(new Link(options)), options);
+}
 
-  const minBytesPerSecond = checkInteger('minBytesPerSecond', options.minBytesPerSecond ?? 16 * 1024, 1);
+export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopicOptions, 'peer'>): RemoteTopic {
+  const { cluster, topic, maxEntryBytes } = options;
+  const { link } = shared;
   let callBytes = CALL_BYTES.least;
-
-  function post(body: Uint8Array, signal?: AbortSignal): Promise<unknown> {
-    const limitMs = TIMEOUT_MS + Math.floor(body.length / minBytesPerSecond) * 1000;
-    const timeout = new AbortController();
-    const cancel = after(systemClock, limitMs, () => timeout.abort());
-    return withSignals([timeout.signal, ...(signal === undefined ? [] : [signal])], (either) => postUntil(body, either))
-      .catch((error: unknown) => {
-        const isTimeout = timeout.signal.aborted || (error instanceof Error && error.name === 'TimeoutError');
-        throw isTimeout ? new Error(`no answer within ${limitMs / 1000} s`) : error;
-      })
-      .finally(cancel);
-  }
+  /** The most bytes of entries in a request, after the receiver has refused a larger one. */
+  let acceptedBytes = CALL_BYTES.most;
+  let stated: EntryLimit | undefined;
+  const limit = (): EntryLimit =>
+    stated !== undefined && stated.bytes <= (maxEntryBytes ?? stated.bytes)
+      ? stated
+      : { bytes: maxEntryBytes ?? 5 * 1024 * 1024, option: OWN_LIMIT };
 
   /** Sends entries, and adapts the size of the next requests to the time that this one has taken. */
   async function store(body: Uint8Array): Promise<unknown> {
     const startMs = systemClock.now();
     try {
-      return await post(body);
+      return await link.post(body);
     } finally {
       const fitting = (body.length * SLOW_CALL_MS) / Math.max(1, systemClock.now() - startMs);
       // The time of a small request is mostly latency, so a fast one never lowers the size.
@@ -71,39 +66,40 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
     }
   }
 
-  async function postUntil(body: Uint8Array, signal: AbortSignal): Promise<unknown> {
-    const { fetch = globalThis.fetch } = options;
-    const response = await fetch(url, {
-      method: 'POST',
-      headers: { authorization: `Bearer ${token}`, 'content-type': COPY_CONTENT_TYPE },
-      body: body as Uint8Array<ArrayBuffer>,
-      signal,
-      redirect: 'error',
-    });
-    const bytes = await readLimited(response, MAX_ANSWER_BYTES);
-    if (bytes === undefined) throw new Error(`the answer is longer than ${MAX_ANSWER_BYTES} bytes`);
-    if (response.status === 204) return undefined;
-    if (response.ok) return parseJson(bytes);
-    const reason = redact(describeRefusal(response.status, bytes), token);
-    throw new CallError(response.status === 401 || response.status === 403 ? 'unauthorized' : 'unavailable', reason);
+  /** Returns the results of the first waiting sends; none if the receiver wants a smaller request. */
+  async function sendFirst(
+    lane: OpenLane,
+    waiting: readonly Send[],
+    isOpen: () => boolean,
+  ): Promise<readonly SendResult[]> {
+    let sends: readonly Send[] = [];
+    try {
+      // Choose the sends when the link has room, so that those that have come meanwhile share the request.
+      return await link.inTurn(async () => {
+        if (!isOpen()) return [];
+        sends = waiting.slice(0, callLength(waiting, Math.min(callBytes, acceptedBytes)));
+        return resultsOf(await store(formatStoreCall(topic, lane, sends)), sends.length);
+      });
+    } catch (error) {
+      // It is unknown whether the remote stored the entries of the failed request. Fail all queued sends too, so that entries
+      // are not stored out of order.
+      if (!(error instanceof CallError && error.status === 413))
+        return waiting.map(() => ({ type: 'ambiguous', reason: describe(error) }));
+      if (sends.length === 1)
+        return [{ type: 'tooLarge', reason: `the destination refuses the request: ${error.message}` }];
+      acceptedBytes = sends.reduce((sum, send) => sum + sizeOf(send), 0) >> 1;
+      return [];
+    }
   }
 
-  const producerOf = (lane: CopyLane & { readonly producer: string }, onResult: (result: SendResult) => void) => {
+  const producerOf = (lane: OpenLane, onResult: (result: SendResult) => void) => {
     let isOpen = true;
     let isSending = false;
     let waiting: Send[] = [];
     const sendAll = async () => {
       isSending = true;
       while (isOpen && waiting.length > 0) {
-        const sends = waiting.slice(0, callLength(waiting, callBytes));
-        let results: readonly SendResult[];
-        try {
-          results = resultsOf(await store(formatStoreCall(topic, lane, sends)), sends.length);
-        } catch (error) {
-          // It is unknown whether the remote stored the entries of the failed request. Fail all queued sends too, so that entries
-          // are not stored out of order.
-          results = waiting.map(() => ({ type: 'ambiguous', reason: describe(error) }));
-        }
+        const results = await sendFirst(lane, waiting, () => isOpen);
         waiting = waiting.slice(results.length);
         for (const result of results) if (isOpen) onResult(result);
       }
@@ -119,7 +115,7 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
         if (!isOpen) return;
         isOpen = false;
         // Ignore a failed close request: an idle producer expires on the remote after a few seconds.
-        await post(formatCopyCall(topic, { type: 'close', ...lane })).catch(() => undefined);
+        await link.call(topic, { type: 'close', ...lane }).catch(() => undefined);
       },
     };
     return producer;
@@ -132,52 +128,51 @@ export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTo
 
   return {
     cluster,
-    maxEntryBytes,
+    get maxEntryBytes() {
+      return limit().bytes;
+    },
     supports: { dedup: 'window', failStop: true },
     async *layouts(signal) {
-      for (let last: Layout | undefined; !signal.aborted; ) {
-        const call = { type: 'layout', epoch: last?.epoch, createdAtMs: last?.active[0]?.createdAtMs } as const;
-        const answer = await post(formatCopyCall(topic, call), signal).catch((error: unknown) => {
-          if (!signal.aborted)
-            throw new Error(`the layout of ${cluster} could not be read from ${url.host}: ${describe(error)}`);
-        });
-        if (answer === undefined) continue;
-        last = parseLayout(answer);
-        known = last;
-        yield { cluster, epoch: last.epoch, active: last.active, segments: last.segments };
+      try {
+        let last: string | undefined;
+        for await (const answer of shared.layouts(topic, signal)) {
+          stated = answer.limit;
+          const text = JSON.stringify(answer.result);
+          if (text === last) continue;
+          last = text;
+          known = parseLayout(answer.result);
+          yield { cluster, epoch: known.epoch, active: known.active, segments: known.segments };
+        }
+      } catch (error) {
+        if (!signal.aborted)
+          throw new Error(`the layout of ${cluster} could not be read from ${link.host}: ${describe(error)}`);
       }
     },
     open: async (source, segmentId, onResult) => {
       const lane = { ...laneOf(source, segmentId), producer: randomUUID() };
-      const answer = await post(formatCopyCall(topic, { type: 'open', ...lane })).catch(failureOf);
+      const answer = await link.call(topic, { type: 'open', ...lane }).catch(failureOf);
       const opened = withWatermark<OpenResult>(answer);
       return opened.type === 'opened' ? { ...opened, producer: producerOf(lane, onResult) } : opened;
     },
-    watermark: async (source, segmentId) => {
-      const call = { type: 'watermark', ...laneOf(source, segmentId) } as const;
-      return withWatermark<WatermarkResult>(await post(formatCopyCall(topic, call)).catch(failureOf));
-    },
+    watermark: async (source, segmentId) =>
+      withWatermark<WatermarkResult>(await shared.watermark(topic, laneOf(source, segmentId)).catch(failureOf)),
     readBack: withoutReadBack,
   };
 }
 
-class CallError extends Error {
-  constructor(
-    readonly type: 'unauthorized' | 'unavailable',
-    message: string,
-  ) {
-    super(message);
-  }
+type OpenLane = CopyLane & { readonly producer: string };
+
+function failureOf(error: unknown): { type: 'unauthorized' | 'unavailable'; reason: string } {
+  const isRefused = error instanceof CallError && (error.status === 401 || error.status === 403);
+  return { type: isRefused ? 'unauthorized' : 'unavailable', reason: describe(error) };
 }
 
-function failureOf(error: unknown): { type: CallError['type']; reason: string } {
-  return { type: error instanceof CallError ? error.type : 'unavailable', reason: describe(error) };
-}
+const sizeOf = ({ buffers: { head, payload } }: Send): number => head.length + payload.length;
 
 function callLength(waiting: readonly Send[], maxBytes: number): number {
   let bytes = 0;
-  const end = waiting.slice(0, CALL_ENTRIES).findIndex(({ buffers: { head, payload } }, i) => {
-    bytes += head.length + payload.length;
+  const end = waiting.slice(0, CALL_ENTRIES).findIndex((send, i) => {
+    bytes += sizeOf(send);
     return i > 0 && bytes > maxBytes;
   });
   return end === -1 ? Math.min(waiting.length, CALL_ENTRIES) : end;

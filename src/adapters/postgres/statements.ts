@@ -1,5 +1,5 @@
 /** The SQL of the storage, for one schema. */
-import type { StorageChange } from '../../ports/index.js';
+import type { ReadLimits, StorageChange } from '../../ports/index.js';
 
 /** One statement inserts entries of about this many bytes. A larger change takes several. */
 const STATEMENT_BYTES = 16 * 1024 * 1024;
@@ -11,9 +11,12 @@ interface Statement {
 
 export class Statements {
   readonly find: string;
-  readonly get: string;
-  /** Stops after the first entry that exceeds the limit on bytes. `octet_length` does not load an entry. */
-  readonly read: string;
+  /**
+   * Settings for one transaction, because a pooler refuses them for a connection. With the time limit, the server cancels a
+   * statement that the client no longer waits for. The planner must use the primary keys even if its statistics are those of an
+   * empty table; otherwise, each read would sort a whole backlog.
+   */
+  private readonly settings: string;
   private readonly records: string;
   private readonly entries: string;
 
@@ -27,16 +30,28 @@ export class Statements {
     this.entries = `"${schema}".entries`;
     this.find = `SELECT to_regnamespace('"${schema}"') IS NOT NULL AS schema,
       to_regclass('${this.entries}') IS NOT NULL AS tables`;
-    this.get = `SELECT key, value FROM ${this.records} WHERE key = ANY($1::text[])`;
-    this.read = `SELECT index, encode(bytes, 'hex') AS bytes FROM (
-        SELECT index, bytes, sum(octet_length(bytes)) OVER (ORDER BY index) - octet_length(bytes) AS before
-        FROM (SELECT index, bytes FROM ${this.entries} WHERE log = $1 AND index >= $2 ORDER BY index LIMIT $3) AS page
-      ) AS sized WHERE before < $4 ORDER BY index`;
+    this.settings = `SET LOCAL statement_timeout = ${timeoutMs};
+      SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL jit = off`;
+  }
+
+  /** The statements of one text are one transaction, and take one round trip. They cannot have parameters. */
+  get(keys: readonly string[]): string {
+    return `${this.settings}; ${this.select(keys)}`;
+  }
+
+  /** Stops after the first entry that exceeds the limit on bytes. `octet_length` does not load an entry. */
+  read(log: string, from: number, { maxEntries, maxBytes }: ReadLimits): string {
+    const [first, count, size] = [from, maxEntries, maxBytes].map((number) => this.literal(String(number)));
+    return `${this.settings}; SELECT index, encode(bytes, 'hex') AS bytes FROM (
+        SELECT index, bytes, sum(octet_length(bytes)) OVER (ORDER BY index) - octet_length(bytes) AS before FROM (
+          SELECT index, bytes FROM ${this.entries} WHERE log = ${this.literal(log)} AND index >= ${first} ORDER BY index LIMIT ${count}
+        ) AS page
+      ) AS sized WHERE before < ${size} ORDER BY index`;
   }
 
   /** The lock lets several processes start at once. Entries are stored uncompressed, because producers compress them. */
   create(withSchema: boolean): string {
-    return `BEGIN; ${this.lock([''])};
+    return `BEGIN; ${this.settings}; ${this.lock([''], true)};
       ${withSchema ? `CREATE SCHEMA IF NOT EXISTS "${this.schema}";` : ''}
       CREATE TABLE IF NOT EXISTS ${this.records} (key text COLLATE "C" PRIMARY KEY, value text NOT NULL);
       CREATE TABLE IF NOT EXISTS ${this.entries} (
@@ -48,14 +63,15 @@ export class Statements {
   /**
    * Begins a transaction in one round trip. The values are read by a statement of their own, which at this isolation level sees
    * what the previous holder of the locks has written. The commit is durable even where the server's default says otherwise.
+   * The last result but one says whether the transaction has its locks.
    */
-  lockAndGet(keys: readonly string[]): string {
+  lockAndGet(keys: readonly string[], waits: boolean): string {
     return `BEGIN ISOLATION LEVEL READ COMMITTED;
       SET LOCAL idle_in_transaction_session_timeout = ${Math.floor(this.timeoutMs / 3)};
-      SET LOCAL statement_timeout = ${this.timeoutMs};
+      ${this.settings};
       SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
-      ${this.lock(keys)};
-      SELECT key, value FROM ${this.records} WHERE key = ANY(${this.list(keys)})`;
+      ${this.lock(keys, waits)};
+      ${this.select(keys)}`;
   }
 
   /** Producers, copies and cursors need one statement. */
@@ -99,10 +115,17 @@ export class Statements {
   }
 
   /** Every transaction takes its locks in ascending order, so that two of them cannot wait for each other. */
-  private lock(keys: readonly string[]): string {
-    return `SELECT count(pg_advisory_xact_lock(id)) FROM (
+  private lock(keys: readonly string[], waits: boolean): string {
+    const isLocked = waits
+      ? 'count(pg_advisory_xact_lock(id)) >= 0'
+      : 'bool_and(pg_try_advisory_xact_lock(id)) IS NOT FALSE';
+    return `SELECT ${isLocked} AS locked FROM (
         SELECT DISTINCT hashtextextended('${this.schema}/' || key, 0) AS id FROM unnest(${this.list(keys)}) AS key ORDER BY id
       ) AS locks`;
+  }
+
+  private select(keys: readonly string[]): string {
+    return `SELECT key, value FROM ${this.records} WHERE key = ANY(${this.list(keys)})`;
   }
 
   private list(keys: readonly string[]): string {

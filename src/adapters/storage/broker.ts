@@ -3,14 +3,14 @@ import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/errors.js';
 import { type CreateLayoutOptions, createLayout } from '../../core/layout/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
-import { defaultCodecs, systemClock } from '../../platform/index.js';
+import { defaultCodecs, systemClock, timeOfDay } from '../../platform/index.js';
 import type { BrokerStorage, Clock, TopicListUpdate } from '../../ports/index.js';
-import { BROKER, type BrokerRecord, checkName, FORMAT, type TopicRecord } from './format.js';
-import { deleteSegment, putLayout } from './layouts.js';
+import { clearDeleted, markDeleted } from './deletion.js';
+import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
+import { parentsFirst, putSegments } from './layouts.js';
 import { acquireLease, type Lease } from './lease.js';
-import { STAMP_BYTES } from './producer.js';
-import { subscriptionKeys } from './prune.js';
-import { Records, type Values } from './records.js';
+import { entryLimitOf } from './limits.js';
+import { Records, type Transaction, type Values } from './records.js';
 import { type BrokerTopic, brokerTopic } from './topic.js';
 import { TopicStore } from './topic-store.js';
 
@@ -19,7 +19,9 @@ export interface BrokerOptions {
   readonly cluster: string;
   /** The other clusters. `prune` keeps entries for them, also before their replicators have started. */
   readonly remotes: readonly string[];
-  /** The largest entry, in bytes; default 5 MiB. Producers stay 512 bytes below it. */
+  /** Replaces `remotes` for a topic, unless it returns undefined. Return `[]` for a topic that is not replicated. */
+  readonly remotesOf?: (topic: string) => readonly string[] | undefined;
+  /** The largest entry, in bytes; default 5 MiB, or less if the storage has `updateLimits`. Producers stay 512 bytes below it. */
   readonly maxEntryBytes?: number;
   /** How often to look for writes of other processes, in milliseconds; default 100, or 1,000 if the storage has `watch`. */
   readonly pollMs?: number;
@@ -42,7 +44,10 @@ export interface Broker {
   openTopic(name: string): BrokerTopic;
   /** Creates a topic, by default with one segment. A topic that exists is returned unchanged. */
   createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs'>): Promise<BrokerTopic>;
-  /** Deletes a topic with its entries, subscriptions and cursors. Rejects with `invalidOperation` if it does not exist. */
+  /**
+   * Deletes a topic with its entries, subscriptions and cursors, in several transactions. After an error of the storage, call it
+   * again. Rejects with `invalidOperation` if the topic does not exist.
+   */
   deleteTopic(name: string): Promise<void>;
   /** Resolves when this process is the only one that holds the lease of this name. Rejects when the signal aborts. */
   lease(name: string, signal: AbortSignal): Promise<Lease>;
@@ -52,15 +57,16 @@ export interface Broker {
   watchTopics(namespace: string, onUpdate: (update: TopicListUpdate) => void, signal: AbortSignal): Promise<never>;
 }
 
+/** With so many topics, a process may wait for more records than one poll reads. */
+const MANY_TOPICS = 40;
+
 /** Rejects with `invalidState` if the storage belongs to another cluster, or was written by a newer isthmus. */
 export async function openBroker(storage: BrokerStorage, options: BrokerOptions): Promise<Broker> {
   const { clock = systemClock, segmentHash } = options;
   const cluster = checkName('cluster', options.cluster);
-  if (!Array.isArray(options.remotes)) {
-    throw new IsthmusError('invalidArgument', `remotes is ${show(options.remotes)}: must list the other clusters`);
-  }
-  const remotes = options.remotes.map((remote) => checkName('cluster', remote));
-  const maxEntryBytes = checkInteger('maxEntryBytes', options.maxEntryBytes ?? 5 * 1024 * 1024, 2 * STAMP_BYTES);
+  const remotes = checkRemotes('remotes', options.remotes);
+  const remotesOf = (topic: string) => checkRemotes(`remotesOf(${show(topic)})`, options.remotesOf?.(topic) ?? remotes);
+  const maxEntryBytes = entryLimitOf(storage, options.maxEntryBytes);
   const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
   const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
   const codecs = options.codecs ?? (await defaultCodecs());
@@ -76,6 +82,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
         `the storage has format ${show(record.format)}: this isthmus reads ${FORMAT}`,
       );
     }
+    records.isLarge = record.topics.length >= MANY_TOPICS;
     if (record.cluster === cluster) return record;
     throw new IsthmusError(
       'invalidState',
@@ -85,7 +92,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   await records.update([BROKER], (transaction) => transaction.put(BROKER, brokerIn(transaction)));
 
   const storeOf = (name: string) => new TopicStore(name, records, { cluster, maxEntryBytes, segmentHash });
-  const openTopic = (name: string) => brokerTopic(storeOf(name), codecs, remotes);
+  const openTopic = (name: string) => brokerTopic(storeOf(name), codecs, () => remotesOf(name));
 
   return {
     name: cluster,
@@ -93,35 +100,31 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     openTopic,
     createTopic: async (name, layoutOptions = {}) => {
       const store = storeOf(name);
+      const { keys } = store;
       const segmentKeys = store.segmentKeys(createLayout({ ...layoutOptions, nowMs: 0 }));
-      await records.update([BROKER, store.keys.topic, ...segmentKeys], (transaction) => {
-        if (transaction.text(store.keys.topic) !== undefined) return;
+      // Look first, because each process creates its topics at its start, and would otherwise lock their busy segments.
+      if ((await records.get(keys.topic)) !== undefined) return openTopic(name);
+      const create = (transaction: Transaction) => {
+        if (transaction.text(keys.topic) !== undefined) return true;
+        if (transaction.text(keys.deleted) !== undefined) return false;
         const broker = brokerIn(transaction);
         // Other clusters distinguish a topic from a deleted one of the same name by its creation time, so that time never repeats.
-        const generation = Math.max(clock.timeOfDay?.() ?? clock.now(), broker.generation + 1);
+        const generation = Math.max(timeOfDay(clock), broker.generation + 1);
         const layout = createLayout({ ...layoutOptions, nowMs: generation });
-        putLayout(store, transaction, { generation, consumers: [], remotes: [] }, layout);
+        putSegments(store, transaction, generation, layout, parentsFirst(layout));
+        store.put(transaction, { generation, consumers: [], remotes: [], layout });
         transaction.put(BROKER, { ...broker, topics: [...broker.topics, name], generation });
-      });
+        return true;
+      };
+      while (!(await records.update([BROKER, keys.topic, keys.deleted, ...segmentKeys], create)))
+        await clearDeleted(store);
       return openTopic(name);
     },
     deleteTopic: async (name) => {
       const store = storeOf(name);
-      const { keys } = store;
-      const othersOf = (state: TopicRecord) => [
-        keys.sequences,
-        ...subscriptionKeys(store, state),
-        ...state.remotes.map((remote) => keys.cursors(remote)),
-      ];
-      await store.change(
-        (state) => [BROKER, ...store.segmentKeys(state.layout), ...othersOf(state)],
-        (transaction, state) => {
-          for (const segmentId of state.layout.segments.keys()) deleteSegment(store, transaction, segmentId);
-          for (const key of [keys.topic, ...othersOf(state)]) transaction.put<unknown>(key, undefined);
-          const broker = brokerIn(transaction);
-          transaction.put(BROKER, { ...broker, topics: broker.topics.filter((other) => other !== name) });
-        },
-      );
+      const { deleting = [] } = brokerIn(await records.read([BROKER]));
+      if (!deleting.includes(name)) await markDeleted(store);
+      for (const deleted of new Set([name, ...deleting])) await clearDeleted(storeOf(deleted));
     },
     watchTopics: async (_, onUpdate, signal) => {
       for (let known: string | undefined; ; ) {
@@ -133,4 +136,9 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     lease: (name, signal) => acquireLease(records, name, leaseMs, signal),
     lead: (signal) => acquireLease(records, 'leader', leaseMs, signal),
   };
+}
+
+function checkRemotes(what: string, remotes: readonly string[]): string[] {
+  if (Array.isArray(remotes)) return remotes.map((remote) => checkName('cluster', remote));
+  throw new IsthmusError('invalidArgument', `${what} is ${show(remotes)}: must list the other clusters`);
 }

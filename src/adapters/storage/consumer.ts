@@ -1,13 +1,20 @@
 /** Reads a topic for one subscription. A segment is read after its parents, so that each key stays in order. */
-import { type Codecs, formatSourcePosition, type Message, readEntry } from '../../core/entry/index.js';
+import {
+  type Codecs,
+  DEFAULT_MAX_UNCOMPRESSED_BYTES,
+  formatSourcePosition,
+  type Message,
+  readEntry,
+} from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
 import { Sequence } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
-import type { SegmentRecord, SubscriptionRecord } from './format.js';
+import { ConsumerProgress } from './consumer-progress.js';
+import type { SegmentRecord } from './format.js';
 import { parentsFirst } from './layouts.js';
 import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
-import { indexAfter, type TopicState, type TopicStore } from './topic-store.js';
+import type { TopicState, TopicStore } from './topic-store.js';
 
 export interface ConsumerOptions {
   /** The most entries in one delivery; default 100. */
@@ -29,7 +36,7 @@ export interface Delivery {
 export interface Consumer {
   /**
    * Waits for the next messages. Rejects when the signal aborts, and if the topic is deleted. After an error of the storage, call
-   * it again: nothing is left out.
+   * it again: nothing is left out. If the storage goes back in time, messages can come again, but no new one is left out.
    */
   receive(signal?: AbortSignal): Promise<Delivery>;
   /** The number of entries that this consumer has not received yet. */
@@ -45,80 +52,76 @@ export async function subscribe(
   const maxEntries = checkInteger('maxEntries', options.maxEntries ?? 100, 1);
   const maxBytes = checkInteger('maxBytes', options.maxBytes ?? 1024 * 1024, 1);
   const subscription = new Subscription(topic, 'consumers', name);
-  const start = await subscription.open();
-  return new TopicConsumer(topic, subscription, start, codecs, { ...options, maxEntries, maxBytes });
+  const progress = await ConsumerProgress.open(topic, subscription);
+  return new TopicConsumer(topic, progress, codecs, { ...options, maxEntries, maxBytes });
 }
 
 class TopicConsumer implements Consumer {
-  private readonly generation: number;
-  /** By segment id: the index of the first entry that was not delivered. */
-  private readonly next: Map<number, number>;
   private readonly calls = new Sequence();
   /** The segment of the last delivery. Segments take turns, so that a busy one does not hold up the others. */
   private lastId = -1;
 
   constructor(
     private readonly topic: TopicStore,
-    private readonly subscription: Subscription,
-    { generation, next }: SubscriptionRecord,
+    private readonly progress: ConsumerProgress,
     private readonly codecs: Codecs,
     private readonly options: ConsumerOptions & ReadLimits,
-  ) {
-    this.generation = generation;
-    this.next = new Map(Object.entries(next).map(([segmentId, index]) => [Number(segmentId), index]));
-  }
+  ) {}
 
   receive(signal = new AbortController().signal): Promise<Delivery> {
+    const { topic, progress } = this;
     return this.calls.run(async () => {
       for (;;) {
         const [segmentId, segment] = await this.nextSegment(signal);
-        const entries = await this.topic.entries(segmentId, segment, this.next.get(segmentId) ?? 0, this.options);
+        const next = progress.next(segmentId);
+        const entries = await topic.entries(segmentId, segment, next, this.options);
+        await progress.verify(segmentId, segment);
+        if (progress.next(segmentId) !== next) continue;
+        progress.skipPruned(segmentId, entries[0] === undefined ? segment.start : Number(entries[0].position.entryId));
         const messages = this.deliver(segmentId, entries);
-        if (messages.length === 0) continue;
-        const next = Object.fromEntries(this.next);
-        const acknowledge = async () => {
-          if (!(await this.subscription.acknowledge(this.generation, next))) throw this.subscription.removedError();
-        };
-        return { segmentId, messages, acknowledge };
+        if (messages.length > 0) return { segmentId, messages, acknowledge: progress.acknowledgement() };
       }
-    });
+    }, signal);
   }
 
   async backlog(): Promise<number> {
-    const { topic } = this;
-    const { layout } = await topic.state();
-    const values = await topic.records.read(topic.segmentKeys(layout));
-    const counts = Array.from(layout.segments.keys(), (id) => this.unread(id, values.get(topic.keys.segment(id))));
-    return counts.reduce((sum, count) => sum + count, 0);
-  }
-
-  private unread(segmentId: number, segment: SegmentRecord | undefined): number {
-    return segment === undefined ? 0 : segment.end - Math.max(segment.start, this.next.get(segmentId) ?? 0);
+    const { topic, progress } = this;
+    const state = await topic.state();
+    const values = await topic.records.read(topic.segmentKeys(state.layout));
+    let count = progress.missedIn(state);
+    for (const segmentId of state.layout.segments.keys()) {
+      const segment = values.get(topic.keys.segment(segmentId));
+      if (segment === undefined || segment.generation !== state.generation) continue;
+      if (state.generation === progress.generation) await progress.verify(segmentId, segment);
+      count += Math.max(0, segment.end - progress.next(segmentId));
+    }
+    return count;
   }
 
   private async nextSegment(signal: AbortSignal): Promise<readonly [number, SegmentRecord]> {
-    const { topic } = this;
+    const { topic, progress } = this;
     for (;;) {
       const state = topic.known ?? (await topic.state());
       const pick = (values: Values) => {
         const now = topic.stateIn(values);
-        topic.checkGeneration(now, this.generation);
-        return now.text === state.text ? this.choose(state, values) : 'changed';
+        topic.checkGeneration(now, progress.generation);
+        if (now.text !== state.text) return 'changed';
+        progress.follow(state);
+        return this.choose(state, values);
       };
       const chosen = await topic.records.until([topic.keys.topic, ...topic.segmentKeys(state.layout)], pick, signal);
       if (chosen !== 'changed') return chosen;
     }
   }
 
-  /** Returns a segment that has new entries, and whose ancestors are all delivered to their end. */
+  /** Returns a segment that has changed since it was delivered to its end, and whose ancestors are all delivered to their end. */
   private choose({ layout }: TopicState, values: Values): readonly [number, SegmentRecord] | undefined {
-    for (const segmentId of this.next.keys()) if (!layout.segments.has(segmentId)) this.next.delete(segmentId);
     const finished = new Set<number>();
     const ready: (readonly [number, SegmentRecord])[] = [];
     for (const { segmentId, parentIds } of parentsFirst(layout)) {
       const segment = values.get(this.topic.keys.segment(segmentId));
       if (segment === undefined || !parentIds.every((parentId) => finished.has(parentId))) continue;
-      if (this.unread(segmentId, segment) > 0) ready.push([segmentId, segment]);
+      if (!this.progress.isAtEnd(segmentId, segment)) ready.push([segmentId, segment]);
       else if (segment.sealed) finished.add(segmentId);
     }
     return ready.find(([segmentId]) => segmentId > this.lastId) ?? ready[0];
@@ -126,18 +129,24 @@ class TopicConsumer implements Consumer {
 
   /** Decodes entries and moves past them. Stops before an unreadable entry, and throws if no message comes before it. */
   private deliver(segmentId: number, entries: readonly StoredEntry[]): Message[] {
-    const { onUnreadable } = this.options;
+    const { onUnreadable, maxBytes } = this.options;
     const messages: Message[] = [];
+    let openedBytes = 0;
     this.lastId = segmentId;
     for (const entry of entries) {
+      // Compressed entries can be a thousand times larger when they are opened.
+      if (openedBytes >= Math.max(maxBytes, DEFAULT_MAX_UNCOMPRESSED_BYTES)) break;
       try {
-        for (const message of readEntry(entry.bytes, this.codecs)) messages.push(message);
+        for (const message of readEntry(entry.bytes, this.codecs)) {
+          messages.push(message);
+          openedBytes += message.payload.length;
+        }
       } catch (cause) {
         if (messages.length > 0) break;
         if (onUnreadable === undefined) throw this.unreadableError(entry, cause);
         onUnreadable(entry, cause);
       }
-      this.next.set(segmentId, indexAfter(entry.position));
+      this.progress.pass(segmentId, entry);
     }
     return messages;
   }

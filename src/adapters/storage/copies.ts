@@ -1,5 +1,6 @@
 /** Stores the entries that other clusters send, together with the dedup window of their segment. */
 import type { CopyStore } from '../../ports/index.js';
+import { withoutOldSources } from './old-sources.js';
 import type { TopicStore } from './topic-store.js';
 
 export function copyStore(topic: TopicStore): Required<CopyStore> {
@@ -9,14 +10,17 @@ export function copyStore(topic: TopicStore): Required<CopyStore> {
       const segment = transaction.get(keys.segment(segmentId));
       if (segment === undefined || segment.sealed) return 'sealed';
       const { entries, window } = decide(segment.window);
-      topic.append(transaction, segmentId, { ...segment, window }, entries);
+      topic.append(transaction, segmentId, { ...segment, window: withoutOldSources(window, segment.window) }, entries);
       return 'stored';
     });
   return {
     maxEntryBytes: topic.settings.maxEntryBytes,
+    writeLimits: records.limits.write,
     layouts: (signal) => topic.layouts(signal),
     segment: async (segmentId) => {
       const segment = await records.get(keys.segment(segmentId));
+      // Reject if the whole topic is missing. The sender would otherwise take the segment for a pruned one.
+      if (segment === undefined) await topic.state();
       return segment && { sealed: segment.sealed, window: segment.window };
     },
     store: (segmentId, entries, window) => update(segmentId, () => ({ entries, window })),

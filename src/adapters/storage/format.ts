@@ -2,7 +2,7 @@
 import type { DedupSnapshot } from '../../core/dedup/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
 
-/** The version of the records in this file. */
+/** The version of the records in this file. Their optional members are absent in what earlier releases have written. */
 export const FORMAT = 1;
 export const MAX_NAME_BYTES = 200;
 
@@ -15,6 +15,8 @@ export interface BrokerRecord {
   readonly topics: readonly string[];
   /** The generation of the newest topic. */
   readonly generation: number;
+  /** The deleted topics of which entries or records are left. */
+  readonly deleting?: readonly string[] | undefined;
 }
 
 /** A record of one topic. Its generation is the creation time of the topic, so a topic that is created again has another one. */
@@ -27,16 +29,27 @@ export type SubscriptionKind = 'consumers' | 'remotes';
 
 export interface TopicRecord extends OfTopic, Readonly<Record<SubscriptionKind, readonly string[]>> {
   readonly layout: unknown;
+  /** Counts the changes of the subscriptions, so that pruning notices one that was removed and added again. */
+  readonly revision?: number | undefined;
+  /** The number of entries that the pruned segments had. A consumer compares it with what it has received of them. */
+  readonly prunedEntries?: number | undefined;
 }
 
-/** The log of a segment has the key of this record as its name, and is written only while the record is locked. */
-export interface SegmentRecord extends OfTopic {
+/** A log has the key of this record as its name, and is written only while the record is locked. */
+export interface LogRecord {
   /** The index of the first entry that is not deleted. */
   readonly start: number;
   /** The index of the next entry. */
   readonly end: number;
+}
+
+export interface SegmentRecord extends OfTopic, LogRecord {
   readonly sealed: boolean;
   readonly window: DedupSnapshot;
+  /** As in the layout. A storage that has gone back in time can give the id of this segment to another one. */
+  readonly createdAtMs?: number | undefined;
+  /** A random number that each append replaces. While it and `end` stay the same, the log has the same entries. */
+  readonly mark?: number | undefined;
 }
 
 export interface SubscriptionRecord extends OfTopic {
@@ -54,16 +67,32 @@ export interface LeaseRecord {
 
 export const BROKER: Key<BrokerRecord> = 'broker';
 
+/** A counter that rises after other records have changed. Only brokers with many topics write it. */
+export const CHANGES: Key<number> = 'changes';
+
+export const isLeaseKey = (key: string): boolean => key.startsWith('lease/');
+
 export const leaseKey = (name: string): Key<LeaseRecord> => `lease/${encodeName('lease', name)}`;
 
 export class TopicKeys {
   readonly topic: Key<TopicRecord>;
-  /** The last sequence number of each producer that numbers its sends. */
+  /** The record of the topic while it is being deleted. */
+  readonly deleted: Key<TopicRecord>;
+  /** Its log has the names of the producers whose sequence number is in a record of its own. */
+  readonly producers: Key<LogRecord>;
+  /** The last sequence number of each of the first producers that number their sends. */
   readonly sequences: Key<readonly (readonly [producer: string, sequence: number])[]>;
 
   constructor(name: string) {
     this.topic = `topic/${encodeName('topic', name)}`;
     this.sequences = `${this.topic}/sequences`;
+    this.producers = `${this.topic}/producers`;
+    this.deleted = `${this.topic}/deleted`;
+  }
+
+  /** The last sequence number of a producer that is not in `sequences`. */
+  sequence(producer: string): Key<number> {
+    return `${this.producers}/${encodeName('producer', producer)}`;
   }
 
   segment(segmentId: number): Key<SegmentRecord> {

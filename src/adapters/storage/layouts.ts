@@ -1,9 +1,8 @@
 /** Stores the layouts of a topic. One transaction seals, creates and deletes the segments that a new layout changes. */
 import { DedupWindow, inheritedWindow } from '../../core/dedup/index.js';
 import { checkInteger } from '../../core/errors.js';
-import { formatLayout, type Layout } from '../../core/layout/index.js';
+import type { Layout, Segment } from '../../core/layout/index.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../ports/index.js';
-import type { TopicRecord } from './format.js';
 import type { Transaction } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
@@ -27,22 +26,29 @@ export function layoutHost(topic: TopicStore): { readonly store: LayoutStore; re
       },
       // `commit` has already created the segments.
       create: async () => undefined,
-      seal: async (segmentIds) => {
-        const sealed = segmentIds.map((segmentId) => keys.segment(segmentId));
-        await records.update(sealed, (transaction) => {
-          for (const key of sealed) {
-            const segment = transaction.get(key);
-            if (segment !== undefined) transaction.put(key, { ...segment, sealed: true });
-          }
-        });
-      },
+      seal: (segmentIds) => seal(topic, segmentIds),
     },
   };
 }
 
+/** Seals one segment after the other, so that no transaction competes with the producers of several segments. */
+export async function seal({ keys, records }: TopicStore, segmentIds: readonly number[]): Promise<void> {
+  for (const key of segmentIds.map((segmentId) => keys.segment(segmentId))) {
+    await records.update([key], (transaction) => {
+      const segment = transaction.get(key);
+      if (segment !== undefined) transaction.put(key, { ...segment, sealed: true });
+    });
+  }
+}
+
 export function commit(topic: TopicStore, expectedEpoch: number, layout: Layout): Promise<CommitResult> {
+  const lockedIds = (before: Layout) => [
+    ...changedSegments(before, layout).flatMap(({ segmentId, parentIds }) => [segmentId, ...parentIds]),
+    ...removedIds(before, layout),
+  ];
   return topic.change(
-    (state) => [...topic.segmentKeys(state.layout), ...topic.segmentKeys(layout)],
+    (state) =>
+      state.layout.epoch === expectedEpoch ? lockedIds(state.layout).map((id) => topic.keys.segment(id)) : [],
     (transaction, state) => {
       if (state.layout.epoch !== expectedEpoch) return { type: 'conflict' };
       checkInteger('the epoch of the new layout', layout.epoch, expectedEpoch + 1);
@@ -52,40 +58,46 @@ export function commit(topic: TopicStore, expectedEpoch: number, layout: Layout)
   );
 }
 
-/** Needs locks on the topic, and on the segments of both layouts. */
+/** Needs locks on the topic, on the segments that are created, sealed or removed, and on the parents of the created ones. */
 export function replaceLayout(topic: TopicStore, transaction: Transaction, state: TopicState, layout: Layout): void {
-  putLayout(topic, transaction, state, layout);
-  for (const segmentId of state.layout.segments.keys()) {
-    if (!layout.segments.has(segmentId)) deleteSegment(topic, transaction, segmentId);
+  putSegments(topic, transaction, state.generation, layout, changedSegments(state.layout, layout));
+  let { prunedEntries } = state;
+  for (const key of removedIds(state.layout, layout).map((segmentId) => topic.keys.segment(segmentId))) {
+    const { start, end } = transaction.get(key) ?? { start: 0, end: 0 };
+    if (start < end) transaction.trim(key, end);
+    transaction.put(key, undefined);
+    prunedEntries = (prunedEntries ?? 0) + end;
   }
+  topic.put(transaction, { ...state, layout, prunedEntries });
 }
 
-/** Stores a layout and its segments. New segments inherit the dedup windows of their parents, which are locked. */
-export function putLayout(
+/** Creates or seals segments. New segments inherit the dedup windows of their parents. */
+export function putSegments(
   { keys }: TopicStore,
   transaction: Transaction,
-  { generation, consumers, remotes }: Omit<TopicRecord, 'layout'>,
+  generation: number,
   layout: Layout,
+  segments: readonly Segment[],
 ): void {
   const windowOf = (segmentId: number) => DedupWindow.restore(transaction.get(keys.segment(segmentId))?.window);
-  for (const { segmentId, parentIds, state } of parentsFirst(layout)) {
+  for (const { segmentId, parentIds, state, createdAtMs } of segments) {
     const segment = transaction.get(keys.segment(segmentId)) ?? {
       generation,
       start: 0,
       end: 0,
       sealed: false,
       window: inheritedWindow(parentIds, layout, windowOf).snapshot(),
+      createdAtMs,
     };
     transaction.put(keys.segment(segmentId), { ...segment, sealed: segment.sealed || state === 'sealed' });
   }
-  transaction.put(keys.topic, { generation, consumers, remotes, layout: formatLayout(layout) });
 }
 
-export function deleteSegment({ keys }: TopicStore, transaction: Transaction, segmentId: number): void {
-  const key = keys.segment(segmentId);
-  transaction.trim(key, transaction.get(key)?.end ?? 0);
-  transaction.put(key, undefined);
-}
+const changedSegments = (before: Layout, layout: Layout): Segment[] =>
+  parentsFirst(layout).filter(({ segmentId, state }) => before.segments.get(segmentId)?.state !== state);
+
+const removedIds = (before: Layout, layout: Layout): number[] =>
+  [...before.segments.keys()].filter((segmentId) => !layout.segments.has(segmentId));
 
 /** A segment has a higher id than its parents. */
 export function parentsFirst({ segments }: Layout) {

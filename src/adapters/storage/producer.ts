@@ -3,15 +3,20 @@ import {
   type Codecs,
   type CompressionType,
   DEFAULT_MAX_MESSAGES,
+  DEFAULT_MAX_UNCOMPRESSED_BYTES,
   joinBuffers,
   type MessageFields,
+  parseEntry,
 } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
 import type { Layout } from '../../core/layout/index.js';
 import { writeEntries } from '../../core/routing/index.js';
 import { after, getOrCreate } from '../../platform/index.js';
 import { checkName } from './format.js';
+import { STAMP_BYTES } from './limits.js';
+import { checkMessages } from './message-check.js';
 import type { Transaction } from './records.js';
+import { Sequences } from './sequences.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
 export interface ProducerOptions {
@@ -40,11 +45,6 @@ export interface Producer {
   lastSequence(): Promise<number>;
 }
 
-/** Entries stay this far below the limit, because a replicator adds the name of the cluster and a position. */
-export const STAMP_BYTES = 512;
-/** Waiting sends share a transaction until it has this many bytes. */
-const GROUP_BYTES = 4 * 1024 * 1024;
-
 interface Pending {
   readonly messages: readonly MessageFields[];
   readonly sequence: number | undefined;
@@ -60,6 +60,7 @@ interface Encoded {
 export class TopicProducer implements Producer {
   private readonly waiting: Pending[] = [];
   private readonly layoutTimeoutMs: number;
+  private readonly sequences: Sequences;
   private isWriting = false;
 
   constructor(
@@ -68,15 +69,13 @@ export class TopicProducer implements Producer {
     private readonly codecs: Codecs,
     private readonly options: ProducerOptions,
   ) {
-    checkName('producer', name);
+    this.sequences = new Sequences(topic.keys, checkName('producer', name));
     this.layoutTimeoutMs = checkInteger('layoutTimeoutMs', options.layoutTimeoutMs ?? 30_000);
   }
 
   send(messages: readonly MessageFields[], { sequence }: SendOptions = {}): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (!Array.isArray(messages)) {
-        throw new IsthmusError('invalidArgument', `messages is ${show(messages)}: must be a list`);
-      }
+      checkMessages(messages);
       if (sequence !== undefined) checkInteger('sequence', sequence, 1);
       this.waiting.push({ messages, sequence, resolve, reject });
       if (!this.isWriting) void this.writeAll();
@@ -84,7 +83,7 @@ export class TopicProducer implements Producer {
   }
 
   async lastSequence(): Promise<number> {
-    return new Map(await this.topic.records.get(this.topic.keys.sequences)).get(this.name) ?? 0;
+    return this.sequences.last(await this.topic.records.read(this.sequences.keys));
   }
 
   private async writeAll(): Promise<void> {
@@ -99,34 +98,51 @@ export class TopicProducer implements Producer {
   }
 
   /** Writes the first waiting sends in one transaction. If the layout is outdated, waits for the next one instead. */
-  private async writeGroup(state: TopicState): Promise<void> {
-    const { keys, records } = this.topic;
-    const group = this.encodeGroup(state.layout);
+  private async writeGroup(state: TopicState, group = this.encodeGroup(state.layout)): Promise<void> {
     if (group.length === 0) return;
-    const segmentIds = new Set(group.flatMap(({ entries }) => entries.map(({ segmentId }) => segmentId)));
-    const locked: string[] = Array.from(segmentIds, (segmentId) => keys.segment(segmentId));
-    if (group.some(({ send }) => send.sequence !== undefined)) locked.push(keys.sequences);
-    const refused = await records.update(locked, (transaction) => {
-      const isOpen = (segmentId: number) => {
-        const segment = transaction.get(keys.segment(segmentId));
-        return segment?.generation === state.generation && !segment.sealed;
-      };
-      return [...segmentIds].every(isOpen) ? this.append(transaction, state.generation, group) : undefined;
+    const refused = await this.store(state, group).catch((error: unknown) => {
+      if (error instanceof IsthmusError && error.code === 'tooLarge') return error;
+      throw error;
     });
     if (refused === undefined) return this.waitForLayout(state);
+    if (refused instanceof Error) {
+      if (group.length > 1) return this.writeGroup(state, group.slice(0, group.length >> 1));
+      return this.waiting.shift()?.reject(refused);
+    }
     for (const send of this.waiting.splice(0, group.length)) {
       if (refused.has(send)) send.reject(refused.get(send));
       else send.resolve();
     }
   }
 
-  /** Encodes the first waiting sends. An invalid send is rejected, and leaves the queue. */
+  /** Returns undefined, and stores nothing, unless all segments of the sends take entries. */
+  private store(
+    { generation, layout }: TopicState,
+    group: readonly Encoded[],
+  ): Promise<Map<Pending, Error> | undefined> {
+    const { keys, records } = this.topic;
+    const segmentIds = new Set(group.flatMap(({ entries }) => entries.map(({ segmentId }) => segmentId)));
+    const locked: string[] = Array.from(segmentIds, (segmentId) => keys.segment(segmentId));
+    if (group.some(({ send }) => send.sequence !== undefined)) locked.push(...this.sequences.keys);
+    return records.update(locked, (transaction) => {
+      const isOpen = (segmentId: number) => {
+        const segment = transaction.get(keys.segment(segmentId));
+        if (segment?.generation !== generation || segment.sealed) return false;
+        return segment.createdAtMs === undefined || segment.createdAtMs === layout.segments.get(segmentId)?.createdAtMs;
+      };
+      return [...segmentIds].every(isOpen) ? this.append(transaction, generation, group) : undefined;
+    });
+  }
+
+  /** Encodes as many waiting sends as one transaction takes. An invalid send is rejected, and leaves the queue. */
   private encodeGroup(layout: Layout): Encoded[] {
+    const { maxEntries, maxBytes } = this.topic.records.limits.write;
     const group: Encoded[] = [];
-    let size = 0;
-    for (let send = this.waiting[0]; send !== undefined && size < GROUP_BYTES; send = this.waiting[group.length]) {
+    let [count, size] = [0, 0];
+    for (let send = this.waiting[0]; send && count < maxEntries && size < maxBytes; send = this.waiting[group.length]) {
       try {
         const entries = this.encode(layout, send.messages);
+        count += Math.max(1, entries.length);
         for (const { bytes } of entries) size += bytes.length;
         group.push({ send, entries });
       } catch (error) {
@@ -137,7 +153,7 @@ export class TopicProducer implements Producer {
     return group;
   }
 
-  /** Halves the list of messages until each entry fits. */
+  /** Halves the list of messages until each entry fits the broker, and a consumer can open it. */
   private encode(layout: Layout, messages: readonly MessageFields[]): Encoded['entries'] {
     const { clock } = this.topic.records;
     const { maxEntryBytes, segmentHash } = this.topic.settings;
@@ -152,11 +168,10 @@ export class TopicProducer implements Producer {
     const entries = writeEntries(layout, messages, options).map(({ segmentId, buffers }) => {
       return { segmentId, bytes: joinBuffers(buffers) };
     });
-    const limit = maxEntryBytes - STAMP_BYTES;
-    const large = entries.find(({ bytes }) => bytes.length > limit);
-    if (large === undefined) return entries;
+    const [excess] = entries.flatMap(({ bytes }) => excessOf(bytes, maxEntryBytes, compression) ?? []);
+    if (excess === undefined) return entries;
     if (messages.length > 1) return halves();
-    throw new IsthmusError('tooLarge', `a message needs ${large.bytes.length} bytes; the limit is ${limit}`);
+    throw new IsthmusError('tooLarge', `a message needs ${excess}`);
   }
 
   /** Appends the sends that are new. Returns the errors of those that leave out a sequence number. */
@@ -164,19 +179,20 @@ export class TopicProducer implements Producer {
     const { topic, name } = this;
     const refused = new Map<Pending, Error>();
     const bySegment = new Map<number, Uint8Array[]>();
+    let last: number | undefined;
     for (const { send, entries } of group) {
       if (send.sequence !== undefined) {
-        const sequences = new Map(transaction.get(topic.keys.sequences));
-        const expected = (sequences.get(name) ?? 0) + 1;
+        const expected = (last ?? this.sequences.last(transaction)) + 1;
         if (send.sequence > expected) {
           const rule = `the next one of producer ${show(name)} is ${expected}`;
           refused.set(send, new IsthmusError('invalidArgument', `sequence is ${send.sequence}: ${rule}`));
         }
         if (send.sequence !== expected) continue;
-        transaction.put(topic.keys.sequences, [...sequences.set(name, expected)]);
+        last = expected;
       }
       for (const { segmentId, bytes } of entries) getOrCreate(bySegment, segmentId, () => []).push(bytes);
     }
+    if (last !== undefined) this.sequences.put(transaction, last);
     for (const [segmentId, entries] of bySegment) {
       topic.append(transaction, segmentId, topic.segmentIn(transaction, segmentId, generation), entries);
     }
@@ -193,4 +209,14 @@ export class TopicProducer implements Producer {
     });
     await topic.nextState(state, timeout.signal).finally(cancel);
   }
+}
+
+/** Describes the limit that an entry exceeds; undefined if there is none. */
+function excessOf(entry: Uint8Array, maxEntryBytes: number, compression: CompressionType): string | undefined {
+  const limit = maxEntryBytes - STAMP_BYTES;
+  if (entry.length > limit)
+    return `${entry.length} bytes; the limit is ${limit}: raise \`maxEntryBytes\` of openBroker on all clusters`;
+  const opened = compression === 'none' ? entry.length : (parseEntry(entry).metadata.uncompressedSize ?? 0);
+  if (opened <= DEFAULT_MAX_UNCOMPRESSED_BYTES) return undefined;
+  return `${opened} bytes without compression; consumers read at most ${DEFAULT_MAX_UNCOMPRESSED_BYTES}`;
 }

@@ -1,57 +1,79 @@
-/** Deletes the entries and the sealed segments that no subscription needs any more. */
-import { type Layout, pruneSegment } from '../../core/layout/index.js';
+/** Deletes the entries and the sealed segments that no subscription needs any more, one segment after the other. */
+import { pruneSegment } from '../../core/layout/index.js';
 import { canPrune, recordOf } from '../../core/replication/index.js';
-import type { Key, SubscriptionRecord, TopicRecord } from './format.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
-import type { Transaction } from './records.js';
+import type { Values } from './records.js';
 import { cursorsOf } from './source.js';
+import { subscriptionKeys } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
+import { guarded, trimLog } from './trim.js';
 
 /** Returns the ids of the deleted segments. */
-export function prune(topic: TopicStore): Promise<number[]> {
-  const { keys } = topic;
-  return topic.change(
-    (state) => [
+export async function prune(topic: TopicStore): Promise<number[]> {
+  const { keys, records } = topic;
+  const pruned: number[] = [];
+  const finished = new Set<number>();
+  for (;;) {
+    const state = await topic.state();
+    // A topic without a consumer keeps everything, because its first consumer has yet to subscribe.
+    if (state.consumers.length === 0) return pruned;
+    // Subscriptions only move forward, so they need no lock. A new one changes the topic, which each transaction checks.
+    const cursors = state.remotes.map((remote) => keys.cursors(remote));
+    const values = await records.read([
       ...topic.segmentKeys(state.layout),
       ...subscriptionKeys(topic, state),
-      ...state.remotes.map((remote) => keys.cursors(remote)),
-    ],
-    (transaction, state) => pruneLocked(topic, transaction, state),
-  );
-}
-
-function pruneLocked(topic: TopicStore, transaction: Transaction, state: TopicState): number[] {
-  const { keys } = topic;
-  // A topic without a consumer keeps everything, because its first consumer has yet to subscribe.
-  if (state.consumers.length === 0) return [];
-  const subscriptions = subscriptionKeys(topic, state).map((key) => ({ key, next: transaction.get(key)?.next ?? {} }));
-  const cursors = state.remotes.map((remote) => cursorsOf(transaction.get(keys.cursors(remote))));
-  const pruned: number[] = [];
-  let layout: Layout = state.layout;
-  for (const { segmentId } of parentsFirst(state.layout)) {
-    const stored = topic.segmentIn(transaction, segmentId, state.generation);
-    const needed = Math.min(stored.end, ...subscriptions.map(({ next }) => next[segmentId] ?? 0));
-    const segment = layout.segments.get(segmentId);
-    // An acknowledgement of the last entry is not enough for a replicator: it must also have seen that the segment has ended.
-    const drained = cursors.map((records) => segment && recordOf(segment, records)?.drained);
-    if (segment && canPrune(segment, [Math.max(needed, stored.start) === stored.end, ...drained])) {
-      layout = pruneSegment(layout, segmentId);
-      pruned.push(segmentId);
-    } else if (needed > stored.start) {
-      transaction.trim(keys.segment(segmentId), needed);
-      transaction.put(keys.segment(segmentId), { ...stored, start: needed });
+      ...cursors,
+    ]);
+    let outcome: Outcome = 'kept';
+    for (const { segmentId } of parentsFirst(state.layout).filter(({ segmentId }) => !finished.has(segmentId))) {
+      outcome = await pruneOne(topic, state, values, segmentId);
+      if (outcome !== 'changed') finished.add(segmentId);
+      if (outcome === 'deleted') pruned.push(segmentId);
+      if (outcome !== 'kept') break;
     }
+    if (outcome === 'kept' && (await forgetPruned(topic, state, values))) return pruned;
   }
-  if (pruned.length > 0) replaceLayout(topic, transaction, state, layout);
-  for (const { key, next } of subscriptions) {
-    const kept = Object.entries(next).filter(([segmentId]) => layout.segments.has(Number(segmentId)));
-    transaction.put(key, { generation: state.generation, next: Object.fromEntries(kept) });
-  }
-  return pruned;
 }
 
-export function subscriptionKeys({ keys }: TopicStore, record: TopicRecord): Key<SubscriptionRecord>[] {
-  return (['consumers', 'remotes'] as const).flatMap((kind) =>
-    record[kind].map((name) => keys.subscription(kind, name)),
+/** After `changed` and `deleted`, the state of the topic is outdated. */
+type Outcome = 'kept' | 'deleted' | 'changed';
+
+async function pruneOne(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Promise<Outcome> {
+  const { keys, records } = topic;
+  const [key, guard] = [keys.segment(segmentId), { key: keys.topic, text: state.text }];
+  const [stored, segment] = [values.get(key), state.layout.segments.get(segmentId)];
+  if (stored === undefined || segment === undefined) return 'kept';
+  const positions = subscriptionKeys(topic, state).map(
+    (subscription) => values.get(subscription)?.next[segmentId] ?? 0,
   );
+  const needed = Math.max(stored.start, Math.min(stored.end, ...positions));
+  if (needed > stored.start && !(await trimLog(records, guard, key, needed))) return 'changed';
+  // An acknowledgement of the last entry is not enough for a replicator: it must also have seen that the segment has ended.
+  const drained = state.remotes.map(
+    (remote) => recordOf(segment, cursorsOf(values.get(keys.cursors(remote))))?.drained,
+  );
+  if (!canPrune(segment, [stored.sealed, needed === stored.end, ...drained])) return 'kept';
+  const outcome = await guarded(records, guard, [key], (transaction): Outcome => {
+    replaceLayout(topic, transaction, state, pruneSegment(state.layout, segmentId));
+    return 'deleted';
+  });
+  return outcome ?? 'changed';
+}
+
+/** Removes the positions of deleted segments from the subscriptions. Returns false if the topic has changed. */
+async function forgetPruned(topic: TopicStore, state: TopicState, values: Values): Promise<boolean> {
+  const isKept = ([segmentId]: readonly [string, number]) => state.layout.segments.has(Number(segmentId));
+  for (const key of subscriptionKeys(topic, state)) {
+    if (Object.entries(values.get(key)?.next ?? {}).every(isKept)) continue;
+    const isDone = await guarded(topic.records, { key: topic.keys.topic, text: state.text }, [key], (transaction) => {
+      const stored = transaction.get(key);
+      transaction.put(
+        key,
+        stored && { ...stored, next: Object.fromEntries(Object.entries(stored.next).filter(isKept)) },
+      );
+      return true;
+    });
+    if (!isDone) return false;
+  }
+  return true;
 }

@@ -1,7 +1,10 @@
 /** Typed reads, transactions and waits on a storage. */
 import { IsthmusError, show } from '../../core/errors.js';
 import type { BrokerStorage, Clock, StorageChange } from '../../ports/index.js';
-import type { Key } from './format.js';
+import { CHANGES, isLeaseKey, type Key } from './format.js';
+import { checkChange, checkKeys, type Limits, limitsOf } from './limits.js';
+import { checkCount, SharedReads } from './shared-reads.js';
+import { Turns } from './turns.js';
 import { Wakeups } from './wakeups.js';
 
 const NO_CHANGE: StorageChange = { puts: [], deletes: [], appends: [], trims: [] };
@@ -11,9 +14,7 @@ export class Values {
   protected readonly texts: Map<string, string | undefined>;
 
   constructor(keys: readonly string[], values: readonly (string | undefined)[]) {
-    if (values.length !== keys.length) {
-      throw new IsthmusError('invalidState', `the storage returned ${values.length} values for ${keys.length} keys`);
-    }
+    checkCount(keys, values);
     this.texts = new Map(keys.map((key, i) => [key, values[i] ?? undefined]));
   }
 
@@ -66,38 +67,52 @@ export class Transaction extends Values {
 }
 
 export class Records {
+  readonly limits: Limits;
+  /** True if other processes may wait for so many records that they poll `CHANGES` in their place. */
+  isLarge = false;
+  private readonly reads: SharedReads;
+  private readonly turns: Turns;
   private readonly wakeups: Wakeups;
+  private announcedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     readonly storage: BrokerStorage,
     readonly clock: Clock,
-    pollMs: number,
+    private readonly pollMs: number,
   ) {
-    this.wakeups = new Wakeups(storage, clock, pollMs);
+    this.limits = limitsOf(storage);
+    this.reads = new SharedReads(storage, this.limits.keysPerRead);
+    this.turns = new Turns(clock, storage.isOptimistic === true);
+    this.wakeups = new Wakeups(this.reads, clock, pollMs);
+    storage.watch?.((key) => this.wakeups.wake(key));
   }
 
   /** Reads records without locks. Two of them may be from different moments. */
   async read(keys: readonly string[]): Promise<Values> {
-    return new Values(keys, await this.storage.get(keys));
+    return new Values(keys, await this.reads.get(keys));
   }
 
   async get<Value>(key: Key<Value>): Promise<Value | undefined> {
     return (await this.read([key])).get(key);
   }
 
-  /** Runs `work` while the keys are locked, and stores its writes. If `work` throws, nothing is stored. It may run again. */
+  /**
+   * Runs `work` while the keys are locked, and stores its writes. If `work` throws, nothing is stored. It may run again. Rejects
+   * with `tooLarge`, and stores nothing, if the transaction exceeds the limits of the storage.
+   */
   async update<Result>(keys: readonly string[], work: (transaction: Transaction) => Result): Promise<Result> {
     const distinct = [...new Set(keys)];
+    checkKeys(distinct, this.storage);
     let change = NO_CHANGE;
     let outcome = (): Result => {
       throw new IsthmusError('invalidState', 'the storage has finished an update without calling `decide`');
     };
-    await this.storage.update(distinct, (values) => {
+    const decide = (values: readonly (string | undefined)[]) => {
       try {
         const transaction = new Transaction(distinct, values);
         const result = work(transaction);
         outcome = () => result;
-        change = transaction.change();
+        change = checkChange(transaction.change(), this.storage);
       } catch (error) {
         outcome = () => {
           throw error;
@@ -105,9 +120,25 @@ export class Records {
         change = NO_CHANGE;
       }
       return change;
-    });
-    for (const key of [...change.puts.map((put) => put.key), ...change.deletes]) this.wakeups.wake(key);
+    };
+    await this.turns.run(distinct, () => this.storage.update(distinct, decide));
+    const changed = [...change.puts.map((put) => put.key), ...change.deletes];
+    for (const key of changed) this.wakeups.wake(key);
+    if (this.isLarge && changed.some((key) => key !== CHANGES && !isLeaseKey(key))) this.announce();
     return outcome();
+  }
+
+  /** Tells the other processes that records have changed, at most once in each interval of their polls. */
+  private announce(): void {
+    const nowMs = this.clock.now();
+    if (nowMs - this.announcedAtMs < this.pollMs) return;
+    this.announcedAtMs = Number.POSITIVE_INFINITY;
+    // After a failure, the other processes find the change later, because they also read all records in turn.
+    void this.update([CHANGES], (transaction) => transaction.put(CHANGES, (transaction.get(CHANGES) ?? 0) + 1))
+      .catch(() => undefined)
+      .then(() => {
+        this.announcedAtMs = nowMs;
+      });
   }
 
   /** Reads the records again after each change, until `pick` returns a result. Rejects when the signal aborts. */
@@ -121,7 +152,7 @@ export class Records {
       // Register before the read, so that a change during the read is noticed.
       const waiter = this.wakeups.register(keys);
       try {
-        const texts = await this.storage.get(keys);
+        const texts = await this.reads.get(keys);
         const result = pick(new Values(keys, texts));
         if (result !== undefined) return result;
         await waiter.changed(texts, signal);

@@ -1,5 +1,5 @@
 /** A topic as the source of replication to one remote cluster. */
-import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
+import { entryChecksum, formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
 import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
@@ -28,7 +28,8 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       for (let state: TopicState | undefined; !signal.aborted; yield state.layout) {
         const previous = state?.generation;
         state = await topic.nextState(state, signal);
-        if (state.generation !== previous) await subscription.open();
+        // Also for a known topic, because a storage that has gone back in time may have forgotten the subscription.
+        if (state.generation !== previous || !state.remotes.includes(remote)) await subscription.open();
         known = state.generation;
       }
     },
@@ -38,10 +39,36 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       const { start, end, next } = await progress(segmentId);
       return Math.max(0, end - Math.max(start, next));
     },
+    holds: async (segmentId, { position, checksum }) => {
+      const [index, key] = [Number(position.entryId), keys.segment(segmentId)];
+      const expected = await generation();
+      const values = await records.read([keys.topic, key]);
+      // A segment that the layout has not created yet is one that the storage has forgotten. Any other one was pruned.
+      if (values.text(key) === undefined) return segmentId < topic.stateIn(values).layout.nextSegmentId;
+      const segment = topic.segmentIn(values, segmentId, expected);
+      if (index >= segment.end || index < segment.start || checksum === undefined) return index < segment.end;
+      const [entry] = await topic.entries(segmentId, segment, index, { maxEntries: 1, maxBytes: 1 });
+      if (entry === undefined) return index < (await progress(segmentId)).start;
+      return indexAfter(entry.position) !== index + 1 || entryChecksum(entry.bytes) === checksum;
+    },
+    deletedUpTo: async (segmentId) => before(segmentId, (await progress(segmentId)).start),
+    whileIdle: async (signal) => {
+      const state = await topic.state();
+      const hasChanged = (values: Values) => {
+        const next = values.get(subscription.key)?.next ?? {};
+        const hasBacklog = (id: number) => (values.get(keys.segment(id))?.end ?? 0) !== (next[id] ?? 0);
+        return (
+          values.text(keys.topic) !== state.text || [...state.layout.segments.keys()].some(hasBacklog) || undefined
+        );
+      };
+      await records.until([keys.topic, subscription.key, ...topic.segmentKeys(state.layout)], hasChanged, signal);
+    },
     read: async (segmentId, after, { signal, ...limits }) => {
       const [expected, next] = [await generation(), indexAfter(after)];
       const ready = (values: Values) => {
         const segment = topic.segmentIn(values, segmentId, expected);
+        if (segment.end < next)
+          throw topic.error(`has gone back in time: its segment ${segmentId} ends before entry ${next - 1}`);
         return segment.sealed || Math.max(next, segment.start) < segment.end ? segment : undefined;
       };
       for (;;) {
@@ -49,11 +76,20 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
         const segment = await records.until([keys.segment(segmentId)], ready, signal);
         const entries = await topic.entries(segmentId, segment, next, limits);
         const isAtEnd = entries.length === 0 || indexAfter(entries.at(-1)?.position) === segment.end;
+        // No entries although there should be some: they were pruned, or the storage has gone back. The next round tells which.
+        if (entries.length === 0 && Math.max(next, segment.start) < segment.end) continue;
         if (entries.length > 0 || segment.sealed) return { entries, ended: segment.sealed && isAtEnd };
       }
     },
     acknowledge: async (segmentId, position) => {
-      await subscription.acknowledge(await generation(), { [segmentId]: indexAfter(position) });
+      const [expected, next] = [await generation(), indexAfter(position)];
+      // After the storage has gone back in time, a position after the end would acknowledge entries that are yet to come.
+      const segment = await records.get(keys.segment(segmentId));
+      if (segment !== undefined) topic.checkGeneration(segment, expected);
+      await subscription.acknowledge(
+        expected,
+        segment !== undefined && next <= segment.end ? { [segmentId]: next } : {},
+      );
     },
     release: () => subscription.remove(),
   };

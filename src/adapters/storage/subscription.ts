@@ -1,8 +1,16 @@
 /** Stores how far a consumer or a replicator has acknowledged each segment. */
 import { show } from '../../core/errors.js';
-import { formatLayout } from '../../core/layout/index.js';
-import type { Key, SubscriptionKind, SubscriptionRecord } from './format.js';
+import type { Key, SubscriptionKind, SubscriptionRecord, TopicRecord } from './format.js';
 import type { TopicStore } from './topic-store.js';
+
+/** The record of what a switch has acknowledged after the position of a subscription. */
+export const aheadKey = (subscription: string): string => `${subscription}/ahead`;
+
+export function subscriptionKeys({ keys }: TopicStore, record: TopicRecord): Key<SubscriptionRecord>[] {
+  return (['consumers', 'remotes'] as const).flatMap((kind) =>
+    record[kind].map((name) => keys.subscription(kind, name)),
+  );
+}
 
 export class Subscription {
   readonly key: Key<SubscriptionRecord>;
@@ -40,17 +48,18 @@ export class Subscription {
     return this.topic.error(`has no subscription ${show(this.name)} any more`);
   }
 
-  /** The topic lists its subscriptions, so that pruning locks all of them. */
+  /** The topic lists its subscriptions, so that pruning finds all of them. */
   private setListed(isListed: boolean): Promise<SubscriptionRecord> {
     const { topic, kind, name, key } = this;
     return topic.change(
-      () => [key],
-      (transaction, { text: _, ...state }) => {
+      () => [key, aheadKey(key)],
+      (transaction, state) => {
         const others = state[kind].filter((other) => other !== name);
         const names = isListed ? [...others, name] : others;
-        transaction.put(topic.keys.topic, { ...state, layout: formatLayout(state.layout), [kind]: names });
+        topic.put(transaction, { ...state, [kind]: names, revision: (state.revision ?? 0) + 1 });
         const record = transaction.get(key) ?? { generation: state.generation, next: {} };
         transaction.put(key, isListed ? record : undefined);
+        if (!isListed) transaction.put(aheadKey(key), undefined);
         return record;
       },
     );

@@ -1,9 +1,10 @@
 /** Reads the layout and the segments of one topic, and appends entries. All ports of the topic share it. */
 import type { SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
-import { type Layout, parseLayout } from '../../core/layout/index.js';
+import { formatLayout, type Layout, parseLayout } from '../../core/layout/index.js';
 import { firstEntries } from '../../core/replication/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
+import { systemRandom } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { type SegmentRecord, TopicKeys, type TopicRecord } from './format.js';
 import type { Records, Transaction, Values } from './records.js';
@@ -51,7 +52,7 @@ export class TopicStore {
   nextState(before: TopicState | undefined, signal: AbortSignal): Promise<TopicState> {
     const pick = (values: Values) => {
       const state = this.stateIn(values);
-      return state.generation === before?.generation && state.layout.epoch === before.layout.epoch ? undefined : state;
+      return before !== undefined && hasSameLayout(state, before) ? undefined : state;
     };
     return this.records.until([this.keys.topic], pick, signal);
   }
@@ -80,6 +81,13 @@ export class TopicStore {
     }
   }
 
+  /** Needs a lock on the topic. */
+  put(transaction: Transaction, state: Omit<TopicState, 'text'>): void {
+    const { generation, consumers, remotes, revision, prunedEntries } = state;
+    const layout = formatLayout(state.layout);
+    transaction.put(this.keys.topic, { generation, consumers, remotes, layout, revision, prunedEntries });
+  }
+
   segmentKeys({ segments }: Layout): string[] {
     return Array.from(segments.keys(), (segmentId) => this.keys.segment(segmentId));
   }
@@ -100,7 +108,8 @@ export class TopicStore {
   append(transaction: Transaction, segmentId: number, segment: SegmentRecord, entries: readonly Uint8Array[]): void {
     const key = this.keys.segment(segmentId);
     for (const [i, bytes] of entries.entries()) transaction.append(key, segment.end + i, bytes);
-    transaction.put(key, { ...segment, end: segment.end + entries.length });
+    const mark = entries.length === 0 ? segment.mark : Math.floor(systemRandom.next() * 2 ** 48);
+    transaction.put(key, { ...segment, end: segment.end + entries.length, mark });
   }
 
   /** Reads entries from the index `next` on, but none that were added after `segment` was read. */
@@ -114,6 +123,8 @@ export class TopicStore {
     const found = await this.records.storage.read(key, from, { maxEntries, maxBytes });
     // Read the record again, because entries may have been trimmed meanwhile, or may belong to a new topic of the same name.
     const now = this.segmentIn(await this.records.read([key]), segmentId, segment.generation);
+    // The storage has gone back in time.
+    if (now.end < segment.end) return [];
     if (now.start > from) return this.entries(segmentId, { ...segment, start: now.start }, next, limits);
     const wrong = found.length === 0 ? 0 : found.findIndex(({ index }, i) => index !== from + i);
     if (wrong >= 0) {
@@ -127,6 +138,12 @@ export class TopicStore {
   error(what: string): IsthmusError {
     return new IsthmusError('invalidOperation', `topic ${show(this.name)} ${what}`);
   }
+}
+
+/** The epoch alone does not tell, because a storage that has gone back in time uses it again. */
+function hasSameLayout(a: TopicState, b: TopicState): boolean {
+  if (a.generation !== b.generation || a.layout.epoch !== b.layout.epoch) return false;
+  return a.layout.active.every(({ createdAtMs }, i) => createdAtMs === b.layout.active[i]?.createdAtMs);
 }
 
 /** The ledger id of a position is the segment id, so that no two entries of a topic have the same position. */

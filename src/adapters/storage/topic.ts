@@ -18,7 +18,8 @@ export interface BrokerTopic {
   producer(name: string, options?: ProducerOptions): Producer;
   /**
    * Opens a consumer after the last acknowledged delivery of a subscription. A new subscription starts at the oldest entries. Two
-   * consumers of one subscription both get all messages; use `Broker.lease` to run only one of them.
+   * consumers of one subscription each get all messages, but `prune` does not wait for the slower one: its `receive` then rejects
+   * once. Give each a subscription of its own, or use `Broker.lease` to run only one of them.
    */
   subscribe(name: string, options?: ConsumerOptions): Promise<Consumer>;
   unsubscribe(name: string): Promise<void>;
@@ -26,7 +27,8 @@ export interface BrokerTopic {
   split(segmentId: number): Promise<void>;
   /**
    * Deletes the entries that all consumers and remote clusters have acknowledged, and the sealed segments that they have finished.
-   * A topic without a consumer's subscription keeps everything. Returns the ids of the deleted segments.
+   * A topic without a consumer's subscription keeps everything. Returns the ids of the deleted segments. It works in short
+   * transactions, and a call that fails keeps its progress.
    */
   prune(): Promise<readonly number[]>;
   source(remote: string): EntrySource;
@@ -35,7 +37,7 @@ export interface BrokerTopic {
   copyStore(): CopyStore;
 }
 
-export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: readonly string[]): BrokerTopic {
+export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: () => readonly string[]): BrokerTopic {
   return {
     name: topic.name,
     loadLayout: async () => (await topic.state()).layout,
@@ -52,7 +54,7 @@ export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: readonly
     },
     prune: async () => {
       // Keep the entries of a remote cluster whose replicator has not started yet.
-      for (const remote of remotes) await new Subscription(topic, 'remotes', remote).open();
+      for (const remote of remotes()) await new Subscription(topic, 'remotes', remote).open();
       return prune(topic);
     },
     source: (remote) => entrySource(topic, remote),

@@ -1,9 +1,11 @@
-/** Wakes the tasks that wait for a change of records. One poll serves all of them. */
+/** Wakes the tasks that wait for a change of records. One poll serves all of them, and is one query while nothing changes. */
 import { after, deferred, getOrCreate, orAborted } from '../../platform/index.js';
-import type { BrokerStorage, Clock } from '../../ports/index.js';
+import type { Clock } from '../../ports/index.js';
+import { CHANGES } from './format.js';
+import type { SharedReads } from './shared-reads.js';
 
-/** A poll reads at most this many keys in one call. */
-const POLL_KEYS = 500;
+/** So many polls read all records after `CHANGES` has changed, because a writer announces only the first change of an interval. */
+const FULL_POLLS = 3;
 
 export interface Waiter {
   /** Resolves when a record may differ from the given values; rejects when the signal aborts. */
@@ -20,14 +22,16 @@ interface Interest {
 export class Wakeups {
   private readonly interests = new Map<string, Set<Interest>>();
   private cancelPoll: (() => void) | undefined;
+  /** The keys that the current round of polls has not read yet. */
+  private round: string[] = [];
+  private changes: string | undefined;
+  private fullPollsLeft = 0;
 
   constructor(
-    private readonly storage: BrokerStorage,
+    private readonly reads: SharedReads,
     private readonly clock: Clock,
     private readonly pollMs: number,
-  ) {
-    storage.watch?.((key) => this.wake(key));
-  }
+  ) {}
 
   wake(key: string): void {
     for (const { wake } of this.interests.get(key) ?? []) wake();
@@ -66,18 +70,29 @@ export class Wakeups {
   }
 
   private async poll(): Promise<void> {
-    const all = [...this.interests.keys()];
-    for (let from = 0; from < all.length; from += POLL_KEYS) {
-      const keys = all.slice(from, from + POLL_KEYS);
-      try {
-        const values = await this.storage.get(keys);
-        for (const [i, key] of keys.entries()) {
-          for (const { known, wake } of this.interests.get(key) ?? []) if (known && known.value !== values[i]) wake();
-        }
-      } catch {
-        // The woken tasks read again, so each of them gets the error of the storage.
-        for (const key of keys) this.wake(key);
+    const { keysPerRead } = this.reads;
+    try {
+      if (this.interests.size > keysPerRead) {
+        if (this.round.length === 0) this.round = [...this.interests.keys()];
+        const [changes] = await this.compare([CHANGES, ...this.round.splice(0, keysPerRead - 1)]);
+        if (changes !== this.changes) this.fullPollsLeft = FULL_POLLS;
+        this.changes = changes;
+        if (this.fullPollsLeft === 0) return;
+        this.fullPollsLeft--;
       }
+      await this.compare([...this.interests.keys()]);
+    } catch {
+      // The woken tasks read again, so each of them gets the error of the storage.
+      for (const key of this.interests.keys()) this.wake(key);
     }
+  }
+
+  /** Reads records, and wakes the tasks that know other values. */
+  private async compare(keys: readonly string[]): Promise<readonly (string | undefined)[]> {
+    const values = await this.reads.get(keys);
+    for (const [i, key] of keys.entries()) {
+      for (const { known, wake } of this.interests.get(key) ?? []) if (known && known.value !== values[i]) wake();
+    }
+    return values;
   }
 }

@@ -1,0 +1,101 @@
+/** Sends the requests of replicators to one other cluster. */
+import { checkInteger } from '../../core/errors.js';
+import { after, ConcurrencyLimit, systemClock, withSignals } from '../../platform/index.js';
+import { redact } from './bearer.js';
+import { parseJson, readLimited } from './body.js';
+import { COPY_CONTENT_TYPE, formatCopyCall } from './copy-messages.js';
+import { checkedPeer, describeRefusal, type HttpPeer } from './peer-channel.js';
+
+export interface LinkOptions {
+  readonly cluster: string;
+  readonly peer: Pick<HttpPeer, 'url' | 'token'>;
+  readonly minBytesPerSecond?: number;
+  readonly fetch?: typeof globalThis.fetch;
+}
+
+/** Timeout of a small request in milliseconds. It must be longer than the server's long poll for one layout. */
+const TIMEOUT_MS = 10_000;
+const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+/**
+ * So many requests run at once, and the time limit of the others has not begun. Thousands at once would all time out. A request
+ * stops counting after `slowMs`, so that a few stuck topics do not hold up the others.
+ */
+const AT_ONCE = { requests: 32, slowMs: 2_000 };
+
+/** The other cluster has answered with an error. */
+export class CallError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+export class Link {
+  private readonly url: URL;
+  private readonly token: string;
+  private readonly minBytesPerSecond: number;
+  private readonly requests = new ConcurrencyLimit(AT_ONCE.requests);
+
+  /** Throws `invalidArgument` for an invalid URL, token or rate. */
+  constructor(private readonly options: LinkOptions) {
+    ({ url: this.url, token: this.token } = checkedPeer(options.cluster, options.peer));
+    this.minBytesPerSecond = checkInteger('minBytesPerSecond', options.minBytesPerSecond ?? 16 * 1024, 1);
+  }
+
+  get host(): string {
+    return this.url.host;
+  }
+
+  /** Runs a request when the link has room for it. */
+  async inTurn<T>(request: () => Promise<T>): Promise<T> {
+    const release = await this.requests.acquire();
+    const cancel = after(systemClock, AT_ONCE.slowMs, release);
+    try {
+      return await request();
+    } finally {
+      cancel();
+      release();
+    }
+  }
+
+  call(...call: Parameters<typeof formatCopyCall>): Promise<unknown> {
+    return this.inTurn(() => this.post(formatCopyCall(...call)));
+  }
+
+  /** Returns the JSON answer; undefined if it is empty. `waitMs` is how long the other cluster may hold a long poll. */
+  post(body: Uint8Array, signal?: AbortSignal, waitMs = 0): Promise<unknown> {
+    const limitMs = waitMs + TIMEOUT_MS + Math.floor(body.length / this.minBytesPerSecond) * 1000;
+    const timeout = new AbortController();
+    const cancel = after(systemClock, limitMs, () => timeout.abort());
+    return withSignals([timeout.signal, ...(signal === undefined ? [] : [signal])], (either) =>
+      this.postUntil(body, either),
+    )
+      .catch((error: unknown) => {
+        const isTimeout = timeout.signal.aborted || (error instanceof Error && error.name === 'TimeoutError');
+        throw isTimeout ? new Error(`no answer within ${limitMs / 1000} s`) : error;
+      })
+      .finally(cancel);
+  }
+
+  errorOf(status: number, reason: string): CallError {
+    return new CallError(status, redact(reason, this.token));
+  }
+
+  private async postUntil(body: Uint8Array, signal: AbortSignal): Promise<unknown> {
+    const { fetch = globalThis.fetch } = this.options;
+    const response = await fetch(this.url, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${this.token}`, 'content-type': COPY_CONTENT_TYPE },
+      body: body as Uint8Array<ArrayBuffer>,
+      signal,
+      redirect: 'error',
+    });
+    const bytes = await readLimited(response, MAX_ANSWER_BYTES);
+    if (bytes === undefined) throw new Error(`the answer is longer than ${MAX_ANSWER_BYTES} bytes`);
+    if (response.status === 204) return undefined;
+    if (response.ok) return parseJson(bytes);
+    throw this.errorOf(response.status, describeRefusal(response.status, bytes));
+  }
+}

@@ -1,0 +1,95 @@
+/** Shares the connections of a pool, so that neither a locked key nor a long queue holds up other calls or the leases. */
+import type { Pool, PoolClient } from 'pg';
+import { IsthmusError, show } from '../../core/errors.js';
+import { after, Backoff, ConcurrencyLimit, systemClock } from '../../platform/index.js';
+
+/** The delays between the attempts of a transaction that waits for a lock without a connection. */
+const RETRY = { initialMs: 2, maxMs: 250 };
+const NEVER = new AbortController().signal;
+
+export class Connections {
+  /** All calls but those for leases. They leave one connection free, unless there is only one. */
+  private readonly ordinary: ConcurrencyLimit;
+  /** How many more transactions may wait for a lock on the server, where they get it in turn. */
+  private waitingPlaces: number;
+  private readonly calls = new Set<Promise<unknown>>();
+  private isClosed = false;
+
+  constructor(
+    private readonly pool: Pool,
+    max: number,
+    private readonly timeoutMs: number,
+  ) {
+    this.ordinary = new ConcurrencyLimit(Math.max(1, max - 1));
+    this.waitingPlaces = Math.floor(max / 4);
+  }
+
+  use<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+    return this.track(() => this.inTurn(work));
+  }
+
+  /**
+   * Repeats a transaction until it has got the locks of its keys, and returns a result. `waits` tells it whether it may wait for
+   * them on the server. At most a quarter of the connections do that.
+   */
+  lock<Result>(
+    keys: readonly string[],
+    attempt: (client: PoolClient, waits: boolean) => Promise<Result | undefined>,
+  ): Promise<Result> {
+    const isLease = keys.every((key) => key.startsWith('lease/'));
+    return this.track(async () => {
+      const endMs = systemClock.now() + this.timeoutMs;
+      const backoff = new Backoff(systemClock, RETRY);
+      for (let isFirst = true; ; isFirst = false) {
+        const waits = !isFirst && !isLease && this.waitingPlaces > 0;
+        const work = (client: PoolClient) => attempt(client, waits);
+        if (waits) this.waitingPlaces--;
+        const result = await (isLease ? this.connected(work) : this.inTurn(work)).finally(() => {
+          if (waits) this.waitingPlaces++;
+        });
+        if (result !== undefined) return result;
+        if (systemClock.now() >= endMs)
+          throw new Error(`another transaction has locked one of ${show(keys)} for ${this.timeoutMs} ms`);
+        if (isLease || this.waitingPlaces === 0) await backoff.wait(NEVER);
+      }
+    });
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.allSettled(this.calls);
+    await this.pool.end();
+  }
+
+  private async track<Result>(start: () => Promise<Result>): Promise<Result> {
+    if (this.isClosed) throw new IsthmusError('invalidOperation', 'the storage is closed');
+    const call = start();
+    this.calls.add(call);
+    return call.finally(() => this.calls.delete(call));
+  }
+
+  private async inTurn<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+    const timeout = new AbortController();
+    const cancel = after(systemClock, this.timeoutMs, () => {
+      timeout.abort(new Error(`no connection has become free within ${this.timeoutMs} ms`));
+    });
+    const release = await this.ordinary.acquire(timeout.signal).finally(cancel);
+    return this.connected(work).finally(release);
+  }
+
+  private async connected<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+    const client = await this.pool.connect();
+    // Without a listener, a connection that breaks between two statements would end the process. The next statement fails anyway.
+    const ignore = () => undefined;
+    client.on('error', ignore);
+    try {
+      const result = await work(client);
+      client.off('error', ignore).release();
+      return result;
+    } catch (error) {
+      // Closing the connection also rolls its transaction back.
+      client.release(true);
+      throw error;
+    }
+  }
+}

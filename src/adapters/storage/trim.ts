@@ -1,0 +1,48 @@
+/** Deletes the first entries of a log in short transactions, between which producers go on. */
+import type { Key, LogRecord } from './format.js';
+import type { Records, Transaction } from './records.js';
+
+/** The first transaction deletes only so many entries, because each can have megabytes. */
+const FIRST_STEP = 16;
+/** Transactions grow while they take less than this time, and shrink while they take more. */
+const STEP_MS = 100;
+
+/** A record that allows the deletion, and the value that it must still have. */
+export interface Guard {
+  readonly key: string;
+  readonly text: string;
+}
+
+/** Deletes the entries before an index. Returns false as soon as the guard has changed. */
+export async function trimLog(records: Records, guard: Guard, key: Key<LogRecord>, before: number): Promise<boolean> {
+  const { clock, limits } = records;
+  for (let step = FIRST_STEP; ; ) {
+    const count = Math.min(step, limits.trim);
+    let lockedAtMs = 0;
+    const left = await guarded(records, guard, [key], (transaction) => {
+      lockedAtMs = clock.now();
+      const log = transaction.get(key);
+      if (log === undefined) return 0;
+      const end = Math.min(before, log.end);
+      const start = Math.min(end, log.start + count);
+      if (start <= log.start) return 0;
+      transaction.trim(key, start);
+      transaction.put(key, { ...log, start });
+      return end - start;
+    });
+    if (left === undefined || left === 0) return left === 0;
+    step = clock.now() - lockedAtMs < STEP_MS ? count * 2 : Math.max(FIRST_STEP, count >> 1);
+  }
+}
+
+/** Runs a transaction, unless the guard has changed. */
+export function guarded<Result>(
+  records: Records,
+  guard: Guard,
+  keys: readonly string[],
+  work: (transaction: Transaction) => Result,
+): Promise<Result | undefined> {
+  return records.update([guard.key, ...keys], (transaction) =>
+    transaction.text(guard.key) === guard.text ? work(transaction) : undefined,
+  );
+}
