@@ -1,9 +1,10 @@
 /** The configuration of a test broker on this machine, with some options. */
+import type { OtherRelease } from './java.js';
 import type { Certificate } from './secrets.js';
 
 export interface BrokerOptions {
-  /** The major version of Pulsar; default 5. Only standalone brokers can have version 4. */
-  readonly version?: 4 | 5;
+  /** The version of Pulsar: 4 is 4.0.8, and the default 5 is 5.0.1. Only standalone brokers can have another one than 5. */
+  readonly version?: 4 | 5 | OtherRelease;
   /** If true, the broker checks more often for expired messages, retention, quotas, idle topics and automatic layout changes. */
   readonly shortChecks?: boolean;
   /** If true, the broker detects a silent connection after 5 to 10 s instead of 30 to 60 s. */
@@ -68,6 +69,8 @@ export function formatSettings(
     topicLevelPoliciesEnabled: transactions,
     functionsWorkerEnabled: false,
     webSocketServiceEnabled: false,
+    // As in Pulsar's own configuration. With its default, the bookie never stores a chunk of the largest size.
+    nettyMaxFrameSizeBytes: 5_253_120,
     // Do not let the broker delete idle topics, because most tests need theirs.
     brokerDeleteInactiveTopicsEnabled: shortChecks,
     ...(options.listeners === undefined ? {} : listenerSettings({ internal: ports.service, ...options.listeners })),

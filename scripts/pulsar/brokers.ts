@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrokerOptions, type BrokerPorts, type BrokerSecrets, formatSettings } from './broker-settings.js';
-import { type JavaTools, javaTools, javaTools4 } from './java.js';
+import { type JavaTools, javaTools, javaTools4, releaseTools } from './java.js';
 import { allStarted, answers, JavaServer, type Launch, type Server, START_MS } from './java-server.js';
 import { freePorts } from './ports.js';
 import { type Certificate, makeCertificate, makeClientCertificate, makeToken, type TokenOptions } from './secrets.js';
@@ -123,8 +123,7 @@ export async function startNamed(
   try {
     for (const [i, name] of names.entries()) {
       const options = optionsOf(i);
-      // Few brokers of version 4 are started, so an archive of their classes would cost more time than it saves.
-      const tools = await (options.version === 4 ? javaTools4() : brokerTools());
+      const tools = await toolsOf(options);
       all.push(await prepareStandalone(tools, name, folder, options));
     }
     await allStarted(all.map((broker) => broker.start()));
@@ -133,6 +132,11 @@ export async function startNamed(
     await stop();
     throw error;
   }
+}
+
+/** Few brokers of older versions are started, so an archive of their classes would cost more time than it saves. */
+function toolsOf({ version = 5 }: BrokerOptions): Promise<JavaTools> {
+  return version === 5 ? brokerTools() : version === 4 ? javaTools4() : releaseTools(version);
 }
 
 /** Returns the Java tools, and makes their archive of classes if it is missing. */

@@ -79,10 +79,24 @@ export async function proxyPath(tools: JavaTools): Promise<string> {
   return [...shared.map((name) => join(CACHE, 'lib', name)), join(lib, '*')].join(delimiter);
 }
 
+/** The further releases that are tested as the source of a move, each with the release of its module for telemetry. */
+export const OTHER_RELEASES = { '3.0.7': '4.0.7', '3.3.6': '4.0.7', '4.2.4': '4.2.4' } as const;
+export type OtherRelease = keyof typeof OTHER_RELEASES;
+
 /** Like `javaTools`, with the broker and the client of Pulsar 4.0. */
 export async function javaTools4(): Promise<JavaTools> {
   const tools = await javaTools();
-  const lib = await jarsOf(tools, 'v4');
+  return withJars(tools, await jarsOf(tools, 'v4'));
+}
+
+/** Like `javaTools`, with the broker of another release. */
+export async function releaseTools(release: OtherRelease): Promise<JavaTools> {
+  const tools = await javaTools();
+  const properties = [`-Dpulsar.version=${release}`, `-Dtelemetry.version=${OTHER_RELEASES[release]}`];
+  return withJars(tools, await jarsOf(tools, 'releases', release, properties));
+}
+
+function withJars(tools: JavaTools, lib: string): JavaTools {
   const brokerPath = join(lib, '*');
   return {
     java: tools.java,
@@ -97,15 +111,25 @@ export async function javaTools4(): Promise<JavaTools> {
 }
 
 /** Returns the folder with the jars that the pom.xml in a folder beside this file names. Downloads them the first time. */
-async function jarsOf({ java }: JavaTools, folder: string): Promise<string> {
-  const [cache, pom] = [`${CACHE}-${folder}`, `${folder}/pom.xml`];
-  const [lib, stampFile, stamp] = [join(cache, 'lib'), join(cache, 'stamp'), hashOf([pom])];
+async function jarsOf(
+  { java }: JavaTools,
+  folder: string,
+  name = folder,
+  properties: readonly string[] = [],
+): Promise<string> {
+  const [cache, pom] = [`${CACHE}-${name}`, `${folder}/pom.xml`];
+  const [lib, stampFile, stamp] = [join(cache, 'lib'), join(cache, 'stamp'), hashOf([pom]) + properties.join()];
   mkdirSync(cache, { recursive: true });
   await underLock(join(cache, 'lock'), async () => {
     if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return;
     rmSync(lib, { recursive: true, force: true });
     const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-    await runMaven(dirname(dirname(java)), pom, [`-DoutputDirectory=${lib}`, '-DincludeScope=runtime', goal]);
+    await runMaven(dirname(dirname(java)), pom, [
+      ...properties,
+      `-DoutputDirectory=${lib}`,
+      '-DincludeScope=runtime',
+      goal,
+    ]);
     writeFileSync(stampFile, stamp);
   });
   return lib;

@@ -23,7 +23,7 @@ it.for(CLIENTS)('the %s client consumes, replays and opens a table view as if no
     async before(app) {
       await Promise.all([app.create('orders', 2, ['app']), app.create('typed'), app.create('prices', 0, ['keep'])]);
       await app.send('orders', numbered(0, 20));
-      await app.send('orders', [{ key: 'big', value: '20', bytes: 6_000_000 }], { chunkBytes: 2_000_000 });
+      await app.send('orders', [{ key: 'big', value: '20', bytes: 600_000 }], { chunkBytes: 200_000 });
       await app.consume('orders', 'app', { type: 'Shared', atLeast: 21, acknowledges: ['0', '1', '7'] });
       await app.consume('typed', 'app', { schema, atMost: 0 });
       await app.send('typed', [{ value: { id: 'a' }, properties: { p: 'q' }, eventTimeMs: 7 }], { schema });

@@ -71,7 +71,7 @@ export interface Reading extends Common {
 
 /** The lists name a message by its text, or by the field `id` of its record. */
 export interface Consuming extends Reading {
-  /** Default `Shared` with retries or dead letters, otherwise `Failover`. */
+  /** Default `Shared` with retries or dead letters, otherwise `Exclusive`. */
   readonly type?: 'Exclusive' | 'Failover' | 'Shared' | 'Key_Shared';
   /** Where a new subscription begins; default `Earliest`. */
   readonly from?: 'Earliest' | 'Latest';
@@ -145,7 +145,7 @@ export class Application {
 
   /** Returns the messages in the order of `byKey`. */
   async consume(topic: string, subscription: string, settings: Consuming = {}): Promise<Seen[]> {
-    const type = settings.retries || settings.maxRedeliveries !== undefined ? 'Shared' : 'Failover';
+    const type = settings.retries || settings.maxRedeliveries !== undefined ? 'Shared' : 'Exclusive';
     return this.byKey(await this.call('consume', topic, { ...WAITS, type, ...settings, subscription }));
   }
 
