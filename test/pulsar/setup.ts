@@ -3,7 +3,7 @@
  * PULSAR_A and PULSAR_B name running clusters, it starts none. Test files that kill brokers or need other settings start their own.
  */
 import { writeFileSync } from 'node:fs';
-import { type BrokerOptions, startNamed } from '../../scripts/pulsar/brokers.js';
+import { type BrokerOptions, OLD_OPTIONS, startNamed } from '../../scripts/pulsar/brokers.js';
 import { installProgram } from '../../scripts/pulsar/replicator.js';
 
 const OPTIONS: BrokerOptions = { shortChecks: true, quickTakeOver: true, transactions: true };
@@ -13,7 +13,7 @@ export async function setup(): Promise<() => Promise<void>> {
   const end = await installProgram();
   try {
     if (process.env.PULSAR_A !== undefined && process.env.PULSAR_B !== undefined) return async () => end();
-    const brokers = await startNamed(['a', 'b', 'old'], (i) => (i < 2 ? OPTIONS : { version: 4 }));
+    const brokers = await startNamed(['a', 'b', 'old'], (i) => (i < 2 ? OPTIONS : OLD_OPTIONS));
     for (const { name, serviceUrl, adminUrl } of brokers.all) {
       process.env[`PULSAR_${name.toUpperCase()}`] = `${serviceUrl},${adminUrl}`;
     }
