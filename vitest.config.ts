@@ -14,17 +14,18 @@ const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
 /** Tests that need no server, and are not in `npm test`. A new test that takes seconds gets a name that ends in `.slow.test.ts`. */
 const SLOW = [
   'test/**/*.slow.test.ts',
-  // The manual, the examples and the releases.
-  'test/{project,examples,upgrades}/**/*.test.ts',
-  // Our own judges, suites, fakes and benchmarks.
-  'test/{bench,chaos,https-sender/testing}/**/*.test.ts',
-  'test/{adapters,testing}/broken-*.test.ts',
+  // The manual, the examples, the releases and the HTTPS sender.
+  'test/{project,examples,upgrades,https-sender}/**/*.test.ts',
+  // Our own judges, suites, generators, fakes and benchmarks.
+  'test/{bench,chaos}/**/*.test.ts',
+  'test/**/{broken-*,arbitraries}.test.ts',
   // Tests with child processes, disks or real time.
   'test/adapters/{lmdb*,http-listener,http-slow-link}.test.ts',
-  'test/cli/{commands,heap,switch}.test.ts',
-  'test/https-sender/{real-server,runtime/*}.test.ts',
-  // Tests with very many cases or topics.
-  'test/{core/entry/fuzz,runtime/supervisor/many-topics,https-sender/machine/https-schedules}.test.ts',
+  'test/cli/{commands,heap,reload}.test.ts',
+  // Commands on whole simulated clusters.
+  'test/cli/{health,operate,suggested,switch,verify}.test.ts',
+  // Tests with very many cases, messages or topics.
+  'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
 ];
 const SIMULATIONS = 'test/{simulator/*,runtime/audit/simulation}.test.ts';
 const MUTANTS = 'test/simulator/mutants.test.ts';

@@ -2,7 +2,8 @@
  * The checks that a change must pass; `.ci/run` starts them. They are laid out for two cores: tests run alone, because they use
  * both, and the other steps run in pairs. All seeds are fixed.
  */
-import { build, project, provide } from './common.js';
+import { build, provide } from './common.js';
+import { TEST_STEPS } from './gate-tests.js';
 import { exitOnSignals, type Step, Steps } from './steps.js';
 
 const script = (name: string): Step => ({ name, command: `npm run --silent ${name}` });
@@ -17,8 +18,5 @@ await steps.runInPairs([
 ]);
 await steps.run(script('demo'));
 await steps.run(script('demo:remote'));
-await steps.run(project('slow'));
-await steps.run(project('simulations', { env: { ISTHMUS_CASES: 'all' } }));
-await steps.run(project('postgres'));
-await steps.run(project('brokers', { limitMinutes: 30 }));
+for (const step of TEST_STEPS) await steps.run(step);
 process.exitCode = steps.finish();
