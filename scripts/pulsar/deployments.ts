@@ -22,6 +22,8 @@ import { allStarted, answers, type JavaServer, type Server } from './java-server
 import { freePorts } from './ports.js';
 
 export interface DeploymentOptions extends BrokerOptions {
+  /** Default: `a`, `b` and so on. */
+  readonly name?: string;
   /** The number of brokers; default 2. */
   readonly brokers?: number;
   /** If true, the cluster keeps its tenants and namespaces in the ZooKeeper of the first cluster. */
@@ -75,8 +77,9 @@ export async function startDeployments(
     rmSync(folder, { recursive: true, force: true });
   };
   try {
-    for (const [i, name] of clusterNames(count).entries()) {
+    for (const [i, letter] of clusterNames(count).entries()) {
       const own = typeof options === 'function' ? options(i) : options;
+      const { name = letter } = own;
       const { zooKeeperPort, bookiePort, ...front } = await freePorts(...PORTS, 'zooKeeperPort', 'bookiePort');
       const configurationPort = (own.sharesConfiguration ? all[0]?.site.zooKeeperPort : undefined) ?? zooKeeperPort;
       const secrets = own.secure ? makeSecrets(join(folder, `${name}-secrets`)) : undefined;

@@ -21,6 +21,8 @@ export interface VerifyMarks {
 export interface CutoverRecord {
   readonly stage: CutoverStage;
   readonly marks: VerifyMarks;
+  /** The exclusive producers that the fence has displaced. They do not continue after an undo. `enter` finds and keeps them. */
+  readonly endedProducers?: readonly string[];
 }
 
 /** A durable subscription of an application. */
@@ -50,6 +52,8 @@ export interface CutoverPorts {
   enter(record: CutoverRecord | undefined): Promise<void>;
   /** Returns sentences for the operator about what the cut-over cannot do with these ports. */
   warnings?(): Promise<readonly string[]>;
+  /** Returns why the source would refuse a fence now, and the way out; undefined if nothing is known against it. */
+  whyUnfenceable?(): Promise<string | undefined>;
   /** Returns why a producer can send to the source now; undefined if the fence holds. */
   whyUnfenced(): Promise<string | undefined>;
 }

@@ -1,25 +1,16 @@
 /** An ordinary application cannot tell that its topics were moved from Pulsar 4.0 to 5.0. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
-import { CLIENTS, Judge, numbered, numbersOf } from './judge/index.js';
-import { cutOverAll, startMoves } from './move-stage.js';
+import { expect, it } from 'vitest';
+import { CLIENTS, numbered, numbersOf } from './judge/index.js';
+import { cutOverAll, startMoves, useJudge } from './move-stage.js';
 
-const judge = new Judge();
-let opened: Clusters[] = [];
-let from: Cluster;
-let to: Cluster;
-
-beforeAll(async () => {
-  opened = await Promise.all([openOldCluster(), openClusters(1)]);
-  [from, to] = opened.flatMap(({ all }) => all) as [Cluster, Cluster];
-});
-afterAll(() => Promise.all([judge.close(), ...opened.map((clusters) => clusters.stop())]));
+const { judge, way } = useJudge();
 
 const schema = { type: 'record', name: 'Order', fields: [{ name: 'id', type: 'string' }] };
 
 it.for(CLIENTS)('the %s client consumes, replays and opens a table view as if nothing had moved', async (client) => {
   const seen = await judge.expectSame({
-    ...{ client, from, to },
+    client,
+    ...way,
     async before(app) {
       await Promise.all([app.create('orders', 2, ['app']), app.create('typed'), app.create('prices', 0, ['keep'])]);
       await app.send('orders', numbered(0, 20));
@@ -46,7 +37,8 @@ it.for(CLIENTS)(
   'the judge finds the difference if a move has left the %s client without its messages',
   async (client) => {
     const trial = judge.expectSame({
-      ...{ client, from, to },
+      client,
+      ...way,
       before: (app) => app.create('orders', 0, ['app']).then(() => app.send('orders', numbered(0, 3))),
       move: (_, destination) => destination.create('orders'),
       after: (app) => app.consume('orders', 'app', { atLeast: 3, patienceMs: 3_000 }),

@@ -1,11 +1,11 @@
 /** A cluster of Pulsar 4.0 beside the shared ones, with the Java clients of both versions. */
-import { expect, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { classicApplications, scalableApplications } from '../../scripts/pulsar/applications.js';
-import { type Cluster, type Clusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
+import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
 import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
 import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import { rest } from '../../scripts/pulsar/rest.js';
-import type { Application } from './judge/index.js';
+import { type Application, Judge } from './judge/index.js';
 import { Stage } from './stage.js';
 
 export class MoveStage {
@@ -84,6 +84,29 @@ export class MoveStage {
     await Promise.all([this.clients.stop(), this.stage.close()]);
     await this.olds.stop();
   }
+}
+
+/** Gives the tests of a file a judge, and the way from the shared cluster of Pulsar 4.0 to one of 5.0. */
+export function useJudge(): { readonly judge: Judge; readonly way: { from: Cluster; to: Cluster } } {
+  const [judge, way] = [new Judge(), {} as { from: Cluster; to: Cluster }];
+  let opened: Clusters[] = [];
+  beforeAll(async () => {
+    opened = await Promise.all([openOldCluster(), openClusters(1)]);
+    [way.from, way.to] = opened.flatMap(({ all }) => all) as [Cluster, Cluster];
+  });
+  afterAll(() => Promise.all([judge.close(), ...opened.map((clusters) => clusters.stop())]));
+  return { judge, way };
+}
+
+/** Returns the names of the connected producers of a topic without partitions, or of one partition. */
+export async function producersOn(app: Application, topic: string): Promise<string[]> {
+  const { publishers } = (await app.admin('GET', topic, 'stats')) as { publishers: { producerName: string }[] };
+  return publishers.map(({ producerName }) => producerName);
+}
+
+/** Waits until the fence is the only producer. */
+export async function untilFenced(app: Application, topic: string): Promise<void> {
+  await expect.poll(() => producersOn(app, topic), { timeout: 90_000 }).toEqual([expect.stringContaining('.fence.')]);
 }
 
 /**

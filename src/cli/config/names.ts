@@ -12,7 +12,7 @@ function keptAsText(warn: Warn): (variable: string) => void {
   return (variable) => warn(`the environment variable ${variable} is not set, so \${${variable}} is part of a name`);
 }
 
-const TOPIC = /^[\w=:.*-]+\/[\w=:.*-]+\/[^\s/]+$/;
+const TOPIC = /^[\w=:.*-]+\/[\w=:.*-]+\/[^\s/]+(?: +[^\s/]+)*$/;
 /** `orders.*` can be a pattern for `orders.created`, but `.*` and `orders-.*` were meant as regular expressions. */
 const REGULAR_EXPRESSION = /[/_-]\.[*+]|\\d|\][*+]/;
 

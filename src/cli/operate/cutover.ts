@@ -1,12 +1,15 @@
 /** The command `cutover`: ends a move, or undoes that, and prints what the operator must do with the applications. */
-import { isConfiguredMove, movePorts } from '../../adapters/pulsar/cluster/index.js';
+import { isConfiguredMove, listTopics, movePorts } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
+import { isPattern, matches, movedNamespaces, moveOf, namespaceOf } from '../../core/selection/index.js';
 import { defaultCodecs } from '../../platform/index.js';
 import type { CutoverPorts } from '../../ports/index.js';
-import { type CutoverResult, cutOver, undoCutover } from '../../runtime/index.js';
+import { type CutoverResult, cutOver, restartAdvice, undoCutover } from '../../runtime/index.js';
 import { NotApplicable } from '../jobs.js';
 import { plural } from '../status/index.js';
+import { namedAmong } from '../targets.js';
 import type { Direction, Operator } from './operator.js';
+import type { Session } from './session.js';
 
 type Moved = Direction & { readonly as: string };
 
@@ -18,7 +21,11 @@ export async function cutover(
   const { config, operation } = operator;
   const { topic } = operation;
   const move = directions.find((one): one is Moved => isConfiguredMove(config, { ...one, topic }));
-  if (move === undefined) throw new NotApplicable('the configuration has no move of it that has begun');
+  if (move === undefined) {
+    if (operation.undo || moveOf(config.moves ?? new Map(), topic) === undefined)
+      throw new NotApplicable('the configuration has no move of it that has begun');
+    throw new Error(`no move of it has begun${(await refusalOf(operator)) ?? '. isthmus check says why'}`);
+  }
   const ends = { from: operator.cluster(move.from), to: operator.cluster(move.to) };
   const { cutover: ports } = await movePorts({
     move: { ...move, topic },
@@ -32,8 +39,36 @@ export async function cutover(
   }
 }
 
+/** Returns the named topics that the configuration moves, whether or not their moves have begun. */
+export async function topicsToCutOver({ call, config, clusters, leftOut }: Session): Promise<readonly string[]> {
+  const { moves } = config;
+  if (moves === undefined || call.undo) return [];
+  const lists = [...clusters.values()].flatMap(({ name, admin }) =>
+    movedNamespaces(moves, name)
+      .filter((namespace) => call.all || matches(namespaceOf(call.topic ?? ''), namespace))
+      .map(async (namespace) => {
+        try {
+          return (await listTopics(admin, namespace)).filter((topic) => moveOf(moves, topic)?.from === name);
+        } catch (error) {
+          leftOut.push(`topics of ${namespace} whose move has not begun are left out: ${messageOf(error)}`);
+          return [];
+        }
+      }),
+  );
+  const named = [...moves.keys()].filter((entry) => !isPattern(entry));
+  return namedAmong(call, [...named, ...(await Promise.all(lists)).flat()]);
+}
+
+/** The end of a sentence that says why the running processes refuse a move; undefined if none does. */
+async function refusalOf({ session, operation }: Operator): Promise<string | undefined> {
+  const problems = (await session.statuses()).flatMap((status) => status.problems ?? []);
+  const refusal = problems.find(({ code, place }) => code === 'moveRefused' && place.topic === operation.topic);
+  return refusal && `: ${refusal.cause}. Remedy: ${refusal.remedy}`;
+}
+
 async function undo(operator: Operator, move: Moved, ports: CutoverPorts): Promise<'done' | 'unchanged'> {
   const { isDryRun, operation } = operator;
+  const { endedProducers = [] } = (await ports.load()) ?? {};
   const before = await undoCutover(ports, { isDryRun, isForced: operation.force });
   if (before === undefined) {
     operator.report(move, 'there is no cut-over to undo', { before: null });
@@ -43,8 +78,8 @@ async function undo(operator: Operator, move: Moved, ports: CutoverPorts): Promi
     before === 'done' ? ', and get the messages again that they have acknowledged only on the destination' : '';
   operator.report(
     move,
-    `${isDryRun ? 'would lift' : 'lifted'} the fence. Producers and consumers continue on the source${again}`,
-    { before },
+    `${isDryRun ? 'would lift' : 'lifted'} the fence. Producers and consumers continue on the source${again}${restartAdvice({ endedProducers })}`,
+    { before, endedProducers },
   );
   operator.announce('cutover --undo', move);
   return 'done';
@@ -54,7 +89,8 @@ async function perform(operator: Operator, move: Moved, ports: CutoverPorts, sig
   const { isDryRun, operation } = operator;
   const { topic, force, terminate } = operation;
   const { state, store } = move;
-  if ((await state.membersOf(store)).length === 0) throw new Error('no process runs the move. Start isthmus run first');
+  if ((await state.membersOf(store)).length === 0)
+    throw new Error(`no process runs the move${(await refusalOf(operator)) ?? '. Start isthmus run first'}`);
   if ((await state.paused(store)).size > 0)
     throw new Error(`the move is paused. To continue: ${operator.suggest(['resume', topic])}`);
   const result = await cutOver(ports, {

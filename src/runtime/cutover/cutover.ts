@@ -13,6 +13,7 @@ import type { CutoverPorts, CutoverRecord, VerifyMarks } from '../../ports/index
 import { CutoverRun } from './run.js';
 import { withMovedSubscriptions } from './subscriptions.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
+import { restartAdvice } from './undo.js';
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 /** The fence is set when a comparison has taken less than this, or has not taken clearly less than the one before. */
@@ -45,12 +46,15 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
   const { ports, options } = run;
   const { clock, isDryRun } = options;
   try {
+    if (interrupted === undefined) await checkFenceable(ports);
     run.report('comparing the source with the destination');
     const first = await run.verify(interrupted?.marks, isDryRun ? 0 : UNLIMITED);
     if (isDryRun) return { marks: first.marks, subscriptions: await ports.subscriptions() };
     return await withMovedSubscriptions(run, async (subscriptions) => {
       run.report('comparing the latest messages');
       let marks = await catchUp(run, first.marks);
+      // The backlog has grown since the consumers stopped, and may have reached a quota.
+      if (interrupted === undefined) await checkFenceable(ports);
       const fencedAtMs = clock.now();
       run.report('stopping the producers');
       await ports.enter({ stage: 'fencing', marks });
@@ -61,9 +65,16 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
       return { marks, subscriptions, fencedMs: clock.now() - fencedAtMs };
     });
   } catch (error) {
-    if (isDryRun || !(await liftFence(ports, error))) throw error;
-    throw new IsthmusError('invalidOperation', `${messageOf(error)}. The producers can continue on the source`);
+    const lifted = isDryRun ? undefined : await liftFence(ports, error);
+    if (lifted === undefined) throw error;
+    const text = `${messageOf(error)}. The producers can continue on the source${restartAdvice(lifted)}`;
+    throw new IsthmusError('invalidOperation', text);
   }
+}
+
+async function checkFenceable(ports: CutoverPorts): Promise<void> {
+  const reason = await ports.whyUnfenceable?.();
+  if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
 }
 
 /** Compares the messages that came during the previous comparison, as long as that leaves fewer for the time under the fence. */
@@ -78,12 +89,13 @@ async function catchUp(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks
   }
 }
 
-/** Returns false if there was no fence, or if the cut-over is done in spite of the failure. */
-async function liftFence(ports: CutoverPorts, cause: unknown): Promise<boolean> {
+/** Returns the record of the lifted fence. Undefined if there was none, or if the cut-over is done in spite of the failure. */
+async function liftFence(ports: CutoverPorts, cause: unknown): Promise<CutoverRecord | undefined> {
   try {
-    if ((await ports.load())?.stage !== 'fencing') return false;
+    const record = await ports.load();
+    if (record?.stage !== 'fencing') return undefined;
     await ports.enter(undefined);
-    return true;
+    return record;
   } catch (error) {
     throw new Error(
       `${messageOf(cause)}. The producers may be stopped, so repeat or undo the cut-over: ${messageOf(error)}`,

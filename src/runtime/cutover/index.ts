@@ -1,4 +1,4 @@
 /** Ends a move: lets producers and consumers continue on its destination, or takes that back. */
 export { cutOver } from './cutover.js';
 export type * from './types.js';
-export { undoCutover } from './undo.js';
+export { restartAdvice, undoCutover } from './undo.js';

@@ -3,7 +3,7 @@ import { isAtOrAfter } from '../../core/comparison/index.js';
 import { parseEntry } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
-import type { CutoverPorts, CutoverStage, VerifyMarks } from '../../ports/index.js';
+import type { CutoverPorts, CutoverRecord, CutoverStage, VerifyMarks } from '../../ports/index.js';
 import { type ReaderOptions, TopicReader } from '../audit/reader.js';
 import type { UndoOptions } from './types.js';
 
@@ -24,6 +24,12 @@ export function undoCutover(ports: CutoverPorts, options: UndoOptions = {}): Pro
     if (!isDryRun) await ports.enter(undefined);
     return record.stage;
   });
+}
+
+/** A sentence to append to the report of a lifted fence. Empty if all producers continue by themselves. */
+export function restartAdvice({ endedProducers = [] }: Pick<CutoverRecord, 'endedProducers'>): string {
+  if (endedProducers.length === 0) return '';
+  return `. Restart the exclusive producers, which the fence has ended for good: ${endedProducers.join(', ')}`;
 }
 
 /** Describes the messages that were sent to the destination since the cut-over; undefined if there are none. */

@@ -23,6 +23,8 @@ export interface Trial<Before, After> {
   readonly destination?: Partial<Pick<Place, 'namespace' | 'names'>>;
   /** If false, the move has to create the namespace of the destination. */
   readonly createsNamespace?: boolean;
+  /** The number of bundles of each namespace; default 1. */
+  readonly bundles?: number;
   readonly role?: string;
   /** Runs twice on `from`, each time in a new namespace. */
   before(app: Application): Promise<Before>;
@@ -53,7 +55,8 @@ export class Judge {
       this.application(client, { cluster, namespace: `public/${run}`, ...(role ? { role } : {}), ...more }, run);
     const [stays, source] = [at(`stays-${id}`, from), at(`moves-${id}`, from)];
     const destination = at(`moves-${id}`, to, trial.destination);
-    for (const app of [stays, source, ...(createsNamespace ? [destination] : [])]) await ensureNamespace(app.place);
+    for (const app of [stays, source, ...(createsNamespace ? [destination] : [])])
+      await ensureNamespace(app.place, trial.bundles);
     const [stayedBefore, movedBefore] = await Promise.all([trial.before(stays), trial.before(source)]);
     await trial.move(source, destination, movedBefore);
     const [stayed, moved] = await Promise.all([
@@ -75,11 +78,11 @@ export class Judge {
   }
 }
 
-async function ensureNamespace({ cluster, namespace }: Place): Promise<void> {
+export async function ensureNamespace({ cluster, namespace }: Place, numBundles = 1): Promise<void> {
   const existing = (await rest(cluster, 'GET', `namespaces/${namespace.split('/')[0]}`)) as string[];
   if (existing.includes(namespace)) return;
   await rest(cluster, 'PUT', `namespaces/${namespace}`, {
-    bundles: { numBundles: 1 },
+    bundles: { numBundles },
     replication_clusters: [cluster.name],
   });
 }

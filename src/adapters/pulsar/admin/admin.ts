@@ -202,6 +202,11 @@ export class PulsarAdmin {
     return this.read('brokers/configuration/runtime', objectOf, undefined, 'layout');
   }
 
+  /** @internal The version of the answering broker, such as `4.0.8`. */
+  async version(): AdminReply<string> {
+    return this.http.call({ method: 'GET', path: 'brokers/version', as: 'data' });
+  }
+
   /** @internal Asks each known broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */
   async topicActivity(): Promise<ReadonlyMap<string, TopicActivity>> {
     const brokers = this.http.urls.map((url) => new PulsarAdmin({ ...this.options, urls: [url] }));

@@ -2,17 +2,21 @@
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
 import type { Move } from '../../../core/selection/index.js';
+import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
-import { durableOnly } from '../admin/durable.js';
-import { type AdminResult, isClassic, objectOf, type PulsarAdmin, type TopicSubscription } from '../admin/index.js';
+import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../cluster/audited.js';
 import { directionNames, keeperOf, labelOf } from '../direction-names.js';
 import { required, topicRequests } from '../requests.js';
 import { pulsarSubscriptions } from '../subscriptions/cluster.js';
-import { whyUnfenced } from './fence.js';
+import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
+import { applicationSubscriptions } from './fence-consumers.js';
 import { type Begun, isSameTopic, MoveRecords } from './record.js';
 import { producerRights, setProducing } from './rights.js';
 import { findTopic, partitionsOf } from './topics.js';
+
+/** How long an undo waits for the running process to lift the fence, in milliseconds. */
+const LIFT_MS = 30_000;
 
 type Direction = Pick<Move, 'topic' | 'from' | 'to' | 'as'>;
 
@@ -76,6 +80,7 @@ export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
   const [source, destination] = [begun.source.topic, begun.destination.topic];
   const { origin, store } = directionNames(subscriptionPrefix, move);
   const records = new MoveRecords(to.state, store);
+  const fenced = { cluster: from, topic: source, subscriptionPrefix };
   const ofApplications = () => applicationSubscriptions(from.admin, source, subscriptionPrefix);
   return {
     source: pulsarSubscriptions({ ...clientsOf(from), cluster: origin, topic: source, subscriptionPrefix }),
@@ -104,34 +109,33 @@ export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
     },
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, record),
-    async warnings() {
-      if (!isClassic(source) || (await producerRights(from.admin, source)) !== undefined) return [];
-      return [
-        'the credentials may not read the rights on the source, so none is taken. Producers are stopped only while the move runs',
-      ];
-    },
-    whyUnfenced: () => whyUnfenced(from, source, subscriptionPrefix),
+    warnings: () => warningsOf(fenced, records),
+    whyUnfenceable: () => whyUnfenceable(fenced),
+    whyUnfenced: () => whyUnfenced(fenced),
   };
+}
+
+async function warningsOf(source: Fenced, records: MoveRecords): Promise<readonly string[]> {
+  const { cluster, topic, subscriptionPrefix } = source;
+  const warnings: string[] = [];
+  if (isClassic(topic) && (await producerRights(cluster.admin, topic)) === undefined) {
+    warnings.push(
+      'the credentials may not read the rights on the source, so none is taken. Producers are stopped only while the move runs',
+    );
+  }
+  for (const name of await exclusiveProducers(source)) {
+    warnings.push(`the fence ends the exclusive producer ${name} for good. After an undo, it has to be restarted`);
+  }
+  if (((await records.cutover())?.stage ?? 'fencing') === 'fencing') return warnings;
+  for (const [name, { consumers }] of await applicationSubscriptions(cluster.admin, topic, subscriptionPrefix)) {
+    if (consumers > 0)
+      warnings.push(`consumers still use ${name} on the source. Give them the address of the destination`);
+  }
+  return warnings;
 }
 
 function clientsOf({ client, admin, state }: AuditedCluster) {
   return { client, admin, state };
-}
-
-/** Leaves out the subscriptions of isthmus and of the brokers, and those of readers. */
-async function applicationSubscriptions(
-  admin: PulsarAdmin,
-  topic: string,
-  prefix: string,
-): Promise<ReadonlyMap<string, TopicSubscription>> {
-  const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
-  const [unavailable] = [...all.values()].flatMap((one) => one.unavailable);
-  if (unavailable !== undefined) throw new Error(`the brokers do not report segment ${unavailable} of ${topic} now`);
-  const foreign = new Map([...all].filter(([name]) => !name.startsWith(`${prefix}.`) && !name.startsWith('__')));
-  if (isClassic(topic)) return foreign;
-  return durableOnly(foreign, async (segmentId) =>
-    required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic),
-  );
 }
 
 /** The record is stored before rights are revoked, and removed after they are restored. So a repeated call completes this one. */
@@ -145,18 +149,21 @@ async function enter(
   const requests = topicRequests(to.admin, begun.destination.topic);
   const stored = await records.cutover();
   const taken = stored?.rights ?? [];
+  const { topic } = begun.source;
+  const fenced = { cluster: from, topic, subscriptionPrefix };
   if (record === undefined) {
     await requests.ensureSubscription(keeper);
     await setProducing(from.admin, taken, true);
-    return records.setCutover(undefined);
+    await records.setCutover(undefined);
+    return untilLifted(fenced);
   }
-  const { topic } = begun.source;
+  const endedProducers = stored?.endedProducers ?? (await exclusiveProducers(fenced));
   const found = (await producerRights(from.admin, topic)) ?? [];
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),
     ...found,
   ];
-  await records.setCutover({ ...record, rights });
+  await records.setCutover({ ...record, rights, endedProducers });
   await setProducing(from.admin, found, false);
   if (record.stage !== 'fencing' && (await requests.hasSubscription(keeper)))
     await requests.deleteSubscription(keeper, []);
@@ -164,8 +171,15 @@ async function enter(
   const result = await terminate(from.admin, begun.source);
   // The first request is refused if any is, so nothing was terminated.
   if (result.type === 'unauthorized' && stored?.stage === 'done')
-    await records.setCutover({ ...record, stage: 'done', rights });
+    await records.setCutover({ ...record, stage: 'done', rights, endedProducers });
   required(result, `terminating ${topic}`);
+}
+
+async function untilLifted(source: Fenced): Promise<void> {
+  const isLifted = async () => ![...(await producersOf(source)).values()].flat().some(({ isFence }) => isFence);
+  const { signal } = sharedAbortController();
+  if (await pollUntil(systemClock, isLifted, { intervalMs: 100, timeoutMs: LIFT_MS, signal })) return;
+  throw new Error('the cut-over is undone, but a process of isthmus still holds the fence. Restart that process');
 }
 
 async function terminate(admin: PulsarAdmin, { topic, partitions }: Begun['source']): Promise<AdminResult<void>> {

@@ -26,25 +26,27 @@ export interface FencePlace {
   readonly client: PulsarClient;
   readonly topic: string;
   readonly subscriptionPrefix: string;
-  /** The cut-over has asked the broker to terminate the topic. */
-  readonly mayBeTerminated: boolean;
 }
 
 /**
  * Holds a fence until it has given way or the signal aborts, and then closes it. Rejects if it cannot be opened. A terminated topic
- * counts as fenced.
+ * counts as fenced. `onHeld` gets the name of the producer when it has passed the trials.
  */
-export function holdFence(place: FencePlace, given: AbortSignal): Promise<void> {
+export function holdFence(place: FencePlace, given: AbortSignal, onHeld: (name: string) => void): Promise<void> {
   const closed = new AbortController();
   return withSignals([given, closed.signal], async (signal) => {
     // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
-    if (place.mayBeTerminated && isTerminated(await tryToProduce(place))) return void (await aborted(signal));
-    const fence = await open(place, 'exclusiveWithFencing', () => closed.abort());
+    if (isTerminated(await tryToProduce(place))) return void (await aborted(signal));
+    const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomUUID()}`;
+    const fence = await open(place, { name, access: 'exclusiveWithFencing' }, () => closed.abort());
     if ('type' in fence) {
       if (isTerminated(fence)) return void (await aborted(signal));
       throw new Error(`${place.topic}: ${reasonOf(fence)}`);
     }
-    if (await passesTrials(place, signal)) await aborted(signal);
+    if (await passesTrials(place, signal)) {
+      onHeld(name);
+      await aborted(signal);
+    }
     if (!closed.signal.aborted) await fence.close();
   });
 }
@@ -58,8 +60,8 @@ async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boo
 }
 
 /** Opens an ordinary producer, and closes it again. */
-async function tryToProduce(place: FencePlace): Promise<Refusal | undefined> {
-  const trial = await open(place, 'shared', () => undefined);
+export async function tryToProduce(place: FencePlace): Promise<Refusal | undefined> {
+  const trial = await open(place, { name: `${place.subscriptionPrefix}.trial.${randomUUID()}` }, () => undefined);
   return 'type' in trial ? trial : void (await trial.close());
 }
 
@@ -68,13 +70,12 @@ function isTerminated(refusal: Refusal | undefined): boolean {
 }
 
 async function open(
-  { client, topic, subscriptionPrefix }: FencePlace,
-  access: NonNullable<ProducerOptions['access']>,
+  { client, topic }: FencePlace,
+  options: Pick<ProducerOptions, 'name' | 'access'>,
   onClosed: () => void,
 ): Promise<Producer | Refusal> {
-  const name = `${access === 'shared' ? `${subscriptionPrefix}.trial.` : fenceNamePrefix(subscriptionPrefix)}${randomUUID()}`;
   const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed };
-  const opened = await openLink(client, { topic, name, access, connection: 'control' }, events);
+  const opened = await openLink(client, { topic, ...options, connection: 'control' }, events);
   return opened.type === 'opened' ? opened.producer : opened;
 }
 

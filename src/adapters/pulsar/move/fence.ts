@@ -1,60 +1,52 @@
 /**
- * Keeps the producers of a source stopped from its cut-over on. The fence is an exclusive producer on each partition or segment,
- * which ends with its connection. So a running process holds it, and not the command of the cut-over, and opens it again at once.
+ * Keeps a source closed from its cut-over on. The fence is an exclusive producer on each partition or segment, which ends with its
+ * connection. So a running process holds it, and not the command of the cut-over, and opens it again at once. A broker does not
+ * tell a producer that another one has displaced it, so the statistics are checked as long as the fence is needed.
  */
 import { messageOf } from '../../../core/errors.js';
 import type { Condition } from '../../../core/health/index.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { CutoverStage } from '../../../ports/index.js';
-import { isClassic, objectOf } from '../admin/index.js';
-import type { AuditedCluster } from '../cluster/audited.js';
 import type { OpenTopic } from '../cluster/connect.js';
 import type { NamedDirection } from '../direction-names.js';
 import { SegmentTopics } from '../remote/segment-topics.js';
-import { required } from '../requests.js';
-import { fenceNamePrefix, holdFence } from './fence-producer.js';
+import { type Fenced, producersOf } from './fence-checks.js';
+import { ConsumerLocks } from './fence-consumers.js';
+import { holdFence } from './fence-producer.js';
 import type { MoveRecords, StoredCutover } from './record.js';
 import { firstPages } from './topics.js';
 
 const RETRY_MS = 500;
+/** The interval between two checks that the brokers list the fence, and no other producer. */
+const CHECK_MS = 5_000;
 /** The interval between two searches for messages that have passed the fence. */
 const WATCH_MS = 10_000;
 
-/** Returns why a producer can send to a topic now, according to the statistics of the brokers. */
-export async function whyUnfenced(
-  { admin }: AuditedCluster,
-  topic: string,
-  subscriptionPrefix: string,
-): Promise<string | undefined> {
-  const { active } = required(await admin.layout(topic), topic);
-  const classic = isClassic(topic) ? required(await admin.classic.statistics(topic), topic) : undefined;
-  const reasons = active.map(async ({ segmentId }) => {
-    const listed = classic
-      ? classic.partitions.get(segmentId)?.publishers
-      : required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic).producers;
-    const names = (Array.isArray(listed) ? listed : []).map((one) => String(objectOf(one).producerName));
-    const other = names.find((name) => !name.startsWith(fenceNamePrefix(subscriptionPrefix)));
-    const place = `${classic ? 'partition' : 'segment'} ${segmentId}`;
-    if (other !== undefined) return `the producer ${other} is connected to ${place}`;
-    return names.length === 0 ? `no process of isthmus holds the fence of ${place}` : undefined;
-  });
-  return (await Promise.all(reasons)).find((reason) => reason !== undefined);
+/** The fence of one segment, while it is open or opening. */
+interface Held {
+  readonly lifting: AbortController;
+  /** Never rejects. */
+  readonly ended: Promise<void>;
 }
 
 export class Fence {
   private record: StoredCutover | undefined;
   private isOutdated = true;
-  /** The fences that are open or opening, by the Pulsar topic of their segment. They never reject. */
-  private readonly held = new Map<string, Promise<void>>();
-  private lifting = sharedAbortController();
+  /** By the Pulsar topic of the segment. */
+  private readonly held = new Map<string, Held>();
+  /** The producer names of the fences that have passed their trials, by the Pulsar topic of their segment. */
+  private readonly names = new Map<string, string>();
   /** Why the fence of a Pulsar topic could not be opened the last time. */
   private readonly refusals = new Map<string, string>();
   private readonly changes = new Notifier();
   private readonly closing = sharedAbortController();
   private readonly topics: SegmentTopics;
+  private readonly fenced: Fenced;
+  private readonly consumers: ConsumerLocks;
   private readonly ended: Promise<void>;
   private failure: string | undefined;
   private isPassed = false;
+  private checkedAtMs = Number.NEGATIVE_INFINITY;
   private watchedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -65,6 +57,8 @@ export class Fence {
     private readonly isLeader: () => boolean,
   ) {
     this.topics = new SegmentTopics(source.topic, source.layouts);
+    this.fenced = { ...source, subscriptionPrefix: source.cluster.subscriptionPrefix };
+    this.consumers = new ConsumerLocks(this.fenced, this.topics, () => this.changes.wake());
     const unlisten = records.onChange(() => {
       this.isOutdated = true;
       this.changes.wake();
@@ -87,6 +81,9 @@ export class Fence {
     if (this.isPassed) {
       const cause = 'the source has got messages after the cut-over. They are copied, but may be out of order';
       yield { code: 'fenceBroken', cause, ...about };
+    } else if (this.consumers.used.length > 0) {
+      const cause = `consumers use ${this.consumers.used.join(', ')} on the source after the cut-over, and get messages that the destination delivers too`;
+      yield { code: 'fenceBroken', cause, remedy: 'give them the address of the destination', place: about.place };
     } else if (this.failure !== undefined) {
       yield { code: 'fenceMissing', cause: `producers can send to the source: ${this.failure}`, place: about.place };
     }
@@ -115,8 +112,16 @@ export class Fence {
     await reading?.catch(() => undefined);
     const { record } = this;
     if (record === undefined) await this.lift();
-    else if (this.isLeader()) {
-      await this.hold().finally(() => (record.stage === 'fencing' ? undefined : this.watch(record)));
+    // A new leader displaces the producers of the fence, but cannot displace consumers.
+    else if (!this.isLeader()) await this.consumers.release();
+    else {
+      const isDone = record.stage !== 'fencing';
+      const tasks = [
+        this.hold().finally(() => this.check()),
+        ...(isDone ? [this.consumers.hold(), this.watch(record)] : []),
+      ];
+      await Promise.allSettled(tasks);
+      await Promise.all(tasks);
     }
     await reading;
   }
@@ -147,19 +152,38 @@ export class Fence {
       this.refusals.delete(topic);
       const onEnd = (refused?: unknown) => {
         this.held.delete(topic);
+        this.names.delete(topic);
         if (refused === undefined) this.changes.wake();
         else this.refusals.set(topic, messageOf(refused));
       };
-      const place = { client, topic, subscriptionPrefix, mayBeTerminated: this.stage === 'terminated' };
-      this.held.set(topic, holdFence(place, this.lifting.signal).then(onEnd, onEnd));
+      const lifting = new AbortController();
+      const holding = holdFence({ client, topic, subscriptionPrefix }, lifting.signal, (name) => {
+        this.names.set(topic, name);
+      });
+      this.held.set(topic, { lifting, ended: holding.then(onEnd, onEnd) });
     }
     if (refusal !== undefined) throw new Error(refusal);
   }
 
+  /** Ends each fence that is displaced, or has let a producer in. `hold` then opens a new one. */
+  private async check(): Promise<void> {
+    if (this.names.size === 0 || systemClock.now() - this.checkedAtMs < CHECK_MS) return;
+    this.checkedAtMs = systemClock.now();
+    const expected = new Map(this.names);
+    for (const [{ segmentId }, listed] of await producersOf(this.fenced, await this.topics.load())) {
+      const topic = (await this.topics.of(segmentId)) ?? '';
+      const name = expected.get(topic);
+      if (name === undefined || name !== this.names.get(topic)) continue;
+      if (listed.length !== 1 || listed[0]?.name !== name) this.held.get(topic)?.lifting.abort();
+    }
+  }
+
+  /** The producers go last, because an undo waits for that. */
   private async lift(): Promise<void> {
-    this.lifting.abort();
-    this.lifting = sharedAbortController();
-    await Promise.all(this.held.values());
+    await this.consumers.release();
+    const held = [...this.held.values()];
+    for (const { lifting } of held) lifting.abort();
+    await Promise.all(held.map(({ ended }) => ended));
     this.refusals.clear();
   }
 

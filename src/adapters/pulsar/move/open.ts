@@ -10,7 +10,7 @@ import { required, topicRequests } from '../requests.js';
 import { cutoverPorts } from './cutover.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
-import { type Begun, MoveRecords, markOf } from './record.js';
+import { type Begun, isSameTopic, MoveRecords, markOf } from './record.js';
 import { describeTopic, type FoundTopic, findTopic } from './topics.js';
 
 /** See `SupervisedCluster.openMove`. */
@@ -20,13 +20,14 @@ export async function openMove(
   to: PulsarConnection,
   context: MoveContext,
 ): Promise<OpenedMove | readonly Finding[]> {
+  const { subscriptionPrefix } = from;
+  const names = directionNames(subscriptionPrefix, move);
+  const records = new MoveRecords(to.state, names.store);
+  const earlyFence = await keptFence(move, from, records, context);
   const { findings, plan } = await inspectMove(move, from, to);
   if (plan === undefined) return findings;
   context.signal.throwIfAborted();
   for (const { what } of findings) context.notify(what);
-  const { subscriptionPrefix } = from;
-  const names = directionNames(subscriptionPrefix, move);
-  const records = new MoveRecords(to.state, names.store);
   const isNew = plan.begun === undefined;
   const source = isNew ? await restored(from.admin, plan.source) : plan.source;
   const found = plan.destination ?? (await create(to.admin, move.as, plan.shape, context));
@@ -43,7 +44,7 @@ export async function openMove(
   if (JSON.stringify(begun) !== JSON.stringify(plan.begun)) await records.begin(begun);
 
   const [origin, target] = [watched(from, source, context), watched(to, destination, context)];
-  const fence = new Fence(origin, move, records, context.isLeader);
+  const fence = earlyFence ?? new Fence(origin, move, records, context.isLeader);
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) => connectTopics(origin, target, names, notify, nearCluster),
@@ -60,6 +61,32 @@ export async function openMove(
       await Promise.all([origin.layouts.close(), target.layouts.close()]);
     },
   };
+}
+
+/** The fences of `keptFence`. All attempts to open a move have the same signal, until the move is restarted or stopped. */
+const keptFences = new WeakMap<AbortSignal, Fence>();
+
+/**
+ * Opens the fence of a move that is cut over before anything else, and keeps it until the signal aborts. So the source stays closed
+ * while the move cannot be opened, for example because one of its topics has got more partitions.
+ */
+async function keptFence(
+  move: Move,
+  from: PulsarConnection,
+  records: MoveRecords,
+  context: MoveContext,
+): Promise<Fence | undefined> {
+  const { signal } = context;
+  if (keptFences.has(signal) || (await records.cutover()) === undefined) return keptFences.get(signal);
+  const mark = (await records.begun())?.source;
+  const source = mark && (await findTopic(from.admin, mark.topic));
+  if (mark === undefined || source === undefined || !isSameTopic(mark, source)) return undefined;
+  signal.throwIfAborted();
+  const origin = watched(from, source, context);
+  const fence = new Fence(origin, move, records, context.isLeader);
+  keptFences.set(signal, fence);
+  signal.addEventListener('abort', () => void fence.close().finally(() => origin.layouts.close()), { once: true });
+  return fence;
 }
 
 interface WatchedTopic extends OpenTopic {

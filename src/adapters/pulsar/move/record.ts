@@ -82,14 +82,15 @@ export class MoveRecords {
       stage,
       marks: { source: parsePlaces(record.source), destination: parsePlaces(record.destination) },
       rights,
+      ...(Array.isArray(record.endedProducers) && { endedProducers: record.endedProducers.map(String) }),
     };
   }
 
   setCutover(record: StoredCutover | undefined): Promise<void> {
     if (record === undefined) return this.state.writeMove(this.store, 'cutover', undefined);
-    const { stage, marks, rights } = record;
+    const { stage, marks, rights, endedProducers } = record;
     const places = { source: formatPlaces(marks.source), destination: formatPlaces(marks.destination) };
-    return this.state.writeMove(this.store, 'cutover', { stage, ...places, rights });
+    return this.state.writeMove(this.store, 'cutover', { stage, ...places, rights, endedProducers });
   }
 
   async remove(): Promise<void> {

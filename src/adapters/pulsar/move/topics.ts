@@ -2,7 +2,7 @@
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { partitionCountOf } from '../../../core/routing/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { isClassic, type PulsarAdmin } from '../admin/index.js';
+import { isClassic, objectOf, type PulsarAdmin } from '../admin/index.js';
 import { plainName } from '../admin/paths.js';
 import { type AuditedCluster, auditedTopic } from '../cluster/audited.js';
 import { required } from '../requests.js';
@@ -30,15 +30,44 @@ export async function topicsNamed(admin: PulsarAdmin, name: string): Promise<rea
   return [scalable, isMigrated ? undefined : classic].flatMap((one) => one ?? []);
 }
 
-/** Returns the names of the topics that applications have in a namespace, as `tenant/namespace/name`. */
+/** The topics that brokers create for themselves. */
+const SYSTEM_TOPIC = /\/__(change_events|transaction_\w+)(-partition-\d+)?$|__transaction_pending_ack$/;
+
+/**
+ * Returns the names of the topics that applications have in a namespace, as `tenant/namespace/name`. A partition is listed only
+ * if its topic does not exist, because a client can create and use such a name by itself.
+ */
 export async function listTopics(admin: PulsarAdmin, namespace: string): Promise<readonly string[]> {
-  const [classic, scalable] = await Promise.all([admin.classic.topics(namespace), admin.scalableTopics(namespace)]);
   const what = `the topics of ${namespace}`;
+  // A partitioned topic is created before its partitions, so this order never shows them without it.
+  const stored = required(await admin.persistentTopics(namespace), what).filter(isClassic);
+  const [classic, scalable] = await Promise.all([admin.classic.topics(namespace), admin.scalableTopics(namespace)]);
   // Pulsar 4.0 does not know the request for scalable topics.
-  const names = [...required(classic, what), ...(scalable.type === 'notFound' ? [] : required(scalable, what))].map(
-    plainName,
+  const names = new Set(
+    [...required(classic, what), ...(scalable.type === 'notFound' ? [] : required(scalable, what))].map(plainName),
   );
-  return [...new Set(names)].filter((name) => !name.startsWith(`${namespace}/__`));
+  const orphans = stored.map(plainName).filter((name) => {
+    const [, whole] = /^(.*)-partition-\d+$/.exec(name) ?? [];
+    return whole !== undefined && !names.has(whole);
+  });
+  return [...names, ...orphans].filter((name) => !SYSTEM_TOPIC.test(name));
+}
+
+/** Returns the statistics of some segments by their ids. A partition that does not exist has none. */
+export async function segmentStatistics(
+  admin: PulsarAdmin,
+  topic: string,
+  segments: readonly Segment[],
+): Promise<ReadonlyMap<number, Readonly<Record<string, unknown>>>> {
+  if (isClassic(topic)) {
+    const statistics = await admin.classic.statistics(topic);
+    return statistics.type === 'notFound' ? new Map() : required(statistics, topic).partitions;
+  }
+  const reads = segments.map(async ({ segmentId }) => {
+    const statistics = await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf);
+    return statistics.type === 'notFound' ? [] : [[segmentId, required(statistics, topic)] as const];
+  });
+  return new Map((await Promise.all(reads)).flat());
 }
 
 /** The number of partitions as Pulsar counts them, 0 if the topic is not partitioned. Undefined for a scalable topic. */
@@ -60,8 +89,7 @@ export async function* firstPages(
   after: (segment: Segment) => StoredEntry['position'] | 'end' | undefined = () => undefined,
 ): AsyncGenerator<readonly [Segment, readonly StoredEntry[]], void, undefined> {
   const audited = auditedTopic(cluster, { topic, name });
-  const statistics = isClassic(topic) ? await cluster.admin.classic.statistics(topic) : undefined;
-  const existing = statistics?.type === 'notFound' ? new Map() : statistics && required(statistics, topic).partitions;
+  const existing = isClassic(topic) ? await segmentStatistics(cluster.admin, topic, layout.active) : undefined;
   for (const segment of layout.segments.values()) {
     const start = after(segment);
     const through =
