@@ -11,7 +11,7 @@ import { type Batch, type Job, runJobs } from '../jobs.js';
 import { plural } from '../status/index.js';
 import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { DROPPED } from './backlog.js';
-import { cutover } from './cutover.js';
+import { cutover, topicsToCutOver } from './cutover.js';
 import { end } from './end.js';
 import { merge } from './merge.js';
 import { Operator } from './operator.js';
@@ -77,8 +77,9 @@ export async function operate(
   const found = namedAmong(call, known.keys()).filter((topic) => directionsOf(topic).length > 0);
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
+  const configured = call.command === 'cutover' ? await topicsToCutOver(session) : [];
   const { run, ...action } = actionOf(invocation);
-  const jobs = [...new Set([...found, ...more])].sort().map(
+  const jobs = [...new Set([...found, ...more, ...configured])].sort().map(
     (topic): Job => ({
       topic,
       async run(report) {

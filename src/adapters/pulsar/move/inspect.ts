@@ -7,6 +7,7 @@ import type { PulsarConnection } from '../cluster/connection.js';
 import { directionNames } from '../direction-names.js';
 import { required } from '../requests.js';
 import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
+import { nameFault, sourceFaults } from './source-faults.js';
 import { type SourceSurvey, surveySource } from './source-survey.js';
 import { describeTopic, type FoundTopic, findTopic, firstPages, partitionsOf, topicsNamed } from './topics.js';
 
@@ -104,6 +105,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   const hasPassed = subscriptions.type === 'ok' && subscriptions.value.has(subscription);
   const survey = isClassic(source.topic) && !hasPassed ? await surveySource(from, source, readerName) : undefined;
   const faults = survey?.flaws.filter((flaw) => !move.accept?.includes(flaw)).map((flaw) => FLAWS[flaw]) ?? [];
+  if (!hasPassed) faults.push(...(await sourceFaults(from, source, readerName)));
   if (destination !== undefined && !hasPassed) {
     for await (const _ of firstPages(to, destination, readerName)) {
       faults.push({
@@ -180,6 +182,8 @@ async function checkCreation({ as }: Move, { admin, client, name }: PulsarConnec
   if (topics.type === 'notFound')
     refuse(`the namespace ${namespace} does not exist on ${name}`, 'create it, or correct as');
   required(topics, `the topics of ${namespace}`);
+  const badName = 'partitions' in shape && nameFault(as, shape.partitions);
+  if (badName) throw new Refusal([badName]);
   if ('partitions' in shape) return;
   const obstacle = nameObstacle(as);
   if (obstacle !== undefined)
