@@ -2,7 +2,7 @@
 export {
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type ApplyShapeOptions,
-  /** @deprecated Use `ruleOf` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   appliesTo as covers,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   applyShape,
@@ -56,13 +56,13 @@ export {
   CREATION_PHASES as PROVISIONING_PHASES,
   /** @deprecated Use `CREATION_REASONS` of `isthmus/core`. @hidden */
   CREATION_REASONS as PROVISIONING_REASONS,
-  /** @deprecated Use `CREATION_TABLE` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   CREATION_TABLE as PROVISIONING_TABLE,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type CreateLayoutOptions,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type Creation,
-  /** @deprecated Use `CreationCell` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationCell as ProvisioningCell,
   /** @deprecated Use `CreationChange` of `isthmus/core`. @hidden */
   type CreationChange as ProvisioningChange,
@@ -70,9 +70,9 @@ export {
   type CreationCounters as ProvisioningCounters,
   /** @deprecated Use `CreationDecision` of `isthmus/core`. @hidden */
   type CreationDecision as ProvisioningDecision,
-  /** @deprecated Use `CreationEffect` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationEffect as ProvisioningEffect,
-  /** @deprecated Use `CreationEvent` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationEvent as ProvisioningEvent,
   /** @deprecated Use `CreationInput` of `isthmus/core`. @hidden */
   type CreationInput as ProvisioningInput,
@@ -86,13 +86,13 @@ export {
   type CreationPolicy as ProvisioningPolicy,
   /** @deprecated Use `CreationReason` of `isthmus/core`. @hidden */
   type CreationReason as ProvisioningReason,
-  /** @deprecated Use `CreationRule` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationRule as ProvisioningRule,
-  /** @deprecated Use `CreationState` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationState as ProvisioningState,
-  /** @deprecated Use `CreationStep` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type CreationStep as ProvisioningStep,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   cellOf,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   choosePath,
@@ -110,13 +110,13 @@ export {
   type DecodeLimits,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type DedupSnapshot,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type Drawn,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type DuplicateCause,
   /** @deprecated Use `decideCreation` of `isthmus/core`. @hidden */
   decideCreation as decideProvisioning,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   describeShape,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type EncodeBatchOptions,
@@ -134,7 +134,7 @@ export {
   type ExchangeRequest,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type ExchangeResult,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   effectiveCaps,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   encodeBatch,
@@ -144,17 +144,17 @@ export {
   equalShapes,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   equalWidthSplits,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   executeOperation,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   FAILURES,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type Failure,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type FailureAnswer,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type FailureClass,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type FailureRow,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type FoundCopy,
@@ -170,7 +170,7 @@ export {
   inspectBatch,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   isNewer,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   isSameEntry,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   joinShapes,
@@ -178,17 +178,17 @@ export {
   type LaneReport,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type LaneStop,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type LocalKind,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type LocalPolicy,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type LookedUpSegment,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type LookUp,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type LookUpFailure,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   MAX_INITIAL_SEGMENTS,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type ManualOperation,
@@ -202,9 +202,9 @@ export {
   type NextShapeInput,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   NO_MARKS,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   nearestSegmentCount,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   newCounters,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   nextShape,
@@ -218,7 +218,7 @@ export {
   type OnPartitionMismatch,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type Operation,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type OperationPlan,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type OuterFields,
@@ -252,9 +252,9 @@ export {
   parseShape,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   parseSourcePosition,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   partitionsOf,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   planOperations,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   RateLimit,
@@ -262,7 +262,7 @@ export {
   type RateLimitEffect,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type RateLimitSettings,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   REMOTE_KINDS,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type Reasoned,
@@ -274,7 +274,7 @@ export {
   type Recovery,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type Rectangle,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type RemoteKind,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type RemoteLayout,
@@ -300,7 +300,7 @@ export {
   rebucketSegment,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   restamp,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   ruleOf,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type SegmentEffect,
@@ -340,31 +340,31 @@ export {
   type StopReason,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   segmentHash,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   shapeFromAnswers,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   shapeOf,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   siblingBoundaries,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   splitPartitionName,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   splitSegment,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   startController,
-  /** @deprecated Use `startCreation` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   startCreation as startProvisioning,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   stepController,
-  /** @deprecated Use `stepCreation` of `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   stepCreation as stepProvisioning,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type ThresholdSettings,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type TopicAnswers,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   type TopicShape,
-  /** @deprecated Import it from `isthmus/core`. @hidden */
+  /** @deprecated An internal helper. @hidden */
   type Unreachable,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   verifyChecksum,

@@ -9,10 +9,7 @@ export {
   Comparison,
   type ComparisonCounts,
   type ComparisonOptions,
-  type Difference,
   type DifferingSpan,
-  Examination,
-  eachMessage,
   type MovedCopy,
   type SegmentPlace,
 } from './comparison/index.js';
@@ -31,13 +28,11 @@ export {
   type ControllerStatus,
   type ControllerStep,
   controllerStatus,
-  DEFAULT_BUCKET_LIMIT,
   DEFAULT_THRESHOLDS,
   EXCHANGE_ERRORS,
   type ExchangeErrorCode,
   type ExchangeRequest,
   type ExchangeResult,
-  effectiveCaps,
   isNewer,
   type LocalPolicy,
   type ManualOperation,
@@ -69,8 +64,6 @@ export {
   type DedupSnapshot,
   DedupWindow,
   inheritedWindow,
-  isSameEntry,
-  lowestPosition,
   type Offer,
   type OfferAnswer,
   producerKey,
@@ -111,7 +104,10 @@ export {
   type WriteEntryOptions,
   writeEntry,
 } from './entry/index.js';
-export { IsthmusError, type IsthmusErrorCode } from './errors.js';
+export {
+  IsthmusError,
+  type IsthmusErrorCode,
+} from './errors.js';
 export {
   type ApplyShapeOptions,
   applyShape,
@@ -119,7 +115,6 @@ export {
   type CreateLayoutOptions,
   createLayout,
   equalShapes,
-  executeOperation,
   findActiveSegment,
   formatLayout,
   formatShape,
@@ -129,11 +124,8 @@ export {
   type MergeOptions,
   mergeSegments,
   type Operation,
-  type OperationPlan,
-  type PlanOptions,
   parseLayout,
   parseShape,
-  planOperations,
   pruneSegment,
   rebucketSegment,
   rolloverSegments,
@@ -143,22 +135,16 @@ export {
   shapeOf,
   siblingBoundaries,
   splitSegment,
-  type Unreachable,
 } from './layout/index.js';
 export {
   type Amount,
-  type Checkpoints,
   type CursorRecord,
   canPrune,
   DEFAULT_SEGMENT_OPTIONS,
   type Decoding,
   type DiscardRule,
   type DuplicateCause,
-  FAILURES,
   type Failure,
-  type FailureAnswer,
-  type FailureClass,
-  type FailureRow,
   type FoundCopy,
   formatCursor,
   type HoldReason,
@@ -166,14 +152,8 @@ export {
   type LaneStop,
   type LossNotice,
   laterSession,
-  type NameKey,
-  newCounters,
   type PassReason,
-  type Plan,
-  type PlanInput,
-  type PlannedSend,
   parseCursor,
-  pinPlaces,
   RateLimit,
   type RateLimitEffect,
   type RateLimitReport,
@@ -184,7 +164,6 @@ export {
   type RemoteSupport,
   type RemoteTopicLayout,
   type ReplicatorCounters,
-  type ResolvedOptions,
   readCopy,
   type SchemaTranslation,
   type SegmentEffect,
@@ -194,7 +173,6 @@ export {
   SegmentReplicator,
   type SegmentReplicatorStart,
   type SegmentReport,
-  SegmentTrace,
   type SegmentWait,
   type Send,
   type SendResult,
@@ -204,7 +182,6 @@ export {
   type StopReason,
   type StoredEntry,
   UNSENDABLE,
-  type Wording,
 } from './replication/index.js';
 export {
   bucketHash,
@@ -219,10 +196,7 @@ export {
   FULL_RANGE,
   formatRange,
   type HashRange,
-  hashBytes,
   hashKey,
-  keyBytes,
-  midpoint,
   overlaps,
   type PartitionHash,
   parseRange,
@@ -238,21 +212,17 @@ export {
   isDone,
   type MissingDirection,
   type MoveOptions,
-  missingDirections,
-  needsHash,
   type Part,
   type Partitioner,
   type PartitionHasher,
   type PartOptions,
   type Path,
   type PathOptions,
-  partitionCountOf,
   partitionerOf,
   type RebatchOptions,
   type Rectangle,
   type RemoteLayout,
   type Residue,
-  type Routes,
   rebatch,
   type SkipReason,
   type SourceSegment,
@@ -262,72 +232,52 @@ export {
 export {
   type Acknowledgement,
   type Arrivals,
-  type Cut,
   Cuts,
   type DeliveredEntry,
-  type Needed,
   type Omission,
-  type SegmentBacklog,
-  type SegmentBacklogs,
-  type SegmentContent,
-  type SegmentCount,
-  type SegmentCounts,
-  SegmentProgress,
-  Unacknowledged,
 } from './subscriptions/index.js';
 export {
   CREATION_OUTCOMES,
   CREATION_PHASES,
   CREATION_REASONS,
-  CREATION_TABLE,
   type Creation,
-  type CreationCell,
   type CreationChange,
   type CreationCounters,
   type CreationDecision,
-  type CreationEffect,
-  type CreationEvent,
   type CreationInput,
   type CreationOptions,
   type CreationOutcome,
   type CreationPhase,
   type CreationPolicy,
   type CreationReason,
-  type CreationRule,
-  type CreationState,
-  type CreationStep,
-  cellOf,
-  type Drawn,
   decideCreation,
-  describeShape,
-  type LocalKind,
-  type LookedUpSegment,
   type LookUp,
   type LookUpFailure,
-  MAX_INITIAL_SEGMENTS,
-  nearestSegmentCount,
   ON_PARTITION_MISMATCH,
   type OnPartitionMismatch,
-  partitionsOf,
   policyFromConfig,
-  REMOTE_KINDS,
   type Reasoning,
-  type RemoteKind,
   type ReplicationScope,
-  ruleOf,
-  shapeFromAnswers,
-  splitPartitionName,
-  startCreation,
-  stepCreation,
-  type TopicAnswers,
   type TopicShape,
 } from './topic-creation/index.js';
 
-// Helpers that a release exported by accident. They stay for programs that use them, and are left out of the reference.
+// Internal parts that a release exported. They stay for programs that use them, and are left out of the reference.
 
 export {
   /** @deprecated An internal helper. @hidden */
+  type Difference,
+  /** @deprecated An internal helper. @hidden */
+  Examination,
+  /** @deprecated An internal helper. @hidden */
+  eachMessage,
+} from './comparison/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
   compareRanges,
+  /** @deprecated An internal helper. @hidden */
+  DEFAULT_BUCKET_LIMIT,
+  /** @deprecated An internal helper. @hidden */
+  effectiveCaps,
   /** @deprecated An internal helper. @hidden */
   heardStates,
   /** @deprecated An internal helper. @hidden */
@@ -337,6 +287,12 @@ export {
   /** @deprecated An internal helper. @hidden */
   statedShape,
 } from './convergence/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  isSameEntry,
+  /** @deprecated An internal helper. @hidden */
+  lowestPosition,
+} from './dedup/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
   checkInteger,
@@ -355,6 +311,8 @@ export {
   /** @deprecated An internal helper. @hidden */
   equalWidthCount,
   /** @deprecated An internal helper. @hidden */
+  executeOperation,
+  /** @deprecated An internal helper. @hidden */
   goalShape,
   /** @deprecated An internal helper. @hidden */
   hasShape,
@@ -362,12 +320,30 @@ export {
   isEqualWidth,
   /** @deprecated An internal helper. @hidden */
   isLegacy,
+  /** @deprecated An internal helper. @hidden */
+  type OperationPlan,
+  /** @deprecated An internal helper. @hidden */
+  type PlanOptions,
+  /** @deprecated An internal helper. @hidden */
+  planOperations,
   /** @deprecated Use `formatShape` of `isthmus/join-lattice`. @hidden */
   shapeText,
+  /** @deprecated An internal helper. @hidden */
+  type Unreachable,
 } from './layout/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
+  type Checkpoints,
+  /** @deprecated An internal helper. @hidden */
   checkpointOf,
+  /** @deprecated An internal helper. @hidden */
+  FAILURES,
+  /** @deprecated An internal helper. @hidden */
+  type FailureAnswer,
+  /** @deprecated An internal helper. @hidden */
+  type FailureClass,
+  /** @deprecated An internal helper. @hidden */
+  type FailureRow,
   /** @deprecated An internal helper. @hidden */
   Fifo,
   /** @deprecated An internal helper. @hidden */
@@ -375,13 +351,31 @@ export {
   /** @deprecated An internal helper. @hidden */
   isReplaced,
   /** @deprecated An internal helper. @hidden */
+  type NameKey,
+  /** @deprecated An internal helper. @hidden */
+  newCounters,
+  /** @deprecated An internal helper. @hidden */
   newRecord,
+  /** @deprecated An internal helper. @hidden */
+  type Plan,
+  /** @deprecated An internal helper. @hidden */
+  type PlanInput,
+  /** @deprecated An internal helper. @hidden */
+  type PlannedSend,
+  /** @deprecated An internal helper. @hidden */
+  pinPlaces,
   /** @deprecated An internal helper. @hidden */
   planSends,
   /** @deprecated An internal helper. @hidden */
+  type ResolvedOptions,
+  /** @deprecated An internal helper. @hidden */
   recordOf,
   /** @deprecated An internal helper. @hidden */
+  SegmentTrace,
+  /** @deprecated An internal helper. @hidden */
   sourceOf,
+  /** @deprecated An internal helper. @hidden */
+  type Wording,
 } from './replication/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
@@ -389,7 +383,13 @@ export {
   /** @deprecated An internal helper. @hidden */
   equalBoundaries,
   /** @deprecated An internal helper. @hidden */
+  hashBytes,
+  /** @deprecated An internal helper. @hidden */
   isRingHash,
+  /** @deprecated An internal helper. @hidden */
+  keyBytes,
+  /** @deprecated An internal helper. @hidden */
+  midpoint,
   /** @deprecated An internal helper. @hidden */
   parseBoundaries,
   /** @deprecated An internal helper. @hidden */
@@ -397,9 +397,83 @@ export {
 } from './ring/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
+  missingDirections,
+  /** @deprecated An internal helper. @hidden */
+  needsHash,
+  /** @deprecated An internal helper. @hidden */
+  partitionCountOf,
+  /** @deprecated An internal helper. @hidden */
+  type Routes,
+  /** @deprecated An internal helper. @hidden */
   routesOf,
 } from './routing/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
+  type Cut,
+  /** @deprecated An internal helper. @hidden */
+  type Needed,
+  /** @deprecated An internal helper. @hidden */
+  type SegmentBacklog,
+  /** @deprecated An internal helper. @hidden */
+  type SegmentBacklogs,
+  /** @deprecated An internal helper. @hidden */
+  type SegmentContent,
+  /** @deprecated An internal helper. @hidden */
+  type SegmentCount,
+  /** @deprecated An internal helper. @hidden */
+  type SegmentCounts,
+  /** @deprecated An internal helper. @hidden */
+  SegmentProgress,
+  /** @deprecated An internal helper. @hidden */
+  Unacknowledged,
+} from './subscriptions/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
   appliesTo,
+  /** @deprecated An internal helper. @hidden */
+  CREATION_TABLE,
+  /** @deprecated An internal helper. @hidden */
+  type CreationCell,
+  /** @deprecated An internal helper. @hidden */
+  type CreationEffect,
+  /** @deprecated An internal helper. @hidden */
+  type CreationEvent,
+  /** @deprecated An internal helper. @hidden */
+  type CreationRule,
+  /** @deprecated An internal helper. @hidden */
+  type CreationState,
+  /** @deprecated An internal helper. @hidden */
+  type CreationStep,
+  /** @deprecated An internal helper. @hidden */
+  cellOf,
+  /** @deprecated An internal helper. @hidden */
+  type Drawn,
+  /** @deprecated An internal helper. @hidden */
+  describeShape,
+  /** @deprecated An internal helper. @hidden */
+  type LocalKind,
+  /** @deprecated An internal helper. @hidden */
+  type LookedUpSegment,
+  /** @deprecated An internal helper. @hidden */
+  MAX_INITIAL_SEGMENTS,
+  /** @deprecated An internal helper. @hidden */
+  nearestSegmentCount,
+  /** @deprecated An internal helper. @hidden */
+  partitionsOf,
+  /** @deprecated An internal helper. @hidden */
+  REMOTE_KINDS,
+  /** @deprecated An internal helper. @hidden */
+  type RemoteKind,
+  /** @deprecated An internal helper. @hidden */
+  ruleOf,
+  /** @deprecated An internal helper. @hidden */
+  shapeFromAnswers,
+  /** @deprecated An internal helper. @hidden */
+  splitPartitionName,
+  /** @deprecated An internal helper. @hidden */
+  startCreation,
+  /** @deprecated An internal helper. @hidden */
+  stepCreation,
+  /** @deprecated An internal helper. @hidden */
+  type TopicAnswers,
 } from './topic-creation/index.js';
