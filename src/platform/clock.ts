@@ -8,6 +8,7 @@ export function systemTimer(ms: number, run: () => void): () => void {
   return () => (ms > 0 ? clearTimeout(timer as NodeJS.Timeout) : clearImmediate(timer as NodeJS.Immediate));
 }
 
+/** The clock and the timers of this process. It is the default wherever a `Clock` is optional. */
 export const systemClock: Clock = {
   // Use a monotonic clock, because timers also ignore adjustments of the system clock.
   now: () => Math.floor(performance.timeOrigin + performance.now()),

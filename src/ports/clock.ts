@@ -1,3 +1,4 @@
+/** The source of time and of delays. Tests replace it to control the time. */
 export interface Clock {
   /**
    * The time for waits and deadlines, in milliseconds since the epoch. It must not jump when the system clock is corrected, so it

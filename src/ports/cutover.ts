@@ -18,6 +18,7 @@ export interface VerifyMarks {
   readonly destination: ReadonlyMap<number, SegmentPlace>;
 }
 
+/** The stored progress of a cut-over, from which an interrupted one continues. */
 export interface CutoverRecord {
   readonly stage: CutoverStage;
   readonly marks: VerifyMarks;

@@ -1,6 +1,7 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Acknowledgement, DeliveredEntry } from '../core/subscriptions/index.js';
 
+/** Where a read of a subscription's backlog may end, and the signal that aborts it. */
 export interface BacklogReadOptions {
   /** The read may end in each segment after this position, and may leave out the segments that have none. */
   readonly upTo?: ReadonlyMap<number, SourcePosition> | undefined;

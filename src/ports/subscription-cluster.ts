@@ -37,6 +37,7 @@ export interface SubscriptionCluster {
   failoversFrom(source: string): FailoverStore;
 }
 
+/** A running read of one segment, which passes each entry to a callback. */
 export interface SegmentReader {
   /** Resolves when all entries up to a position from `ends` were visited. Rejects if the reader has failed. */
   reach(end: SourcePosition, signal: AbortSignal): Promise<void>;

@@ -90,10 +90,12 @@ export interface SupervisedCluster {
   close?(): Promise<void>;
 }
 
+/** All topics of a namespace, or the change since the previous update. */
 export type TopicListUpdate =
   | { readonly type: 'snapshot'; readonly topics: readonly string[] }
   | { readonly type: 'diff'; readonly added: readonly string[]; readonly removed: readonly string[] };
 
+/** The policies that a cluster has read, and the problems that it has found while reading them. */
 export interface PoliciesRead {
   /** The policies by `tenant/namespace`. */
   readonly policies: ReadonlyMap<string, NamespacePolicies>;
@@ -155,6 +157,7 @@ export interface SupervisedTopic {
   readonly failure?: string | undefined;
 }
 
+/** What the supervisor gives a cluster for as long as a move is open. */
 export interface MoveContext {
   readonly signal: AbortSignal;
   readonly notify: Notify;

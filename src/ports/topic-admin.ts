@@ -18,6 +18,7 @@ export interface ListedSegment {
   readonly start: number;
 }
 
+/** A classic topic without or with partitions, or a scalable topic. */
 export type TopicKind = 'plain' | 'partitioned' | 'scalable';
 
 /** The properties, policies and subscriptions of a topic. */
@@ -62,6 +63,7 @@ export type CreationResult =
   /** The topic was created, but lacks some of the requested attributes. `reason` names them, and `missing` contains them. */
   | { readonly type: 'incomplete'; readonly reason: string; readonly missing?: TopicAttributes };
 
+/** Looks up and creates the topics of one cluster. */
 export interface TopicAdmin {
   readonly lookUps: TopicLookUps;
   /**

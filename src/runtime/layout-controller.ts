@@ -28,6 +28,7 @@ import { EventStream, Notifier, systemClock, Tasks, Timer } from '../platform/in
 import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../ports/index.js';
 import { commitLayout, healSegments } from './layout-change.js';
 
+/** What a layout controller needs from its host: the layout of the topic, and a channel to the other clusters. */
 export interface LayoutControllerPorts {
   readonly host: LayoutHost;
   readonly channel: PeerChannel;
@@ -43,6 +44,7 @@ export interface LayoutControllerPorts {
   readonly random?: Random;
 }
 
+/** The options of `createLayoutController`. */
 export interface LayoutControllerOptions extends Omit<ControllerOptions, 'operations'> {
   /** The topic's name, the same on every cluster. */
   readonly topic: string;
@@ -54,6 +56,7 @@ export interface LayoutControllerOptions extends Omit<ControllerOptions, 'operat
   readonly retryDelayMs?: number;
 }
 
+/** What a layout controller reports to a `for await` loop over it. */
 export type LayoutControllerEvent =
   /** The topic's layout has changed, whether or not this controller made the change. */
   | { readonly type: 'layout'; readonly layout: Layout }
@@ -91,7 +94,17 @@ export interface LayoutController extends AsyncIterable<LayoutControllerEvent> {
   evaluatePolicy(): Promise<void>;
 }
 
-/** Creates the layout controller of one topic. It does nothing until it is started. Throws `invalidArgument`. */
+/**
+ * Creates the layout controller of one topic. It does nothing until it is started. Throws `invalidArgument`.
+ *
+ * @example
+ * ```ts
+ * const caps = { maxSegments: 64, maxEntryBucketsPerSegment: 64 };
+ * const options = { topic: 'orders', cluster: 'east', members: ['west'], caps };
+ * const controller = createLayoutController({ host: eastTopic.layoutHost(), channel }, options);
+ * await controller.start();
+ * ```
+ */
 export function createLayoutController(
   ports: LayoutControllerPorts,
   options: LayoutControllerOptions,

@@ -6,6 +6,7 @@
 import type { ReplicationScope } from '../core/topic-creation/index.js';
 import type { RemoteTopic } from '../ports/index.js';
 
+/** Whether a replicator may open a producer now. Opening one can make a broker create a missing topic. */
 export type ProducerPermit = { readonly type: 'granted' } | { readonly type: 'refused'; readonly reason: string };
 
 /** Passed by a topic creator to each replicator that it starts: the partitions to replicate, and callbacks to the creator. */

@@ -44,7 +44,16 @@ import { claimIdOf, laterSessionOf } from './session.js';
 
 export type * from './replicator/types.js';
 
-/** Creates a replicator, which can be started once. Throws `invalidArgument` if source and remote are one cluster, except for a move. */
+/**
+ * Creates a replicator, which can be started once. Throws `invalidArgument` if source and remote are one cluster, except for a move.
+ *
+ * @example
+ * ```ts
+ * const ports = { source: eastTopic.source('west'), remote: westTopic.remote('east'), cursors: eastTopic.cursors('west') };
+ * const replicator = createReplicator(ports, { codecs: await defaultCodecs() });
+ * replicator.start();
+ * ```
+ */
 export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOptions): Replicator {
   const { cluster } = ports.source;
   const { startAt = 'earliest', move } = options;

@@ -44,6 +44,7 @@ export interface SegmentContext extends SearchContext {
   written(segmentId: number, record: CursorRecord): void;
 }
 
+/** How far one source segment is replicated, and what it waits for. */
 export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, BacklogStatus {
   /** Read-back progress: the remote segment being scanned for existing copies, and the number of entries scanned so far. */
   readonly readingBack?: { readonly segmentId: number; readonly entries: number };

@@ -9,6 +9,7 @@ import {
 import { callHost, systemClock, Timer } from '../platform/index.js';
 import type { Clock } from '../ports/index.js';
 
+/** A rate limit that replicators share: either on re-batching, or on the traffic to one remote cluster. */
 export class SharedLimit {
   private readonly limit: RateLimit;
   private readonly waiting = new Map<unknown, () => void>();

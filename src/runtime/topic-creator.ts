@@ -34,6 +34,7 @@ import { answerOf, ClusterAdmin, type ConnectAdmin } from './cluster-admin.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { ProducerPermit, ReplicatorRun } from './replicator-run.js';
 
+/** What a topic creator needs from its host: access to both clusters, and a function that creates the replicator. */
 export interface TopicCreatorPorts {
   /** The source cluster, which the topic creator never modifies. */
   readonly local: ConnectAdmin<Pick<TopicAdmin, 'lookUps'>>;
@@ -48,6 +49,7 @@ export interface TopicCreatorPorts {
   readonly inTurn?: <Result>(work: () => Promise<Result>) => Promise<Result>;
 }
 
+/** The options of `createTopicCreator`. */
 export interface TopicCreatorOptions extends CreationOptions {
   readonly topic: TopicName;
   /** The remote cluster's name. */
@@ -78,6 +80,7 @@ export interface TopicCreatorStatus extends ReplicatorStatus {
   };
 }
 
+/** What a topic creator reports to a `for await` loop over it. */
 export type TopicCreatorEvent =
   /** A change in the topic creator's state that the application should log. Each change is reported once. */
   | { readonly type: 'changed'; readonly change: CreationChange }

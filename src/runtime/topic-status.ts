@@ -11,6 +11,7 @@ import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SegmentStatus } from './segment.js';
 
+/** The result of `topicStatus`: the layout, the peers and the remotes of one topic, as JSON. */
 export interface TopicStatus {
   readonly topic: string;
   /** The status of the layout controller. Absent if this process has none for the topic, or has not loaded the layout. */

@@ -22,6 +22,7 @@ import {
   type SimulationScheduleOptions,
 } from './simulation-schedule.js';
 
+/** The options of `simulate`. */
 export interface SimulateOptions extends SimulationScheduleOptions, Pick<SimulationSettings, 'onTrace'> {
   /** The number of simulations, or a list of their seeds; default 100. A seed is a safe integer. */
   readonly seeds?: number | readonly number[];
@@ -35,6 +36,7 @@ export interface SimulateOptions extends SimulationScheduleOptions, Pick<Simulat
   readonly onWorld?: (report: SimulationReport) => void;
 }
 
+/** What all simulations of one call of `simulate` have done. */
 export interface SimulationReport {
   /** The number of simulations that ended without a broken invariant. */
   readonly schedules: number;

@@ -34,6 +34,7 @@ const ALL_FAULTS = { ...FAULTS, ...CONTROLLER_FAULTS };
 /** All kinds of faults that a simulation can contain. */
 export const SIMULATION_FAULTS = Object.freeze(Object.keys(ALL_FAULTS) as (keyof typeof ALL_FAULTS)[]);
 
+/** A kind of fault that a simulation can cause. */
 export type SimulationFault = (typeof SIMULATION_FAULTS)[number];
 
 /** True if `type` is the name of a kind of fault. */
@@ -41,6 +42,7 @@ export function isFault(type: string): type is SimulationFault {
   return Object.hasOwn(ALL_FAULTS, type);
 }
 
+/** The size of a simulation, and the faults that may happen in it. */
 export interface SimulationScheduleOptions {
   /** The number of clusters, from 2 to 6; default 2. */
   readonly clusters?: number;

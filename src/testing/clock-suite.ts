@@ -2,6 +2,7 @@
 import type { Clock, Random } from '../ports/index.js';
 import { check, type RegisterTest, rejects, type SuiteSetup, testsOf, watched } from './suite/index.js';
 
+/** What `testClock` needs for one test. */
 export interface ClockSetup extends SuiteSetup {
   readonly clock: Clock;
   /** Lets `ms` milliseconds pass on a clock that a test controls; omit it if time passes by itself. */

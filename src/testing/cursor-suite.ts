@@ -7,6 +7,7 @@ import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import { check, checkEqual, needed, type RegisterTest, rejects, type SuiteSetup, testsOf } from './suite/index.js';
 
+/** What `testCursorStore` needs for one test. */
 export interface CursorStoreSetup extends SuiteSetup, StepSetup {
   readonly store: CursorStore;
   /** Opens the same store again, as another process does after this one has crashed. */

@@ -9,6 +9,7 @@ import { arbSourcePosition } from './positions.js';
 const arbHash = () =>
   fc.oneof(fc.constantFrom(0, 0x3fff, 0x4000, 0x7fff, 0x8000, RING_END), fc.integer({ min: 0, max: RING_END }));
 
+/** A range of hashes, often with its ends at the usual boundaries of segments and buckets. */
 export function arbHashRange(): fc.Arbitrary<HashRange> {
   return fc.tuple(arbHash(), arbHash()).map((ends) => ({ start: Math.min(...ends), end: Math.max(...ends) }));
 }

@@ -34,6 +34,7 @@ export interface LayoutHostSetup<Host extends LayoutHost = LayoutHost> extends S
   readonly reopen?: () => Promise<Host> | Host;
 }
 
+/** Creates a fresh topic for one test of `testLayoutStore` or `testSegmentHost`. */
 export type LayoutHostFactory = () => Promise<LayoutHostSetup> | LayoutHostSetup;
 
 const NOT_ATOMIC = 'this host performs operations, and isthmus does not write its layout';

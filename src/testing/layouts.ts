@@ -39,6 +39,7 @@ export function arbBucketSplits(): fc.Arbitrary<readonly number[]> {
   return fc.oneof(fc.integer({ min: 1, max: 8 }).map(equalWidthSplits), arbBoundaries(4));
 }
 
+/** The options of `arbShape`. */
 export interface ShapeArbitraryOptions {
   /** The maximum number of segments in a generated shape; default 6. */
   readonly maxCells?: number;
@@ -75,6 +76,7 @@ export interface LayoutHistory {
   readonly steps: readonly LayoutStep[];
 }
 
+/** The options of `arbLayout` and `arbLayoutHistory`. */
 export interface LayoutArbitraryOptions {
   /** The maximum number of operations, such as splits and merges, that lead to a generated layout; default 8. */
   readonly maxSteps?: number;
@@ -82,6 +84,7 @@ export interface LayoutArbitraryOptions {
   readonly planHost?: boolean;
 }
 
+/** A number of initial segments, and random operations on them. `layoutAfter` returns the resulting layout. */
 export function arbLayoutHistory(options: LayoutArbitraryOptions = {}): fc.Arbitrary<LayoutHistory> {
   const { maxSteps = 8, planHost = false } = options;
   const pick = fc.nat({ max: 15 });
@@ -122,6 +125,7 @@ export function describeSegments(segments: readonly Segment[]): string {
   return lines.join(', ');
 }
 
+/** Returns the layout after the operations of a history. An operation that the layout does not allow is skipped. */
 export function layoutAfter(history: LayoutHistory): Layout {
   return history.steps.reduce(afterStep, createLayout({ segments: history.segments, nowMs: NOW_MS }));
 }

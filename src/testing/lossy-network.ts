@@ -26,6 +26,7 @@ export interface LinkFaults {
 /** A network without faults. */
 export const NO_FAULTS: LinkFaults = Object.freeze({ lossRate: 0, duplicateRate: 0, delayMs: [10, 10] as const });
 
+/** The clock, the random numbers, the receiver and the faults of a `LossyNetwork`. */
 export interface LossyNetworkOptions<Message> {
   readonly clock: VirtualClock;
   readonly random: () => number;
@@ -35,12 +36,14 @@ export interface LossyNetworkOptions<Message> {
   readonly faults?: LinkFaults;
 }
 
+/** A message of a `LossyNetwork`, with its sender and its receiver. */
 export interface Transit<Message> {
   readonly from: string;
   readonly to: string;
   readonly message: Message;
 }
 
+/** A simulated network between clusters that loses, delays, duplicates and reorders messages. */
 export class LossyNetwork<Message> {
   faults: LinkFaults;
   private readonly cut = new Set<string>();

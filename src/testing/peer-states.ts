@@ -7,6 +7,7 @@ import type { BucketMarks, Caps, ColdMarks, PeerState } from '../core/convergenc
 import { boundariesOf, type Shape, siblingBoundaries } from '../core/layout/index.js';
 import { arbShape } from './layouts.js';
 
+/** The options of `arbPeerState`. */
 export interface PeerStateArbitraryOptions {
   /** The name of the cluster. By default, each state gets a random name from a short list. */
   readonly cluster?: string;

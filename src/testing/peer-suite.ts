@@ -13,6 +13,7 @@ export interface PeerChannelSetup extends SuiteSetup {
 /** Creates a channel from cluster `a` to cluster `b`. Pass the requests that reach `b` to `peer`, which answers them. */
 export type PeerChannelFactory = (peer: ExchangeHandler) => Promise<PeerChannelSetup> | PeerChannelSetup;
 
+/** Registers the acceptance tests of a `PeerChannel`. `setup` connects cluster `a` to cluster `b`, which the suite plays. */
 export function testPeerChannel(setup: PeerChannelFactory, test: RegisterTest): void {
   const setupWithPeer = async () => {
     const peer = new Peer();

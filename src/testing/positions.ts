@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import type { SourcePosition } from '../core/entry/index.js';
 import { RING_END } from '../core/ring/index.js';
 
+/** The options of `arbSourcePosition`. */
 export interface PositionOptions {
   /** Whether positions have a part number, which identifies one of the parts of a batch; default `sometimes`. */
   readonly parts?: 'never' | 'sometimes' | 'always';

@@ -45,6 +45,7 @@ export interface RemoteTopicSetup extends SuiteSetup {
   readonly trim?: (segmentId: number, upTo: SourcePosition) => Promise<void> | void;
 }
 
+/** Creates a fresh topic for one test of `testRemoteTopic`. */
 export type RemoteTopicFactory = () => Promise<RemoteTopicSetup> | RemoteTopicSetup;
 
 /** The source segment whose entries the suites send. */

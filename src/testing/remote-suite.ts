@@ -19,6 +19,7 @@ import { testDedupWindow } from './window-suite.js';
 /** How long a test waits to show that a result does not arrive, in milliseconds. */
 const A_WHILE = 40;
 
+/** Registers the acceptance tests of a `RemoteTopic`. They check only what the remote declares in `supports`. */
 export function testRemoteTopic(setup: RemoteTopicFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic', setup, test);
 

@@ -5,6 +5,7 @@
 import type { SchemaTranslation, SchemaTranslator } from '../ports/index.js';
 import { check, checkEqual, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 
+/** A schema that the source cluster has registered. */
 export interface SourceSchema {
   /** The schema version that entries of the source have in their metadata. */
   readonly version: Uint8Array;
@@ -27,10 +28,12 @@ export interface SchemaTranslatorSetup extends SuiteSetup {
   setReachable(isReachable: boolean): Promise<void> | void;
 }
 
+/** Creates a fresh topic on two clusters for one test of `testSchemaTranslator`. */
 export type SchemaTranslatorFactory = () => Promise<SchemaTranslatorSetup> | SchemaTranslatorSetup;
 
 const UNKNOWN_VERSION = Uint8Array.of(0, 0, 0, 0, 0, 0, 3, 0xe7);
 
+/** Registers the acceptance tests of a `SchemaTranslator`. */
 export function testSchemaTranslator(setup: SchemaTranslatorFactory, test: RegisterTest): void {
   const it = testsOf('SchemaTranslator', setup, test);
 

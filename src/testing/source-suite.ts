@@ -43,6 +43,7 @@ export type EntrySourceFactory = () => Promise<EntrySourceSetup> | EntrySourceSe
 const A_WHILE = 40;
 const PLENTY: ReadLimits = { maxEntries: 1_000, maxBytes: 1_000_000 };
 
+/** Registers the acceptance tests of an `EntrySource`. */
 export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): void {
   const it = sourceTestsOf(setup, test);
 

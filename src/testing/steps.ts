@@ -1,6 +1,7 @@
 /** Interrupts a call of an adapter before each of its statements in turn: with a failure, or with a call of another process. */
 import { check, needed, pause, skip, type Work } from './suite/index.js';
 
+/** The optional hook with which a suite interrupts a call of your adapter before each of its statements. */
 export interface StepSetup {
   /**
    * Makes the adapter call `step` before each statement that it sends to its database, including the commit. If `step` throws, the

@@ -20,7 +20,17 @@ const NOTHING: StorageChange = { puts: [], deletes: [], appends: [], trims: [] }
 /** Names that a careless storage confuses: by case, as patterns, as prefixes, or because it cuts them off. */
 const NAMES = ['a', 'A', 'a/1', 'a/10', 'a_1', 'a%', "a'", ...['1', '2'].map((end) => end.padStart(1_500, 'x'))];
 
-/** Registers the tests of `BrokerStorage`. No test can show that an update survives the loss of power. */
+/**
+ * Registers the tests of `BrokerStorage`. No test can show that an update survives the loss of power.
+ *
+ * @example
+ * ```ts
+ * testBrokerStorage(() => {
+ *   const file = newFile();
+ *   return { storage: myStorage(file), reopen: () => myStorage(file) };
+ * }, it);
+ * ```
+ */
 export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTest): void {
   const it = testsOf('BrokerStorage', setup, test);
 

@@ -41,6 +41,7 @@ const expansion = (partitions: number): Creation => ({ type: 'expandPartitions',
 /** Provides a cluster for one test. */
 export type TopicAdminFactory = () => Promise<TopicAdminSetup> | TopicAdminSetup;
 
+/** Registers the acceptance tests of a `TopicAdmin`. */
 export function testTopicAdmin(setup: TopicAdminFactory, test: RegisterTest): void {
   const it = testsOf('TopicAdmin', setup, test);
 

@@ -11,6 +11,7 @@ interface Scheduled {
   readonly run: () => void;
 }
 
+/** A clock whose time passes only when a test advances it. Callbacks run in the order of their times. */
 export class VirtualClock {
   /** The current time in milliseconds since the epoch. */
   nowMs: number;

@@ -4,6 +4,7 @@ import { createHttpPeerChannel, type HttpPeer } from './peer-channel.js';
 import { type HttpRemoteTopicOptions, remoteTopicOn } from './remote-topic.js';
 import { SharedCalls } from './shared-calls.js';
 
+/** The options of `createHttpCluster`. */
 export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOptions, 'cluster' | 'topic' | 'peer'> {
   /** The name of the other cluster. */
   readonly name: string;

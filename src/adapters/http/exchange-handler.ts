@@ -20,6 +20,7 @@ import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';
 import { CALL_ERRORS, CONTENT_TYPE } from './messages.js';
 import { Refusal, refusing } from './refusal.js';
 
+/** The options of `createHttpExchangeHandler`. */
 export interface HttpExchangeHandlerOptions {
   readonly cluster: string;
   /**

@@ -18,6 +18,7 @@ import { parseJson, readLimited } from './body.js';
 import { CONTENT_TYPE, isCallErrorCode } from './messages.js';
 import { isHost, type PeerAddress, redirectTarget } from './redirects.js';
 
+/** The address of another cluster's HTTP handler, and the token for it. */
 export interface HttpPeer {
   /** The URL at which the peer's handler is mounted, with `http:` or `https:`. */
   readonly url: string;
@@ -27,6 +28,7 @@ export interface HttpPeer {
   readonly allowedHosts?: readonly string[];
 }
 
+/** The options of `createHttpPeerChannel`. */
 export interface HttpPeerChannelOptions {
   readonly cluster: string;
   readonly peers: Readonly<Record<string, HttpPeer>>;

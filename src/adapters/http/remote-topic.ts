@@ -10,6 +10,7 @@ import { CallError, Link } from './link.js';
 import { describe, type HttpPeer } from './peer-channel.js';
 import { SharedCalls } from './shared-calls.js';
 
+/** The options of `createHttpRemoteTopic`. */
 export interface HttpRemoteTopicOptions {
   /** The name of the destination cluster. */
   readonly cluster: string;

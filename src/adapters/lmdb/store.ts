@@ -14,6 +14,7 @@ import { TopicState } from './topic-state.js';
 import { WriteQueue } from './write-queue.js';
 import type { WriteTransaction } from './write-transaction.js';
 
+/** Names a topic of an `LmdbStore`, and gives a new one its layout. */
 export interface LmdbTopicOptions {
   /** The topic's name, 1 to 512 characters. */
   readonly topic: string;
@@ -49,6 +50,7 @@ export async function openStore(path: string): Promise<LmdbStore> {
   return new LmdbStore(Environment.open(path));
 }
 
+/** A folder with topics. Writes resolve once they are on disk. */
 export class LmdbStore {
   private readonly queue: WriteQueue;
   private readonly topics = new Map<string, Promise<OpenTopic>>();

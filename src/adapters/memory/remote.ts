@@ -6,6 +6,7 @@ import { MemoryProducer } from './producer.js';
 import type { SegmentLog } from './segment-log.js';
 import type { TopicStore } from './store.js';
 
+/** Which guarantees a `MemoryTopic` gives as the destination of replication. */
 export interface MemoryRemoteOptions {
   /** Who detects duplicates: the topic itself (`window`, the default), or the replicator, by reading the topic (`readBack`). */
   readonly dedup?: RemoteSupport['dedup'];

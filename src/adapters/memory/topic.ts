@@ -26,6 +26,7 @@ import { type MemoryRemoteOptions, memoryRemote } from './remote.js';
 import { memorySource, replicationSubscription } from './source.js';
 import { TopicStore } from './store.js';
 
+/** The cluster, the first layout and the size limit of a `MemoryTopic`. */
 export interface MemoryTopicOptions {
   readonly cluster: string;
   readonly layout: Layout;

@@ -6,6 +6,7 @@ import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
 import { Statements } from './statements.js';
 
+/** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {
   /** The primary server, for example `postgres://user:password@host/database`. The URL takes the TLS options of `pg`. */
   readonly url: string;
@@ -27,6 +28,7 @@ export interface PostgresStorageOptions {
   readonly onError?: (error: unknown) => void;
 }
 
+/** A `BrokerStorage` in two tables of PostgreSQL. */
 export interface PostgresStorage extends BrokerStorage {
   watch(wake: (key: string) => void): void;
   /** Waits for calls in progress, and closes all connections. */

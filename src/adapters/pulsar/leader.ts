@@ -16,6 +16,7 @@ import {
   SERVER_ERROR,
 } from './protocol/index.js';
 
+/** The options of `leaderships`. */
 export interface LeaderOptions {
   /** A client with the right to produce to the lock topic. */
   readonly client: PulsarClient;

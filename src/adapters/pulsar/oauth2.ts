@@ -5,6 +5,7 @@ import { parseUrl, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { TokenProvider } from './protocol/index.js';
 
+/** The options of `oauth2Token`. */
 export interface OAuth2Options {
   /** The OAuth2 issuer URL. The discovery document is fetched from `<issuerUrl>/.well-known/openid-configuration`. */
   readonly issuerUrl: string;
@@ -16,6 +17,7 @@ export interface OAuth2Options {
   readonly clock?: Clock;
 }
 
+/** The credentials of an OAuth2 client. */
 export interface OAuth2Credentials {
   readonly clientId: string;
   readonly clientSecret: string;

@@ -43,6 +43,7 @@ export interface TopicRequests {
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
 
+/** A failed request of `TopicRequests`. `type` says why it has failed. */
 export class RequestError extends Error {
   constructor(
     readonly type: AdminFailure['type'],

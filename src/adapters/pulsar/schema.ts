@@ -3,11 +3,13 @@ import { getOrCreate } from '../../platform/index.js';
 import type { SchemaTranslation, SchemaTranslator } from '../../ports/index.js';
 import { type PulsarClient, type Refusal, SERVER_ERROR } from './protocol/index.js';
 
+/** The cluster and the topic from which `schemaTranslator` reads schemas. */
 export interface SchemaSource {
   readonly client: PulsarClient;
   readonly topic: string;
 }
 
+/** The cluster and the topic on which `schemaTranslator` registers schemas. */
 export interface SchemaDestination {
   readonly client: PulsarClient;
   /**

@@ -14,6 +14,7 @@ import { Records, type Transaction, type Values } from './records.js';
 import { type BrokerTopic, brokerTopic } from './topic.js';
 import { TopicStore } from './topic-store.js';
 
+/** The options of `openBroker`. */
 export interface BrokerOptions {
   /** The name of this cluster. A storage keeps the name with which it was first opened. */
   readonly cluster: string;
@@ -60,7 +61,16 @@ export interface Broker {
 /** With so many topics, a process may wait for more records than one poll reads. */
 const MANY_TOPICS = 40;
 
-/** Rejects with `invalidState` if the storage belongs to another cluster, or was written by a newer isthmus. */
+/**
+ * Rejects with `invalidState` if the storage belongs to another cluster, or was written by a newer isthmus.
+ *
+ * @example
+ * ```ts
+ * const broker = await openBroker(storage, { cluster: 'east', remotes: ['west'] });
+ * const topic = await broker.createTopic('orders', { segments: 4 });
+ * await topic.producer('shop').send([{ partitionKey: 'anna', payload }]);
+ * ```
+ */
 export async function openBroker(storage: BrokerStorage, options: BrokerOptions): Promise<Broker> {
   const { clock = systemClock, segmentHash } = options;
   const cluster = checkName('cluster', options.cluster);

@@ -16,6 +16,7 @@ import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
+/** The size of a consumer's deliveries, and what it does with an unreadable entry. */
 export interface ConsumerOptions {
   /** The most entries in one delivery; default 100. */
   readonly maxEntries?: number;
@@ -33,6 +34,7 @@ export interface Delivery {
   acknowledge(): Promise<void>;
 }
 
+/** Reads a topic for one subscription, with the messages of each key in order. */
 export interface Consumer {
   /**
    * Waits for the next messages. Rejects when the signal aborts, and if the topic is deleted. After an error of the storage, call

@@ -6,6 +6,7 @@ import { sleepOrAbort, Timer } from '../../platform/index.js';
 import { type LeaseRecord, leaseKey } from './format.js';
 import type { Records } from './records.js';
 
+/** An exclusive right of one process among those that share a storage. It ends if the process does not renew it in time. */
 export interface Lease {
   /** Higher than the term of every earlier holder. */
   readonly term: number;

@@ -19,6 +19,7 @@ import type { Transaction } from './records.js';
 import { Sequences } from './sequences.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
+/** How a producer compresses entries, and how long it waits for a layout change. */
 export interface ProducerOptions {
   /** How entries are compressed. By default, they are not. */
   readonly compression?: CompressionType;
@@ -26,6 +27,7 @@ export interface ProducerOptions {
   readonly layoutTimeoutMs?: number;
 }
 
+/** The options of one send. */
 export interface SendOptions {
   /**
    * Numbers the sends of this producer name: 1, 2, 3 and so on. A send whose number is already stored does nothing. So a send can
@@ -34,6 +36,7 @@ export interface SendOptions {
   readonly sequence?: number;
 }
 
+/** Publishes messages to a topic, and follows its splits and merges. */
 export interface Producer {
   /**
    * Stores all messages or none, after those of earlier calls. Resolves when they survive a crash. Rejects with `tooLarge` or

@@ -14,6 +14,7 @@ import { IGNORED, Ledger } from './ledger.js';
 import { LeftOut, whyLeftOut } from './left-out.js';
 import { isAtOrAfter, Retention, type SegmentPlace } from './retention.js';
 
+/** The two clusters of a `Comparison`, and which messages it expects on the destination. */
 export interface ComparisonOptions {
   /** The names of the source cluster and the destination cluster. */
   readonly from: string;
@@ -41,6 +42,7 @@ export interface ComparisonOptions {
   readonly skipped: ReadonlySet<string>;
 }
 
+/** How many messages a comparison has seen, by its finding for each. */
 export interface ComparisonCounts {
   /** Number of source messages of which it is known whether the destination has them. */
   compared: number;
@@ -83,6 +85,7 @@ export interface DifferingSpan {
   readonly last: SourcePosition;
 }
 
+/** A source entry that a `Comparison` has counted, and whether its copies differ from it. */
 export interface ComparedEntry {
   readonly segment: Segment;
   /** A sequence number that orders the entries of all source segments. */
@@ -102,6 +105,7 @@ const LEDGER_ORDER = 2 ** 32;
 /** Maximum number of out-of-order copies that a comparison lists. Further ones are only counted. */
 const MAX_MOVED = 1_000;
 
+/** Finds the source entries whose messages are missing or doubled on another cluster. It keeps no payloads. */
 export class Comparison {
   /** The copies that were stored out of order, at most 1,000. */
   readonly moved: MovedCopy[] = [];

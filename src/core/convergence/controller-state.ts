@@ -32,6 +32,7 @@ export interface ControllerOptions {
   readonly retryMaxMs?: number;
 }
 
+/** The options of a layout controller, with their defaults applied. */
 export type ResolvedControllerOptions = ControllerOptions &
   Required<
     Pick<ControllerOptions, 'peerSilenceGraceMs' | 'antiEntropyMs' | 'retryInitialMs' | 'retryMaxMs' | 'bucketLimit'>
@@ -74,6 +75,7 @@ export interface PeerRecord {
   readonly lastLagMs?: number;
 }
 
+/** All that the state machine of a layout controller knows. `startController` returns the first state. */
 export interface ControllerState {
   readonly options: ResolvedControllerOptions;
   readonly term?: number;
@@ -174,6 +176,7 @@ export type ControllerEffect =
   /** Report a notice to operators. */
   | { readonly type: 'report'; readonly report: ControllerReport };
 
+/** A decision or a problem of a layout controller that operators should know of. */
 export type ControllerReport =
   /** Cold marks set by operators were dropped, because their boundaries no longer separate siblings. */
   | { readonly type: 'markDropped'; readonly boundaries: readonly number[] }
@@ -186,6 +189,7 @@ export type ControllerReport =
   /** A layout update from a peer was ignored, because its epoch is lower than the epoch that this peer reported earlier. */
   | { readonly type: 'wentBack'; readonly peer: string; readonly epoch: number };
 
+/** The next state of a layout controller, and the effects that the caller must carry out. */
 export interface ControllerStep {
   readonly state: ControllerState;
   readonly effects: readonly ControllerEffect[];

@@ -27,6 +27,7 @@ import { alteredGoal, outsideChanges } from './plan-goal.js';
 import type { PolicyDecision } from './policy.js';
 import { heardStates, localMarks, sameStatement, statedShape, undrainedSegments, unheardPeers } from './statement.js';
 
+/** The argument of `startController`. */
 export interface ControllerStart {
   readonly options: ControllerOptions;
   /** The election term of this controller; absent if the cluster's leader election has no terms. */

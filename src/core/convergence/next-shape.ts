@@ -26,6 +26,7 @@ import { type BucketMarks, type ColdMarks, NO_MARKS, type PeerState } from './pe
 /** The most buckets that a Pulsar broker accepts in one segment. */
 export const DEFAULT_BUCKET_LIMIT = 1024;
 
+/** What the merge rule knows: the boundaries and cold marks of this cluster and of its peers, and the limits. */
 export interface NextShapeInput {
   /** The segment and bucket boundaries of this cluster. */
   readonly local: Shape;
@@ -51,6 +52,7 @@ export interface ShapeDifference {
   readonly buckets: readonly BucketMarks[];
 }
 
+/** The result of the merge rule. */
 export interface NextShape {
   /** The next segment and bucket boundaries of this cluster; the same object as `local` if they do not change. */
   readonly shape: Shape;
@@ -62,7 +64,16 @@ export interface NextShape {
   readonly leftOut: readonly string[];
 }
 
-/** Computes the next layout of a cluster. The result does not depend on the order of the peers. */
+/**
+ * Computes the next layout of a cluster. The result does not depend on the order of the peers.
+ *
+ * @example
+ * ```ts
+ * const cold = { segments: [0x8000], buckets: [] };
+ * const peers = [{ cluster: 'west', shape, coldMarks: cold }];
+ * const { removed } = nextShape({ local: shape, localMarks: cold, peers, unheard: [], foldLimit: 64 });
+ * ```
+ */
 export function nextShape(input: NextShapeInput): NextShape {
   const peers = [...input.peers].sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
   const base = peers.reduce<readonly number[]>(

@@ -6,6 +6,7 @@ import type { ControllerState } from './controller-state.js';
 import type { Caps, ColdMarks } from './peer-state.js';
 import { heardStates, localMarks, statedShape, undrainedSegments, unheardPeers } from './statement.js';
 
+/** What a layout controller knows of one peer, and where their boundaries differ. */
 export interface PeerStatus {
   readonly cluster: string;
   readonly condition: 'heard' | 'unheard' | 'unsupported';
@@ -34,6 +35,7 @@ export interface PeerStatus {
   readonly lastError?: string;
 }
 
+/** The layout that a controller wants, and how far each peer agrees with it. */
 export interface ControllerStatus {
   readonly cluster: string;
   readonly epoch: number;
@@ -49,6 +51,7 @@ export interface ControllerStatus {
   readonly peers: readonly PeerStatus[];
 }
 
+/** Returns the status of a layout controller. `nowMs` is the current time in milliseconds since the epoch. */
 export function controllerStatus(state: ControllerState, nowMs: number): ControllerStatus {
   const own = statedShape(state);
   const { caps, mismatches } = effectiveCaps(state.options.caps, heardStates(state));

@@ -1,3 +1,4 @@
+/** Identifies a source segment, also among the segments of an earlier topic with the same name. */
 export interface SegmentIdentity {
   readonly segmentId: number;
   /**

@@ -74,6 +74,19 @@ const SNAPSHOT_VERSION = 1;
 const DUPLICATE: OfferAnswer = { type: 'duplicate' };
 const GAP: OfferAnswer = { type: 'gap' };
 
+/**
+ * The dedup state of one remote segment: the last stored source position of each producer key. Store `snapshot()` in one
+ * transaction with the entries.
+ *
+ * @example
+ * ```ts
+ * const answer = dedup.offer(producerKey('east', segment), { position, previous });
+ * if (answer.type === 'accept') {
+ *   await storeEntry();
+ *   answer.commit();
+ * }
+ * ```
+ */
 export class DedupWindow {
   private readonly producers = new Map<string, ProducerState>();
 

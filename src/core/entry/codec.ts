@@ -28,6 +28,7 @@ export interface Codecs {
   readonly snappy?: Codec;
 }
 
+/** Limits on the memory that opening one entry may take. */
 export interface DecodeLimits {
   /** Limit for a payload after decompression, in bytes. Default: 64 MiB. */
   readonly maxUncompressedBytes?: number;

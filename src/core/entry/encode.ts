@@ -49,6 +49,7 @@ export interface MessageFields {
   readonly nullPartitionKey?: boolean;
 }
 
+/** The options of `encodeBatch`. */
 export interface EncodeBatchOptions {
   readonly outer: OuterFields;
   readonly compression: CompressionType;
@@ -59,6 +60,7 @@ export interface EncodeBatchOptions {
   readonly checksum?: boolean;
 }
 
+/** The options of `encodeMessage`. */
 export interface EncodeMessageOptions {
   readonly outer: OuterFields;
   readonly compression?: CompressionType;

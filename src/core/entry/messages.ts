@@ -8,6 +8,7 @@ import { SOURCE_POSITION_PROPERTY } from './fields.js';
 import type { CompressionType, EntryMetadata } from './metadata.js';
 import type { EntryBuffers } from './restamp.js';
 
+/** The metadata and the compression of a new entry. */
 export interface WriteEntryOptions {
   readonly producerName: string;
   /** When the messages are published, in milliseconds since the epoch. */

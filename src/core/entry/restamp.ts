@@ -22,6 +22,11 @@ const CHECKSUM_BLOCK = 6;
 /**
  * Prepares a copy of an entry for a remote, without the broker header. A missing checksum stays missing, and a wrong
  * one stays wrong. Throws `invalidArgument` if `replicatedFrom` is empty.
+ *
+ * @example
+ * ```ts
+ * const copy = joinBuffers(restamp(parseEntry(bytes), { replicatedFrom: 'east', sourcePosition: '7:3' }));
+ * ```
  */
 export function restamp(entry: Entry, options: RestampOptions): EntryBuffers {
   const { bytes, metadataStart, metadataEnd, checksum, payload, payloadLength } = entry;

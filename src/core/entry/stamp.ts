@@ -8,6 +8,7 @@ import { keyValue } from './keyvalue.js';
 import { type SourcePosition, writePosition } from './position.js';
 import { WireWriter } from './wire.js';
 
+/** The fields that replication writes into the metadata of a copy. */
 export interface RestampOptions {
   /** The source cluster's name. Must not be empty. */
   readonly replicatedFrom: string;

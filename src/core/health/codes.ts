@@ -3,6 +3,7 @@
 /** `critical`: messages are not replicated, were lost, or nothing shows that they are replicated. `warning`: anything else. */
 export type ProblemSeverity = 'critical' | 'warning';
 
+/** What all problems with one code have in common: their severity and their remedy. */
 export interface ProblemKind {
   readonly severity: ProblemSeverity;
   /** The remedy for a problem that has no more specific one. */
@@ -244,4 +245,5 @@ export const PROBLEM_KINDS = Object.freeze({
   auditStalled: warning('remove the cause, or raise the rate limit of the audit', EFFECT),
 });
 
+/** The stable name of a kind of problem. `PROBLEM_KINDS` describes each. */
 export type ProblemCode = keyof typeof PROBLEM_KINDS;

@@ -9,6 +9,7 @@ import { requireShape } from './checks.js';
 import type { Layout, Segment } from './segment.js';
 import { type Cell, equalCells, parseShape, type Shape } from './shape.js';
 
+/** The options of `applyShape`. */
 export interface ApplyShapeOptions {
   /** The current time in milliseconds since the epoch. */
   readonly nowMs: number;

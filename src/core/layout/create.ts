@@ -5,6 +5,7 @@ import { assembleLayout, bornSegment } from './assemble.js';
 import { deriveBase } from './base.js';
 import type { Layout, Segment } from './segment.js';
 
+/** The segments and buckets of a new topic. */
 export interface CreateLayoutOptions {
   /** Number of segments, 1..65536; default 1. Each covers floor(65536 / n) hashes; the last also takes the remainder. */
   readonly segments?: number;

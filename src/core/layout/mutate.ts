@@ -18,6 +18,7 @@ import { assembleLayout, replaceSegments } from './assemble.js';
 import { requireActive } from './checks.js';
 import type { Layout, Segment } from './segment.js';
 
+/** The options of `splitSegment`. */
 export interface SplitOptions {
   /** Strictly ascending boundaries inside the segment, at which it is cut. Default: its midpoint. */
   readonly at?: readonly number[];
@@ -27,6 +28,7 @@ export interface SplitOptions {
   readonly nowMs: number;
 }
 
+/** The options of `mergeSegments`. */
 export interface MergeOptions {
   /**
    * The merged segment's buckets. `union` (default) keeps both parents' bucket boundaries. `sum` creates equal-width buckets, as

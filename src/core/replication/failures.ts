@@ -41,4 +41,5 @@ export const FAILURES: Readonly<Record<FailureClass, FailureRow>> = Object.freez
   tooLarge: { doubt: false, answer: 'hold' },
 });
 
+/** Why a producer was not opened, or an entry was not stored. */
 export type Failure = RemoteFailure | Extract<SendResult, { readonly reason: string }>;

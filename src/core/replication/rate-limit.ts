@@ -12,17 +12,20 @@ export interface RateLimitSettings {
   readonly slots?: number | undefined;
 }
 
+/** The size of an operation that a rate limit counts. */
 export interface Amount {
   readonly bytes: number;
   readonly messages: number;
 }
 
+/** What the caller of a `RateLimit` must do next. */
 export type RateLimitEffect =
   /** The rate limiter grants a permit to the request identified by `key`. Call `release` when the operation has finished. */
   | { readonly type: 'granted'; readonly key: unknown }
   /** Asks the caller to call `tick` at this time. Replaces any timer requested earlier. */
   | { readonly type: 'wake'; readonly atMs: number };
 
+/** How busy a rate limit is. */
 export interface RateLimitReport {
   /** Number of operations that currently hold a permit of the rate limiter. */
   readonly holding: number;

@@ -16,6 +16,7 @@ export interface RemoteTopicLayout extends RemoteLayout {
   readonly segments: ReadonlyMap<number, Segment>;
 }
 
+/** What a remote guarantees. The replicator chooses from it how to avoid duplicates and keep the order. */
 export interface RemoteSupport {
   /**
    * How duplicates are avoided. `window`: the remote keeps dedup state for each segment, and drops duplicates itself. `readBack`:

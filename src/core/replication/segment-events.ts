@@ -84,6 +84,7 @@ export interface SegmentOptions {
   readonly restMs?: number | undefined;
 }
 
+/** The default values of `SegmentOptions`. */
 export const DEFAULT_SEGMENT_OPTIONS = Object.freeze({
   windowBytes: 64 * 1024 * 1024,
   maxReadEntries: 500,
@@ -98,6 +99,7 @@ export const DEFAULT_SEGMENT_OPTIONS = Object.freeze({
 /** The options of a segment replicator, with defaults applied. */
 export type ResolvedOptions = SegmentOptions & Readonly<Record<keyof typeof DEFAULT_SEGMENT_OPTIONS, number>>;
 
+/** What a `SegmentReplicator` must know before its first event. */
 export interface SegmentReplicatorStart {
   readonly source: SourceSegment;
   readonly sourceCluster: string;
@@ -133,6 +135,7 @@ export type Recovery =
   /** Reading back failed because the pin was lost, or because another process has taken over the source segment. */
   | LaneStop;
 
+/** What the caller tells a `SegmentReplicator`: a command, a change, or the result of an effect. */
 export type SegmentEvent =
   /**
    * Starts replication of a source segment once its parent segments are drained. `acknowledged` is the position of the
@@ -228,6 +231,7 @@ export interface LaneStop {
   readonly reason: string;
 }
 
+/** What a `SegmentReplicator` asks its caller to do. If an effect needs an answer, its comment names the event. */
 export type SegmentEffect =
   /** Read entries from the source segment. The runtime responds with a `read` or `readFailed` event with the same `readId`. */
   | {
@@ -331,6 +335,7 @@ export type SegmentWait =
   /** The segment is sealed and replicated, or the replicator is stopping. */
   | { readonly for: 'nothing' };
 
+/** How far a `SegmentReplicator` is, and what it waits for. */
 export interface SegmentReport {
   readonly segmentId: number;
   readonly state: 'waiting' | 'running' | 'stopped' | 'drained';

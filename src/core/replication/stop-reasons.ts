@@ -13,4 +13,5 @@ export const STOP_REASONS = Object.freeze({
   paused: 'Paused by an operator. Resume it.',
 });
 
+/** Why a segment has stopped until an operator acts. `STOP_REASONS` describes each. */
 export type StopReason = keyof typeof STOP_REASONS;

@@ -13,6 +13,7 @@ export interface HashRange {
 /** The highest value in the 16-bit hash space. */
 export const RING_END = 0xffff;
 
+/** The range of all hashes, 0..0xFFFF. */
 export const FULL_RANGE: HashRange = Object.freeze({ start: 0, end: RING_END });
 
 /** True for an integer in 0..0xFFFF. */
@@ -35,14 +36,17 @@ export function coverTogether(outer: readonly HashRange[], inner: HashRange): bo
   return next > inner.end;
 }
 
+/** True if at least one hash lies in both ranges. */
 export function overlaps(a: HashRange, b: HashRange): boolean {
   return a.start <= b.end && b.start <= a.end;
 }
 
+/** True if the hash lies in the range. Both ends belong to it. */
 export function contains(range: HashRange, hash: number): boolean {
   return range.start <= hash && hash <= range.end;
 }
 
+/** True if both ranges have the same first and last hash. */
 export function equalRanges(a: HashRange, b: HashRange): boolean {
   return a.start === b.start && a.end === b.end;
 }

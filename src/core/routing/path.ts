@@ -31,6 +31,7 @@ export type Path =
   | { readonly kind: 'skip'; readonly reason: SkipReason }
   | { readonly kind: 'hold'; readonly reason: 'encryptedBatch' };
 
+/** What `choosePath` considers besides the entry and the two layouts. */
 export interface PathOptions {
   /** The current wall-clock time in milliseconds since the epoch. Required with `ttlMs`. */
   readonly nowMs?: number | undefined;
@@ -50,7 +51,15 @@ export interface PathOptions {
   readonly done?: readonly Rectangle[] | undefined;
 }
 
-/** Decides how an entry reaches the remote. Throws `invalidLayout` if the remote segments do not cover all hashes once. */
+/**
+ * Decides how an entry reaches the remote. Throws `invalidLayout` if the remote segments do not cover all hashes once.
+ *
+ * @example
+ * ```ts
+ * const path = choosePath(parseEntry(bytes), source, remote);
+ * if (path.kind === 'verbatim') console.log(`copy it to segment ${path.segmentId}`);
+ * ```
+ */
 export function choosePath(entry: Entry, source: SourceSegment, remote: RemoteLayout, options: PathOptions = {}): Path {
   const { metadata } = entry;
   const skipped = skipReason(entry, remote.cluster, options);

@@ -19,6 +19,7 @@ import { messagePartitionHash } from './partitions.js';
 import { isDone, type Rectangle, type Residue } from './rectangle.js';
 import { messageKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
+/** The options of `rebatch`: how parts are written, and which messages are left out. */
 export interface RebatchOptions extends PartOptions {
   /** Messages that the remote has already stored. They are left out. */
   readonly done?: readonly Rectangle[] | undefined;
@@ -45,6 +46,12 @@ export interface Part {
  * Divides a batch. Returns the parts in the order of the remote segments and buckets; none if the remote already has all
  * messages. Throws `encryptedBatch`, `checksumMismatch`, `undecodableBatch`, `codecUnavailable` or `tooLarge` if the batch cannot
  * be divided, and `invalidArgument` for an entry that is not a batch or for a bad limit.
+ *
+ * @example
+ * ```ts
+ * const stamp = { replicatedFrom: 'east', sourcePosition: '7:3' };
+ * const parts = rebatch(parseEntry(bytes), source, remote, { stamp, codecs, maxEntryBytes: 5_000_000 });
+ * ```
  */
 export function rebatch(entry: Entry, source: SourceSegment, remote: RemoteLayout, options: RebatchOptions): Part[] {
   const { maxEntryBytes } = options;

@@ -19,6 +19,7 @@ export interface Rectangle {
   readonly unkeyed?: boolean;
 }
 
+/** The keys of one partition of a classic topic: those whose hash, divided by `modulus`, leaves `remainder`. */
 export interface Residue {
   readonly modulus: number;
   readonly remainder: number;

@@ -25,6 +25,7 @@ export interface RemoteLayout {
   readonly partitioner?: Partitioner | undefined;
 }
 
+/** The segment in which an entry is stored on its source cluster. */
 export interface SourceSegment {
   readonly segmentId: number;
   readonly range: HashRange;

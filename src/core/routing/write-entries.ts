@@ -13,6 +13,14 @@ import {
 /**
  * Batches a producer's messages into entries, grouped by segment and bucket, so that replicators can copy the entries verbatim.
  * Messages without a key share one entry. Throws the same errors as `writeEntry`.
+ *
+ * @example
+ * ```ts
+ * const options = { producerName: 'shop', publishTimeMs: Date.now() };
+ * for (const { segmentId, buffers } of writeEntries(eastTopic.layout, [{ partitionKey: 'anna', payload }], options)) {
+ *   eastTopic.append(segmentId, buffers);
+ * }
+ * ```
  */
 export function writeEntries(
   layout: Layout,

@@ -1,12 +1,15 @@
 import type { PartitionHash } from '../ring/index.js';
 
+/** Limits on the rate of replication. An absent member means no limit. */
 export interface Rate {
   readonly bytesPerSecond?: number;
   readonly messagesPerSecond?: number;
 }
 
+/** The names of the source cluster and of the destination cluster. */
 export type Direction = readonly [from: string, to: string];
 
+/** How one topic is replicated, with all defaults applied. */
 export interface TopicSettings {
   /** The (source, destination) cluster pairs of the topic. If empty, the topic is not replicated. */
   readonly directions: readonly Direction[];
@@ -50,6 +53,7 @@ export type GivenSettings = Omit<TopicSettings, 'directions'> & {
  */
 export type SourceFlaw = 'compacted' | 'grown';
 
+/** Where a classic topic is moved from, and what it becomes at its destination. */
 export interface MoveSettings {
   /** The cluster of the source. */
   readonly from: string;
@@ -78,6 +82,7 @@ export interface Move extends MoveSettings {
 /** The settings of moves, by the name of the source or by a pattern. */
 export type Moves = ReadonlyMap<string, MoveSettings>;
 
+/** The policies of a namespace that affect replication. */
 export interface NamespacePolicies {
   /** The clusters that the policy `replication_clusters` names. */
   readonly clusters: readonly string[];

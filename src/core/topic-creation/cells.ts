@@ -12,6 +12,7 @@ import { partitionsOf, type TopicShape } from './shapes.js';
  */
 export const CREATION_PHASES = Object.freeze(['waiting', 'running'] as const);
 
+/** Whether a replicator runs while the topic creator decides. */
 export type CreationPhase = (typeof CREATION_PHASES)[number];
 
 const IRREGULAR = ['unknown', 'namespaceMissing', 'mixed', 'both', 'scalablePartial', 'missing'] as const;
@@ -51,6 +52,7 @@ export interface CreationCell {
   readonly phase: CreationPhase;
 }
 
+/** What `decideCreation` knows: the topic on both clusters, the policy, and the phase. */
 export interface CreationInput {
   readonly local: TopicShape;
   readonly remote: TopicShape;

@@ -4,6 +4,7 @@ import type { CreationReason } from './reasons.js';
 import { describeShape, type LookUpFailure, partitionsOf, type TopicShape } from './shapes.js';
 import { appliesTo, CREATION_TABLE, type CreationOutcome, type CreationRule } from './table.js';
 
+/** Which parts of a topic are replicated. */
 export type ReplicationScope =
   | { readonly type: 'nonPartitioned' }
   /** The replicated partitions of the local topic, in ascending order. */
@@ -30,6 +31,7 @@ export interface Reasoning {
   readonly message: string;
 }
 
+/** Whether a topic is replicated, created on the remote or neither, and why. */
 export type CreationDecision = Reasoning &
   (
     | { readonly type: 'replicate'; readonly scope: ReplicationScope }

@@ -100,6 +100,7 @@ export type CreationEffect =
   /** Log that the decision about creating or replicating the topic has changed. Emitted once per change. */
   | { readonly type: 'log'; readonly change: CreationChange };
 
+/** A new phase of a topic creator, with its reason. */
 export interface CreationChange extends Reasoning {
   readonly phase: CreationPhase;
 }

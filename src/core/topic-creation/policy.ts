@@ -1,6 +1,7 @@
 /** The options that say whether topics and partitions may be created on the remote, as in Pulsar's proposal PIP-370. */
 import { IsthmusError, show } from '../errors.js';
 
+/** All values of `OnPartitionMismatch`. */
 export const ON_PARTITION_MISMATCH = Object.freeze(['stop', 'expand', 'replicateMatching'] as const);
 
 /**
@@ -14,6 +15,7 @@ export const ON_PARTITION_MISMATCH = Object.freeze(['stop', 'expand', 'replicate
  */
 export type OnPartitionMismatch = (typeof ON_PARTITION_MISMATCH)[number];
 
+/** Whether topics and partitions may be created on the remote, as in Pulsar's proposal PIP-370. */
 export interface CreationPolicy {
   /** True if isthmus may create topics and partitions on the remote. Otherwise, it sends no call that can do so. */
   readonly createTopicToRemoteCluster: boolean;

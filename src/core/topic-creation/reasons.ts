@@ -32,4 +32,5 @@ export const CREATION_REASONS = Object.freeze({
   remoteUnknown: 'The remote topic could not be read. Nothing changes until it can be read.',
 });
 
+/** Why a topic is or is not replicated. `CREATION_REASONS` describes each reason. */
 export type CreationReason = keyof typeof CREATION_REASONS;

@@ -22,6 +22,7 @@ const DENIED: readonly AddressRange[] = [
   ...['fec0::/10', '100::/64'],
 ].map(parseRange);
 
+/** The hosts, ports and addresses to which a sender may connect. */
 export interface GuardOptions {
   /**
    * Allowed hosts: exact names and addresses. `*.name` allows all names below `name`, but not `name` itself. If the list is empty

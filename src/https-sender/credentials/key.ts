@@ -49,6 +49,7 @@ export interface Envelope {
   readonly ct: string;
 }
 
+/** A key that encrypts the passwords of remotes. It is derived from a master secret and the salt of the cluster. */
 export class CredentialKey {
   readonly kv: string;
   readonly #sealing: KeyObject;

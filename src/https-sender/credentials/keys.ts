@@ -6,6 +6,7 @@ import { IsthmusError } from '../../core/errors.js';
 import { type Binding, CredentialKey, type Envelope } from './key.js';
 import { isStrongSecret } from './rules.js';
 
+/** The secrets and the salt from which `CredentialKeys` derives its keys. */
 export interface CredentialKeysOptions {
   /** The master secret. It must pass `isStrongSecret`. */
   readonly secret: string;
@@ -15,6 +16,7 @@ export interface CredentialKeysOptions {
   readonly salt: Uint8Array;
 }
 
+/** Why a password cannot be decrypted. */
 export type OpenFailure =
   /** A newer version of isthmus encrypted the password, in a format that this version cannot read. Upgrade this process. */
   | 'newerVersion'
@@ -23,6 +25,7 @@ export type OpenFailure =
   /** Decryption failed, because the ciphertext or the remote's authenticated settings, such as its URL, were modified. */
   | 'doesNotOpen';
 
+/** A decrypted password, or why it cannot be decrypted. */
 export type Opened =
   | {
       readonly type: 'opened';
@@ -32,6 +35,7 @@ export type Opened =
     }
   | { readonly type: 'failed'; readonly reason: OpenFailure };
 
+/** The keys of a node. The current key encrypts and decrypts; the previous one still decrypts after a change of the secret. */
 export class CredentialKeys {
   readonly current: CredentialKey;
   /** The previous key; undefined if there is none, or if it equals the current key. */

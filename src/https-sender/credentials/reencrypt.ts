@@ -5,6 +5,7 @@
 import type { Binding, Envelope } from './key.js';
 import type { CredentialKeys, OpenFailure } from './keys.js';
 
+/** The encrypted password of a remote, with the values to which it is bound. */
 export interface SealedRemote {
   readonly binding: Binding;
   readonly envelope: Envelope;
@@ -21,6 +22,7 @@ export interface CredentialStore {
   replace(expected: SealedRemote, envelope: Envelope): Promise<ReplaceResult>;
 }
 
+/** Whether a re-encrypted password was stored, and if not, why. */
 export type ReplaceResult =
   | 'replaced'
   /** The re-encrypted password was not stored, because the remote was deleted or its credential changed concurrently. */

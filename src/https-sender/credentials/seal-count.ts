@@ -9,14 +9,17 @@ export const SEAL_LIMIT = 2 ** 30;
 /** The number of encryptions per key at which the operator should rotate the master secret. */
 export const SEAL_WARNING = 2 ** 29;
 
+/** The counts of encryptions by key id. */
 export type SealCounts = Readonly<Record<string, SealCount>>;
 
+/** How many passwords one key has encrypted. */
 export interface SealCount {
   readonly count: number;
   /** When this key was first used to encrypt a password, in milliseconds since the epoch. */
   readonly firstSealMs: number;
 }
 
+/** A request to store a password that the key with the id `kv` has encrypted. */
 export interface SealProposal {
   readonly kv: string;
   /** A new salt for the cluster, in base64. Present only if the cluster had none, so that the node had to create one. */
@@ -28,6 +31,7 @@ export interface SealProposal {
   readonly proposedAtMs: number;
 }
 
+/** The result of `judgeSeal`: whether an encrypted password may be stored. */
 export type SealVerdict =
   /** Store the encrypted password, and `salt` as the cluster's salt. `nearLimit` warns that the key must be rotated soon. */
   | { readonly type: 'accepted'; readonly salt: string; readonly nearLimit: boolean }

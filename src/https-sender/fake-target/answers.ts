@@ -7,6 +7,7 @@ export interface TargetAnswer {
 
 type Headers = TargetAnswer['headers'];
 
+/** An answer with a text of this content type as its body. */
 export function textAnswer(status: number, contentType: string, text: string, headers?: Headers): TargetAnswer {
   return { status, headers: { 'content-type': contentType, ...headers }, body: Buffer.from(text) };
 }
@@ -16,6 +17,7 @@ export function jsonAnswer(status: number, value: object, headers?: Headers): Ta
   return textAnswer(status, 'application/json', `${JSON.stringify(value)}\n`, headers);
 }
 
+/** An answer with the JSON body `{ error }`, as a target server gives it. */
 export function errorAnswer(status: number, error: string, headers?: Headers): TargetAnswer {
   return jsonAnswer(status, { error }, headers);
 }

@@ -2,6 +2,7 @@
 import { isRecord } from '../../core/errors.js';
 import { errorAnswer, type TargetAnswer } from './answers.js';
 
+/** A message that a target server has received in a batch. */
 export interface SentMessage {
   readonly key: Uint8Array;
   readonly payload: Uint8Array;

@@ -5,6 +5,7 @@ import { readBatch, type SentMessage } from './batch.js';
 import { LoginThrottle } from './login-throttle.js';
 import { DEFAULT_SETTINGS, type TargetSettings, type TargetTopic, type TargetUser } from './topics.js';
 
+/** The method, the path and the headers of a request. */
 export interface TargetHead {
   readonly method: string;
   readonly path: string;
@@ -18,6 +19,7 @@ export type OpenZstd = (body: Uint8Array, maxBytes: number) => Uint8Array;
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 const ANYBODY: TargetUser = { password: '', isAdmin: true, mayProduce: true };
 
+/** The endpoint of a target server for which a request is meant. */
 export type RequestKind = 'batch' | 'children' | 'topic' | 'users' | 'other';
 
 export function kindOf(path: string): RequestKind {
@@ -27,6 +29,7 @@ export function kindOf(path: string): RequestKind {
   return rest === '' ? 'topic' : rest === '/children' ? 'children' : 'batch';
 }
 
+/** The behaviour and the stored messages of a target server, without the network. */
 export class TargetBroker {
   readonly settings: TargetSettings = { ...DEFAULT_SETTINGS };
   readonly topics = new Map<string, TargetTopic>();

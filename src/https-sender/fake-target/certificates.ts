@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 
 const DAY_MS = 86_400_000;
 
+/** The names and the validity of a server certificate. */
 export interface CertificateOptions {
   /** Host names and IPv4 addresses; default `localhost` and `127.0.0.1`. */
   readonly names?: readonly string[];
@@ -11,16 +12,19 @@ export interface CertificateOptions {
   readonly toMs?: number;
 }
 
+/** A certificate and its private key, in PEM. */
 export interface ServerCertificate {
   readonly certificatePem: string;
   readonly keyPem: string;
 }
 
+/** Issues certificates for test servers. `pem` is the certificate that clients must trust. */
 export interface CertificateAuthority {
   readonly pem: string;
   issue(options?: CertificateOptions): ServerCertificate;
 }
 
+/** Creates a certificate authority for tests. Its key exists only in memory. */
 export function createAuthority(name = 'isthmus test authority'): CertificateAuthority {
   const authority = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const certify = (subject: string, key: KeyObject, toMs: number, extension: Buffer): string => {

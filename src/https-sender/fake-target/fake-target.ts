@@ -16,6 +16,7 @@ import { kindOf, type RequestKind, TargetBroker } from './broker.js';
 import { createAuthority, type ServerCertificate } from './certificates.js';
 import { type TargetSettings, type TargetTopic, type TargetUser, topicOf } from './topics.js';
 
+/** The options of `startFakeTarget`. */
 export interface FakeTargetOptions {
   readonly settings?: Partial<TargetSettings>;
   /** Topics by name; default one, `orders`, with the ID `00000000000000aa`. */
@@ -26,6 +27,7 @@ export interface FakeTargetOptions {
   readonly names?: readonly string[];
 }
 
+/** A request that a `FakeTarget` has received. */
 export interface SeenRequest {
   readonly atMs: number;
   readonly method: string;
@@ -52,6 +54,7 @@ export type Responder = (
 
 const PASSWORD = 'a password of the fake target';
 
+/** Starts a target server for tests on a loopback port. */
 export async function startFakeTarget(options: FakeTargetOptions = {}): Promise<FakeTarget> {
   const { zstd } = await defaultCodecs();
   const broker = new TargetBroker((body, maxBytes) => {
@@ -75,6 +78,7 @@ interface Listening {
   readonly sockets: ReadonlySet<Duplex>;
 }
 
+/** A target server for tests. It listens on loopback, stores messages in memory, and lets a test replace its answers. */
 export class FakeTarget {
   readonly requests: SeenRequest[] = [];
   connections = 0;

@@ -2,11 +2,13 @@
 import { IsthmusError, show } from '../../core/errors.js';
 import type { SentMessage } from './batch.js';
 
+/** A child topic, as a target server lists it. */
 export interface TargetChild {
   readonly name: string;
   readonly remote?: { readonly name: string; readonly topic: string };
 }
 
+/** A topic of a fake target server. */
 export interface TargetTopic {
   /** The topic ID: 16 lower-case hex digits. Empty to emulate an old server version without topic IDs. */
   id: string;
@@ -24,12 +26,14 @@ export interface TargetTopic {
   explains?: ((message: SentMessage) => string) | undefined;
 }
 
+/** A user of a fake target server. */
 export interface TargetUser {
   password: string;
   isAdmin: boolean;
   mayProduce: boolean;
 }
 
+/** The features and limits of a fake target server. A test may change them while the server runs. */
 export interface TargetSettings {
   /** True if the server accepts batches. If false, the batch endpoint does not exist, as before server version 3.1. */
   hasBatch: boolean;
@@ -57,6 +61,7 @@ export const DEFAULT_SETTINGS: Readonly<TargetSettings> = Object.freeze({
   isSecure: true,
 });
 
+/** Returns the settings of a topic for a fake target server: the defaults, with these changes. */
 export function topicOf(name: string, change: Partial<TargetTopic> = {}): TargetTopic {
   if (!/^[A-Za-z0-9._-]{1,200}$/.test(name)) {
     throw new IsthmusError('invalidArgument', `topic ${show(name)}: it must be 1 to 200 of A-Z a-z 0-9 . _ -`);

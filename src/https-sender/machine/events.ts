@@ -64,6 +64,7 @@ export interface PartitionPlace {
   readonly offset: number;
 }
 
+/** Names one partition of a source topic, `parent`, for one replication link, `child`. */
 export interface PartitionName {
   readonly parent: string;
   readonly partition: number;
@@ -75,6 +76,7 @@ export type SenderLog =
   | (PartitionName & PartitionLogEntry)
   | { readonly type: 'credentialUnreadable'; readonly level: 'error'; readonly remote: string };
 
+/** A change in one partition that the sender logs. */
 export type PartitionLogEntry =
   /** Sending of the partition has stopped. If an HTTP answer is the reason, `status` is its HTTP status. */
   | {

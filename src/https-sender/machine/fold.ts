@@ -74,6 +74,7 @@ export function attachRefusal(parent: ParentTopic, delayMs: number): string | un
 
 const UNVERIFIED_MS = 600_000;
 
+/** The state and the lag of a replication link, over all its partitions. */
 export interface LinkSummary {
   readonly state: SenderState;
   readonly status?: number | undefined;

@@ -1,6 +1,7 @@
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
 import type { StoredLimits } from './ports.js';
 
+/** The limits of a remote that sets none of its own. */
 export const DEFAULT_LIMITS: StoredLimits = Object.freeze({
   maxInFlight: 16,
   requestTimeoutMs: 30_000,

@@ -38,8 +38,10 @@ export const CHECK_STATUS = {
   unknown: 409,
 } as const;
 
+/** Why the check of a target server has failed. */
 export type CheckClass = keyof typeof CHECK_STATUS;
 
+/** A finding of the check of a target server that does not prevent sending. */
 export type CheckWarning =
   | 'certificate_ends_soon'
   | 'target_has_schema'
@@ -71,6 +73,7 @@ export interface MemberPorts {
   dialMs(): number | undefined;
 }
 
+/** What one member of the cluster has found when it checked a target server. */
 export interface MemberReport {
   readonly member: string;
   readonly class?: CheckClass;

@@ -28,6 +28,7 @@ export interface NodeSenderOptions {
   readonly asksAboutRefusals?: boolean;
 }
 
+/** The counters, the backoff and the open requests of one remote on this node. */
 export interface RemoteReport extends RemoteCounters {
   /** The current backoff between retries to a failing remote, in seconds, before jitter; 0 while the remote is healthy. */
   readonly remoteGateBackoffSeconds: number;
@@ -36,6 +37,7 @@ export interface RemoteReport extends RemoteCounters {
   readonly remoteChunkBytesLimit?: number;
 }
 
+/** The counters of one replication link on this node. */
 export interface LinkReport extends LinkCounters {
   readonly lastSuccessMs?: number | undefined;
 }

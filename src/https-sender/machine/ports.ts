@@ -21,6 +21,7 @@ export interface SenderRequest {
   readonly answerBytes: number;
 }
 
+/** The response to a request, or why there is none. */
 export type HttpOutcome =
   | HttpAnswer
   /** The sender's own address filter does not allow connections to the target server's address. */
@@ -32,6 +33,7 @@ export type HttpOutcome =
   /** The request was cancelled before it was sent, because the credential was replaced or the sender is shutting down. */
   | { readonly type: 'notSent' };
 
+/** The response of a target server. */
 export interface HttpAnswer {
   readonly type: 'answer';
   readonly status: number;
@@ -111,6 +113,7 @@ export interface StoredLink {
   readonly retentionMs: number;
 }
 
+/** The result of one read from a partition of a source topic. */
 export interface Slab {
   /** The records that were read, in the order of their offsets; empty if there are no new ones. */
   readonly records: readonly SourceRecord[];

@@ -19,10 +19,14 @@ const TO_FIX = [
   'record_too_large',
 ] as const;
 const STALLED = [...TO_FIX, 'unavailable', 'throttled'] as const;
+/** All states of a replication link, the worst first. */
 export const SENDER_STATES = [...STALLED, 'unknown', 'paused', 'running'] as const;
 
+/** The state of a replication link or of one partition. The worst state that applies is reported. */
 export type SenderState = (typeof SENDER_STATES)[number];
+/** The states in which a problem prevents sending. */
 export type StalledState = Exclude<SenderState, 'unknown' | 'paused' | 'running'>;
+/** Why a node cannot use a remote at all. */
 export type LookupState = Extract<SenderState, 'remote_missing' | 'credential_unreadable' | 'node_insecure'>;
 
 const RANKS: ReadonlyMap<string, number> = new Map(SENDER_STATES.map((state, rank) => [state, rank]));

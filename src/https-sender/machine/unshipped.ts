@@ -7,6 +7,7 @@ export interface Backlog {
   readonly isCapped: boolean;
 }
 
+/** The number of unsent records of one replication link in one partition. */
 export interface ChildLag {
   readonly child: string;
   readonly partition: number;
@@ -19,6 +20,7 @@ export interface MemberCount {
   readonly lags?: readonly ChildLag[] | undefined;
 }
 
+/** The records of a source topic that are not sent yet, and whether that count is complete. */
 export interface UnshippedCount {
   readonly lagMessages: number;
   /** True if each partition of each replication link was reported exactly once. */

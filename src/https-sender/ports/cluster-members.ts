@@ -14,6 +14,7 @@ export type MemberQuestion =
   /** Asks how many records of a source topic are unsent in the partitions that the member owns. */
   | { readonly type: 'lags'; readonly parent: string };
 
+/** The type of the answer to each kind of `MemberQuestion`. */
 export interface MemberAnswers {
   readonly posture: Posture;
   readonly check: MemberReport;
@@ -22,12 +23,14 @@ export interface MemberAnswers {
   readonly lags: readonly ChildLag[];
 }
 
+/** What the software of one cluster member supports. */
 export interface MemberRelease {
   readonly node: string;
   /** The newest type of metadata log entry that this member's software can read, as a type number; 0 if unknown. */
   readonly entryTypes: number;
 }
 
+/** How a node protects the traffic inside its cluster. */
 export interface SecuritySettings {
   readonly securityOn: boolean;
   /** True if the member accepts legacy authentication tokens. These are insecure, because an attacker can replay them. */
@@ -36,11 +39,13 @@ export interface SecuritySettings {
   readonly raftTls: boolean;
 }
 
+/** The security settings and the credential keys of one cluster member. */
 export interface Posture extends SecuritySettings {
   /** The IDs of the credential keys of the member, the current one first. */
   readonly keys: readonly string[];
 }
 
+/** Gives one member of the sending cluster access to the other members. */
 export interface ClusterMembers {
   /** All members, including this one and those that are down. */
   names(): readonly string[];

@@ -6,12 +6,14 @@ import type { ParentTopic, Slab, SlabLimits } from '../machine/index.js';
  */
 export type StartMode = 'latest' | 'unconsumed' | 'earliest';
 
+/** The unsent records of one partition. */
 export interface PartitionBacklog {
   readonly records: number;
   /** When the oldest unsent record was stored, in milliseconds since the epoch; absent if there is none. */
   readonly oldestStoredMs?: number;
 }
 
+/** The source topic, the partition and the offset of a record. */
 export interface RecordPlace {
   readonly parent: string;
   readonly partition: number;

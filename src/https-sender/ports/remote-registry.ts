@@ -22,11 +22,13 @@ export type LinkWrite =
   /** Adds an entry to `skips`. The registry may remove the entries before the stored cursor of their partition. */
   | { readonly type: 'skip'; readonly child: string; readonly attachEpoch: number; readonly skip: SkipEntry };
 
+/** Whether a registry has stored a change of a replication link. */
 export type LinkWriteAnswer =
   | { readonly type: 'written' }
   /** The registry wrote nothing, because of a concurrent change or a constraint violation. `reason` is shown to operators. */
   | { readonly type: 'refused'; readonly reason: string };
 
+/** Stores the remotes and the replication links that all nodes share. */
 export interface RemoteRegistry {
   /** A number that changes with every change of a remote or a replication link. Called every 100 ms, so it must be fast. */
   version(): number;

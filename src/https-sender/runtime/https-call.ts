@@ -19,6 +19,7 @@ const MAX_RETRY_AFTER_MS = 60_000;
 /** Extra bytes to read and discard from an oversized response. If it ends within this limit, the connection is reusable. */
 const DRAIN_BYTES = 4_096;
 
+/** What has happened to the attempts to connect to one remote. */
 export interface DialCounts {
   /** The duration of the last attempt to connect in milliseconds, including the name lookup. */
   lastDialMs?: number;

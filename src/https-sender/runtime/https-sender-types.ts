@@ -7,12 +7,14 @@ import type { RefusalHandler } from './machine-run.js';
 import type { RemoteDraft } from './new-remote.js';
 import type { SenderReplicationOptions, SenderReplicationPorts } from './replicator-ports.js';
 
+/** The target server, the credentials and the topic of an `HttpsSender`. */
 export interface HttpsRemote extends Omit<RemoteDraft, 'name' | 'password'> {
   readonly topic: string;
   /** The password of the user, 1 to 72 bytes of UTF-8. It is kept in memory only. */
   readonly password: string;
 }
 
+/** The options of `createHttpsSender`. */
 export interface HttpsSenderOptions {
   /** The folder that keeps the records until the target server has them. Only one process may use it. */
   readonly folder: string;
@@ -29,6 +31,7 @@ export interface HttpsSenderOptions {
   readonly onRefused?: RefusalDecision | RefusalHandler;
 }
 
+/** Whether an `HttpsSender` is sending, and how many records wait. */
 export interface HttpsSenderStatus {
   /** The sender's state: `running`, or why it is not sending. During startup, this can be a connection test's error. */
   readonly state: SenderState | 'stopped' | NonNullable<LinkRefusal['class']>;
@@ -44,6 +47,7 @@ export interface HttpsSenderStatus {
   readonly skipped?: number;
 }
 
+/** Stores records in a folder, and sends them to one topic of a target server. `createHttpsSender` returns it. */
 export interface HttpsSender {
   /**
    * Resolves with the offset of the record once it is on disk. From then on the record arrives at least once, even if the program

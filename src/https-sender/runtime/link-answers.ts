@@ -1,5 +1,6 @@
 import type { CheckClass, CheckWarning, MemberReport } from '../machine/index.js';
 
+/** The part of a member's check that an answer shows. */
 export interface ShownReport extends Partial<MemberReport> {
   readonly member: string;
 }
@@ -19,6 +20,7 @@ export type LinkAnswer =
 /** Why a change to a remote or replication link was refused: the requirement that a cluster member does not meet. */
 export type RuleClass = 'old_release' | 'node_insecure' | 'hop_unencrypted' | 'key_missing' | 'unreadable';
 
+/** Why a request about a replication link was refused. */
 export interface LinkRefusal {
   readonly type: 'refused';
   readonly status: number;

@@ -20,6 +20,7 @@ const STATE_MS = 15_000;
 const BLOCKED_MS = 5_000;
 const MAX_REMOTES = 64;
 
+/** A request to create a replication link from the source topic `parent` to a topic of a remote. */
 export interface AttachRequest {
   readonly parent: string;
   /** The name of the new replication link: 1 to 200 letters, digits, dots, underscores and hyphens. */
@@ -33,6 +34,7 @@ export interface AttachRequest {
   readonly delayMs?: number;
 }
 
+/** A request to check whether the source topic `parent` could be sent to a topic of a remote. */
 export interface TestRequest {
   readonly remote: string;
   readonly topic: string;

@@ -3,6 +3,7 @@ import { callHost } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { PartitionName, SenderLog } from '../machine/index.js';
 
+/** An event about the node itself, its registry or its remotes. */
 export type RuntimeEvent =
   /** Reports the offered TLS key exchanges at startup. Logged as a warning if none of them is post-quantum. */
   | { readonly type: 'keyExchange'; readonly level: 'info' | 'warn'; readonly groups: string }
@@ -20,6 +21,7 @@ export type RuntimeEvent =
   /** The nodes of the consensus group do not use TLS, so their log, with the encrypted passwords, can be read in transit. */
   | { readonly type: 'plaintextRaft'; readonly level: 'warn' };
 
+/** What the sender of a node reports. No event contains a credential. */
 export type RemoteSenderEvent = SenderLog | RuntimeEvent;
 
 /** The destination of log lines, for example `console`. */

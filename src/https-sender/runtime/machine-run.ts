@@ -15,6 +15,7 @@ import {
 import type { SenderParts } from './parts.js';
 import { readSlab } from './slab-reader.js';
 
+/** Receives the durations of requests, for histograms. */
 export interface RequestWatch {
   /** How long a request with records was queued by the concurrency limit, in seconds. */
   waited(remote: string, seconds: number): void;

@@ -8,6 +8,7 @@ export interface MetricHistogram {
   record(value: number, attributes: Record<string, string | number>): void;
 }
 
+/** The methods of an OpenTelemetry meter that `observeRemoteSender` calls. */
 export interface SenderMeter extends MetricMeter {
   createHistogram(
     name: string,

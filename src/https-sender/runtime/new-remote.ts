@@ -25,6 +25,7 @@ import { within } from './within.js';
 
 const RESOLVE_MS = 5_000;
 
+/** A remote as an operator enters it, with its password in plain text. */
 export interface RemoteDraft {
   /** The name of the remote: a letter a-z, then up to 62 of a-z, 0-9 and hyphen. */
   readonly name: string;
@@ -39,6 +40,7 @@ export interface RemoteDraft {
   readonly limits?: Partial<StoredLimits>;
 }
 
+/** The options of `sealRemote`. */
 export interface SealOptions {
   readonly keys: CredentialKeys;
   /** The hosts and addresses that the sender may connect to. Use the same options as for `createRemoteSender`. */
@@ -48,6 +50,7 @@ export interface SealOptions {
   readonly stored?: StoredRemote;
 }
 
+/** The result of `sealRemote`: a remote with its password encrypted, or why its address is refused. */
 export type SealedDraft =
   | { readonly type: 'sealed'; readonly remote: StoredRemote; readonly fingerprint: string }
   /** Connections to this host and port are forbidden, or the host name was not resolved within 5 s (`unresolved`). */

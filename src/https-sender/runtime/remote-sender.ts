@@ -43,6 +43,7 @@ const FOLLOW_MS = 100;
 const LAG_TICK_MS = 1_000;
 const SECURE: SecuritySettings = { securityOn: true, legacyAuth: false, raftTls: true };
 
+/** What the sender of a node needs from its host: the registry, the source topics, and a store for offsets. */
 export interface RemoteSenderPorts {
   readonly registry: RemoteRegistry;
   readonly parents: ParentTopics;
@@ -60,6 +61,7 @@ export interface RemoteSenderPorts {
   readonly random?: Random;
 }
 
+/** The options of `createRemoteSender`. */
 export interface RemoteSenderOptions {
   /** The keys that decrypt the credentials of remotes. */
   readonly keys: CredentialKeys;

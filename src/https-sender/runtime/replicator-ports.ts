@@ -21,6 +21,7 @@ import type {
 import { checkRecord, type SenderStore, type TopicRecord } from '../store/index.js';
 import { OUTBOX, type Outbox } from './outbox.js';
 
+/** How the messages of a replicated topic become the records of a sender. */
 export interface SenderReplicationOptions {
   /** A name for the source topic, 1 to 500 characters. The folder keeps the progress under it, so each topic needs its own. */
   readonly source: string;

@@ -13,6 +13,7 @@ import type { PartitionSenders } from './partition-senders.js';
 import type { SenderParts } from './parts.js';
 import type { RegistryFollower } from './registry-follower.js';
 
+/** Whether this node can use a remote, and with which credential. */
 export interface RemoteStatus {
   readonly remote: string;
   /** `ready`, or why this node cannot use the remote. */
@@ -30,11 +31,13 @@ export interface RemoteStatus {
   readonly report?: RemoteReport | undefined;
 }
 
+/** The progress of one partition of a replication link. */
 export interface PartitionStatus extends PartitionReport {
   /** The number of unsent records, read some seconds ago. */
   readonly lagMessages?: number;
 }
 
+/** The settings and the progress of one replication link on this node. */
 export interface LinkStatus {
   readonly child: string;
   readonly parent: string;
@@ -48,6 +51,7 @@ export interface LinkStatus {
   readonly report?: LinkReport | undefined;
 }
 
+/** The state of the sender of one node, with its remotes and replication links. */
 export interface RemoteSenderStatus {
   readonly state: 'idle' | 'running' | 'stopping' | 'stopped';
   readonly node: string;

@@ -31,6 +31,7 @@ export interface Backlogs {
   scan(parent: string, limits: typeof SCAN_LIMITS, signal: AbortSignal): Promise<Backlog>;
 }
 
+/** Names the source topic, or one of its replication links, whose unsent records are counted. */
 export interface UnshippedRequest {
   /** The name of the source topic. Required both for deleting the topic and for deleting one of its replication links. */
   readonly parent: string;

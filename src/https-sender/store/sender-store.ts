@@ -34,6 +34,7 @@ export async function openSenderStore(folder?: string): Promise<SenderStore> {
   }
 }
 
+/** The topics, the registry and the cursors of a sender in one folder. `openSenderStore` returns it. */
 export class SenderStore {
   readonly topics: StoredTopics;
   readonly registry: StoredRegistry;
@@ -75,6 +76,7 @@ export class SenderStore {
 const cursorKey = (child: string, attachEpoch: number, partition: number) =>
   `cursor/${child}/${attachEpoch}/${partition}`;
 
+/** The remotes and replication links in the folder of a `SenderStore`. */
 export class StoredRegistry implements RemoteRegistry, CredentialStore {
   /** @internal */
   current: Registry;

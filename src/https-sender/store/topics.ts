@@ -45,6 +45,7 @@ const firstKey = (log: string) => `first/${log}`;
 /** Offsets have 16 digits, so that records are sorted by offset. */
 const recordKey = (log: string, offset: number) => `record/${log}/${String(offset).padStart(16, '0')}`;
 
+/** The topics in the folder of a `SenderStore`. A record is kept until every replication link has sent it. */
 export class StoredTopics implements ParentTopics {
   private waiting: Append[] = [];
   private committing: Promise<void> | undefined;

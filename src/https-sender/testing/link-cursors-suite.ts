@@ -3,12 +3,14 @@
 import { checkEqual, type RegisterTest, type SuiteSetup, testsOf } from '../../testing/suite/index.js';
 import type { LinkCursors } from '../ports/index.js';
 
+/** What `testLinkCursors` needs for one test. */
 export interface LinkCursorsSetup extends SuiteSetup {
   readonly cursors: LinkCursors;
   /** Opens the same store again, as the next owner of the partitions would after a crash of this process. */
   reopen(): Promise<LinkCursors> | LinkCursors;
 }
 
+/** Creates an empty store for one test of `testLinkCursors`. */
 export type LinkCursorsFactory = () => Promise<LinkCursorsSetup> | LinkCursorsSetup;
 
 type Place = readonly [child: string, attachEpoch: number, partition: number];
@@ -26,6 +28,7 @@ const PLACES: readonly [Place, ...Place[]] = [
   ['copy_1', Number.MAX_SAFE_INTEGER, 0],
 ];
 
+/** Registers the acceptance tests of `LinkCursors`. */
 export function testLinkCursors(setup: LinkCursorsFactory, test: RegisterTest): void {
   const it = testsOf('LinkCursors', setup, test);
   const verify = async (cursors: LinkCursors, offsets: readonly (number | undefined)[], who: string) => {

@@ -23,6 +23,7 @@ export type ClusterMembersFactory = (
   answer: (question: MemberQuestion) => Promise<unknown>,
 ) => Promise<ClusterMembersSetup> | ClusterMembersSetup;
 
+/** Registers the acceptance tests of `ClusterMembers`. `setup` connects member `n1` to member `n2`, which the suite plays. */
 export function testClusterMembers(setup: ClusterMembersFactory, test: RegisterTest): void {
   const itWhen = (answer: (question: MemberQuestion) => Promise<unknown>) =>
     testsOf('ClusterMembers', () => setup(answer), test);

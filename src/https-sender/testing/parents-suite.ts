@@ -16,6 +16,7 @@ import {
 import type { Slab, SlabLimits, SourceRecord } from '../machine/index.js';
 import type { ParentTopics, RecordPlace } from '../ports/index.js';
 
+/** A record that `testParentTopics` asks its setup to store. */
 export interface ParentRecord {
   readonly key: string;
   /** The payload: a JSON object on one line. If the record has a key, the object contains it as `key`. */
@@ -30,6 +31,7 @@ export interface ParentTopicsSetup extends SuiteSetup {
   append?(partition: number, record: ParentRecord): Promise<void> | void;
 }
 
+/** Creates a source topic with these records in each partition, for one test of `testParentTopics`. */
 export type ParentTopicsFactory = (
   partitions: readonly (readonly ParentRecord[])[],
 ) => Promise<ParentTopicsSetup> | ParentTopicsSetup;
@@ -45,6 +47,7 @@ const RECORDS: readonly (readonly ParentRecord[])[] = [
   [],
 ];
 
+/** Registers the acceptance tests of `ParentTopics`. */
 export function testParentTopics(setup: ParentTopicsFactory, test: RegisterTest): void {
   const it = testsOf('ParentTopics', () => setup(RECORDS), test);
 

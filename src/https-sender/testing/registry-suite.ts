@@ -11,6 +11,7 @@ import {
 } from '../../testing/suite/index.js';
 import type { LinkWrite, RemoteRegistry, StoredLink, StoredRemote } from '../ports/index.js';
 
+/** What `testRemoteRegistry` needs for one test. */
 export interface RemoteRegistrySetup extends SuiteSetup {
   readonly registry: RemoteRegistry;
   /** Stores a remote, as the application would. */
@@ -21,8 +22,10 @@ export interface RemoteRegistrySetup extends SuiteSetup {
   reopen(): Promise<RemoteRegistry> | RemoteRegistry;
 }
 
+/** Creates an empty registry for one test of `testRemoteRegistry`. */
 export type RemoteRegistryFactory = () => Promise<RemoteRegistrySetup> | RemoteRegistrySetup;
 
+/** Registers the acceptance tests of a `RemoteRegistry`. */
 export function testRemoteRegistry(setup: RemoteRegistryFactory, test: RegisterTest): void {
   const started = async () => {
     const made = await setup();

@@ -2,6 +2,7 @@ import type { Codecs } from '../../core/entry/index.js';
 import type { Clock, CutoverStage, MovedSubscription } from '../../ports/index.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
 
+/** The options of `undoCutover`, which `cutOver` has too. */
 export interface UndoOptions {
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
@@ -12,6 +13,7 @@ export interface UndoOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The options of `cutOver`. */
 export interface CutoverOptions extends UndoOptions {
   readonly codecs: Codecs;
   /** If true, the source is terminated at the end. That cannot be undone. */
@@ -22,6 +24,7 @@ export interface CutoverOptions extends UndoOptions {
   readonly onStep?: (text: string) => void;
 }
 
+/** What `cutOver` has compared and moved, or would move after a dry run. */
 export interface CutoverResult {
   /** The stage before the call. */
   readonly before: CutoverStage | undefined;

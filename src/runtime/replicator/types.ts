@@ -5,6 +5,7 @@ import type { Clock, CursorStore, EntrySource, Random, RemoteTopic, SchemaTransl
 import type { SegmentStatus } from '../segment.js';
 import type { SharedLimit } from '../shared-limit.js';
 
+/** What a replicator needs from its host: the topic to read, the topic to write, and a store for its progress. */
 export interface ReplicatorPorts {
   readonly source: EntrySource;
   readonly remote: RemoteTopic;
@@ -46,6 +47,7 @@ export interface ReplicatorOptions extends SegmentOptions {
   readonly stopTimeoutMs?: number;
 }
 
+/** The state of a replicator and of each of its source segments. */
 export interface ReplicatorStatus {
   readonly remote: string;
   readonly state: 'idle' | 'running' | 'paused' | 'stopped';
@@ -62,6 +64,7 @@ export interface ReplicatorStatus {
   readonly pinnedSegments: readonly number[];
 }
 
+/** What a replicator reports to a `for await` loop over it. */
 export type ReplicatorEvent =
   | { readonly type: 'drained'; readonly segmentId: number }
   | ({ readonly segmentId: number } & SegmentNotice)

@@ -14,6 +14,7 @@ import { layoutOf } from './arrival.js';
 import { withAttempts, withLock } from './attempts.js';
 import { applyPlan } from './transfer.js';
 
+/** The options of `failOverSubscription`. */
 export interface FailoverOptions {
   readonly subscription: string;
   /** The name of the lost cluster. It is not contacted. */
@@ -27,6 +28,7 @@ export interface FailoverOptions {
   readonly signal?: AbortSignal;
 }
 
+/** How recent the position of a subscription is after a failover, and how many messages it may repeat. */
 export interface FailoverResult {
   /** When the subscription was last observed on the lost cluster. Messages that were acknowledged later come again too. */
   readonly atMs: number;

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports/index.js';
 import type { SubscriptionTopic } from './arrival.js';
 import { CONSUMERS_POLL_MS, FollowerSession, type FollowerStep } from './follower-session.js';
 
+/** The topic and the two clusters of a `SubscriptionFollower`. */
 export interface SubscriptionFollowerOptions {
   readonly topic: SubscriptionTopic;
   /** The cluster on which the consumers run. */
@@ -32,6 +33,7 @@ export interface FollowedSubscription {
   readonly failure: string | undefined;
 }
 
+/** Prepares `failOverSubscription`. While consumers run on one cluster, it stores on a standby how far they are. */
 export class SubscriptionFollower {
   private readonly clock: Clock;
   private readonly runs = new Sequence();

@@ -8,6 +8,7 @@ import { clusterOf, layoutOf, type SubscriptionTopic, waitForArrivals } from './
 import { withAttempts, withLock } from './attempts.js';
 import { type PlannedTransfer, planTransfer } from './transfer.js';
 
+/** The options of `switchSubscription`. */
 export interface SwitchOptions {
   readonly topic: SubscriptionTopic;
   readonly subscription: string;
@@ -27,6 +28,7 @@ export interface SwitchOptions {
   readonly signal?: AbortSignal;
 }
 
+/** What `switchSubscription` has acknowledged on the other cluster, or would acknowledge. */
 export interface SwitchResult extends Omit<PlannedTransfer, 'apply'> {
   /** False after a dry run, and if the switch was not forced although `notDelivered` is above 0. Nothing was changed then. */
   readonly isApplied: boolean;
@@ -37,6 +39,12 @@ const REPORT_MS = 2_000;
 /**
  * Acknowledges on `to` the messages that are acknowledged on `from`. If it rejects, a part of them may be acknowledged, and
  * another call completes the switch.
+ *
+ * @example
+ * ```ts
+ * const options = { topic: subscriptionTopic, subscription: 'billing', from: 'east', to: 'west', codecs };
+ * const { isApplied, remaining } = await switchSubscription(options);
+ * ```
  */
 export async function switchSubscription(options: SwitchOptions): Promise<SwitchResult> {
   const { clock = systemClock, signal: given, onWaiting } = options;

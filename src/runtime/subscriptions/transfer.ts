@@ -5,6 +5,7 @@ import { hasReached } from '../../core/replication/index.js';
 import { AcknowledgementPlan, type Arrivals, Unacknowledged } from '../../core/subscriptions/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 
+/** The options of `planTransfer`. */
 export interface TransferOptions {
   readonly from: LockedSubscription;
   readonly to: LockedSubscription;
@@ -27,6 +28,7 @@ export interface TransferOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The counts of what a transfer acknowledges on the other cluster, and of what remains to be delivered there. */
 export interface SubscriptionTransfer {
   /** Number of entries that are acknowledged on cluster `from`, but that cluster `to` would redeliver without the transfer. */
   readonly acknowledged: number;
@@ -43,6 +45,7 @@ export interface SubscriptionTransfer {
   apply(): Promise<void>;
 }
 
+/** The result of `planTransfer`: what the transfer of a subscription would acknowledge. */
 export interface PlannedTransfer extends SubscriptionTransfer {
   /** Number of the remaining messages that stay for lack of evidence. Consumers may have processed them already. */
   readonly unproven: number;

@@ -35,7 +35,16 @@ import type {
 } from './types.js';
 import { untilTopicReplicated } from './until-replicated.js';
 
-/** Creates a supervisor, which does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings. */
+/**
+ * Creates a supervisor, which does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings.
+ *
+ * @example
+ * ```ts
+ * const supervisor = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
+ * supervisor.start();
+ * for await (const event of supervisor) if (event.type === 'problem') console.log(event.change, event.problem);
+ * ```
+ */
 export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
   return new RunningSupervisor(ports, options);
 }

@@ -22,6 +22,7 @@ import type { SharedLimit } from '../shared-limit.js';
 import type { FollowedSubscription } from '../subscriptions/index.js';
 import type { TopicCreatorEvent } from '../topic-creator.js';
 
+/** The clusters of a supervisor, and its sources of time and random numbers. */
 export interface SupervisorPorts {
   /** The clusters, with different names. Only moves can do with one. */
   readonly clusters: readonly SupervisedCluster[];
@@ -45,6 +46,7 @@ export interface SupervisorSettings {
   readonly rates?: Readonly<Record<string, Rate>>;
 }
 
+/** The options of `createSupervisor`: the topics to replicate, and how this process works on them. */
 export interface SupervisorOptions extends SupervisorSettings {
   /** Default: `defaultCodecs()`. */
   readonly codecs?: Codecs;
@@ -68,6 +70,7 @@ export interface SupervisorOptions extends SupervisorSettings {
   readonly conditions?: () => Iterable<Condition>;
 }
 
+/** Names one direction of one topic. */
 export interface DirectionPlace {
   readonly topic: string;
   readonly from: string;
@@ -97,6 +100,7 @@ export interface Obstacle extends Finding {
   readonly place: Place;
 }
 
+/** What a supervisor reports to a `for await` loop over it. */
 export type SupervisorEvent =
   /** The cluster has passed its checks, and is used from now on. */
   | { readonly type: 'clusterReady'; readonly cluster: string }
@@ -140,6 +144,7 @@ export interface SupervisorStatus extends Health {
   readonly obstacles: readonly Obstacle[];
 }
 
+/** The status of one topic of a supervisor, with its clusters and directions. */
 export interface SupervisedTopicStatus {
   readonly topic: string;
   /** Present if the topic is moved. `clusters` is empty then. */
@@ -165,6 +170,7 @@ export interface SupervisedTopicStatus {
   readonly missingDirections?: readonly MissingDirection[];
 }
 
+/** The progress of a topic's move. */
 export interface MoveStatus {
   readonly from: string;
   readonly to: string;
@@ -193,6 +199,7 @@ export interface DirectionControl {
   release(): void;
 }
 
+/** The running parts of one topic, on which an operator can act. */
 export interface TopicControl {
   /** Undefined unless both clusters have the topic, and the settings have this direction. */
   direction(from: string, to: string): DirectionControl | undefined;

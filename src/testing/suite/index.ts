@@ -6,6 +6,7 @@
  */
 export type RegisterTest = (name: string, test: (...context: readonly unknown[]) => Promise<void>) => void;
 
+/** What the setup of every acceptance suite may have. */
 export interface SuiteSetup {
   /** Closes the adapter after the test. */
   readonly teardown?: () => Promise<void> | void;

@@ -26,6 +26,7 @@ export type AutoScalePolicy = Readonly<Record<string, number | boolean>>;
 /** The result of an admin REST request. The promise rejects only for invalid arguments or an aborted signal. */
 export type AdminReply<T> = Promise<AdminResult<T>>;
 
+/** A client for the parts of Pulsar's admin REST that replication needs. */
 export class PulsarAdmin {
   private readonly http: AdminHttp;
   /** @internal */

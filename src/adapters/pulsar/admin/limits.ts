@@ -29,6 +29,7 @@ export interface NamespaceLimits {
   readonly transactions: Known<boolean>;
 }
 
+/** The limits of a backlog, and what the broker does beyond them. */
 export interface BacklogQuota {
   /** The largest backlog in bytes; 0 if it is not limited. */
   readonly bytes: number;

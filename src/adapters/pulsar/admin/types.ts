@@ -1,6 +1,7 @@
 /** The options, calls and results of the client for the admin REST. */
 import type { TokenProvider } from '../protocol/index.js';
 
+/** The addresses and credentials of a `PulsarAdmin`. */
 export interface AdminOptions {
   /**
    * The URLs of the admin REST, which are tried in turn: `http://host[:port]` or `https://host[:port]`. A path is the prefix
@@ -20,6 +21,7 @@ export interface AdminOptions {
   readonly timeoutMs?: number;
 }
 
+/** A failed call of the admin REST. */
 export interface AdminFailure {
   /**
    * Why the call has failed:
@@ -33,6 +35,7 @@ export interface AdminFailure {
   readonly reason: string;
 }
 
+/** The value that a call of the admin REST has returned, or its failure. */
 export type AdminResult<T> = { readonly type: 'ok'; readonly value: T } | AdminFailure;
 
 export interface AdminCall {

@@ -11,6 +11,7 @@ import {
 import { StateTopic } from '../state/index.js';
 import { askBrokerName } from './names.js';
 
+/** The name, the addresses and the credentials of a Pulsar cluster. */
 export interface PulsarConnectionOptions extends PulsarClientOptions {
   /** The name of the cluster. It is written into every copied entry, so it must never change. */
   readonly name: string;

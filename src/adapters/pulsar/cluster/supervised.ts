@@ -19,6 +19,7 @@ import { readPolicies } from './policies.js';
 import { retain } from './retain.js';
 import { PulsarTopic } from './topic.js';
 
+/** The options of `pulsarCluster`. */
 export interface PulsarClusterOptions extends PulsarConnectionOptions {
   /** The limits that the brokers have for the layout of a topic; default 64 segments of 1,024 buckets. */
   readonly caps?: Caps;

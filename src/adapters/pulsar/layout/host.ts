@@ -8,6 +8,7 @@ import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../.
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import type { PulsarLayouts } from './layouts.js';
 
+/** The options of `pulsarHost`. */
 export interface PulsarHostOptions {
   /** A client for the admin REST with the token of a tenant admin. With other tokens, operations fail with `unauthorized`. */
   readonly admin: PulsarAdmin;
@@ -21,6 +22,7 @@ export interface PulsarHostOptions {
 
 const MAX_BUCKETS = 1_024;
 
+/** Lets a layout controller change a Pulsar topic, with one split, merge or change of buckets at a time. */
 export function pulsarHost(options: PulsarHostOptions): {
   readonly store: LayoutReader;
   readonly segments: PlanningSegmentHost;

@@ -23,6 +23,7 @@ import {
   type Session,
 } from '../protocol/index.js';
 
+/** The topic that a `PulsarLayouts` watches. */
 export interface PulsarLayoutsOptions {
   /** A client with the right to produce to the topic or to consume from it. */
   readonly client: PulsarClient;

@@ -46,6 +46,7 @@ export interface TokenProvider {
   readonly onRefused?: (token: string) => void;
 }
 
+/** The options of `createPulsarClient`. */
 export interface PulsarClientOptions {
   /**
    * One or more URLs of brokers, of a load balancer or of a Pulsar proxy, all `pulsar://host[:port]` or all `pulsar+ssl://host[:port]`. The default ports are 6650 and
@@ -99,6 +100,7 @@ export interface BrokerRefusal {
   readonly message: string;
 }
 
+/** Why a request has failed: a broker has refused it, or none was reachable. */
 export type Refusal =
   | BrokerRefusal
   /** No broker was reachable, or none has answered in time. The request may have taken effect. */
@@ -112,6 +114,7 @@ export type Closed =
   | BrokerRefusal
   | ({ readonly type: 'disconnected' } & ConnectionEnd);
 
+/** Why a connection to a broker has ended. */
 export interface ConnectionEnd {
   /**
    * Why the connection has ended:
@@ -127,6 +130,7 @@ export interface ConnectionEnd {
 
 // ---- producers
 
+/** The topic, the name and the access mode of a `Producer`. */
 export interface ProducerOptions {
   /**
    * The name of the topic: `segment://...` for data, or `persistent://...` for state and locks. Never `topic://...`, because
@@ -164,6 +168,7 @@ export interface ProducerOptions {
   readonly connection?: 'sending' | 'control' | 'lock';
 }
 
+/** The answer of a broker to a send that has not failed. */
 export interface SendReceipt {
   readonly sequenceId: bigint;
   /** The position of the stored entry; undefined if the broker's own deduplication treats it as a duplicate. */
@@ -177,6 +182,7 @@ export interface SendError {
   readonly message: string;
 }
 
+/** The callbacks of a `Producer`. */
 export interface ProducerEvents {
   /** Called for each stored entry, in the order of the sends. */
   onReceipt(receipt: SendReceipt): void;
@@ -187,6 +193,7 @@ export interface ProducerEvents {
   onClosed(closed: Closed): void;
 }
 
+/** A producer on one Pulsar topic or segment. It sends entries that are already encoded. */
 export interface Producer {
   readonly name: string;
   /** The highest sequence id that the broker has stored for this producer name; -1 if there is none. */
@@ -219,10 +226,12 @@ export interface Producer {
   close(): Promise<void>;
 }
 
+/** An open producer, or why there is none. */
 export type OpenProducerResult = { readonly type: 'opened'; readonly producer: Producer } | Refusal;
 
 // ---- consumers
 
+/** The topic and the subscription of a `Consumer`, and where it starts. */
 export type SubscribeOptions = {
   /** The name of the topic: `segment://...`, or `persistent://...` for an ordinary topic. A missing topic is not created. */
   readonly topic: string;
@@ -262,6 +271,7 @@ export interface ReceivedEntry extends AckPosition {
   readonly bytes: Uint8Array;
 }
 
+/** The callbacks of a `Consumer`. */
 export interface ConsumerEvents {
   onEntry(entry: ReceivedEntry): void;
   /** Called when all entries of a sealed segment are acknowledged, possibly more than once. */
@@ -273,6 +283,7 @@ export interface ConsumerEvents {
 /** `individual` acknowledges each given position. `cumulative` acknowledges all entries up to and including one position. */
 export type AckType = 'individual' | 'cumulative';
 
+/** A consumer on one Pulsar topic or segment. It receives whole entries. */
 export interface Consumer {
   /** Allows the broker to send this number of additional messages, 1..2^32-1. A batch of n messages counts as n. */
   flow(permits: number): void;
@@ -284,6 +295,7 @@ export interface Consumer {
   close(): Promise<void>;
 }
 
+/** The end of a topic and the acknowledged position of a subscription, or why the broker has not told them. */
 export type LastMessageIdResult =
   | {
       readonly type: 'answered';
@@ -294,6 +306,7 @@ export type LastMessageIdResult =
     }
   | Refusal;
 
+/** An open consumer, or why there is none. */
 export type SubscribeResult = { readonly type: 'subscribed'; readonly consumer: Consumer } | Refusal;
 
 // ---- layouts and topics
@@ -310,6 +323,7 @@ export interface Unsupported {
   readonly reason: string;
 }
 
+/** The callbacks of a watch on a broker. */
 export interface StreamEvents<Update> {
   /** Called for each update that the broker sends. It may send the same layout several times. */
   onUpdate(update: Update): void;
@@ -317,10 +331,12 @@ export interface StreamEvents<Update> {
   onClosed(closed: Closed): void;
 }
 
+/** An open watch on a broker. */
 export interface Session {
   close(): void;
 }
 
+/** An open watch with its first update, or why there is none. */
 export type StreamResult<Update> =
   | { readonly type: 'opened'; readonly session: Session; readonly first: Update }
   | Refusal
@@ -352,6 +368,7 @@ export type RegisterSchemaResult = { readonly type: 'registered'; readonly versi
 
 // ---- the client
 
+/** A client for Pulsar's binary protocol. Create one for each cluster and role, with `createPulsarClient`. */
 export interface PulsarClient {
   openProducer(options: ProducerOptions, events: ProducerEvents): Promise<OpenProducerResult>;
   subscribe(options: SubscribeOptions, events: ConsumerEvents): Promise<SubscribeResult>;

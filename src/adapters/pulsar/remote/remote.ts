@@ -24,6 +24,7 @@ import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
 import { SegmentTopics } from './segment-topics.js';
 
+/** The options of `pulsarRemote`. */
 export interface PulsarRemoteOptions {
   /** A client of the destination cluster, with the rights to produce and to consume. */
   readonly client: PulsarClient;

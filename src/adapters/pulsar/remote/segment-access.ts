@@ -10,6 +10,7 @@ import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
 import { segmentTopic } from './segment-topics.js';
 
+/** Names one Pulsar segment, and the client that reads it or appends to it directly. */
 export interface SegmentAccess {
   readonly client: PulsarClient;
   /** The scalable topic, `tenant/namespace/name`. */

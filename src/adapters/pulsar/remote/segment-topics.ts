@@ -7,6 +7,7 @@ import { segmentSuffix } from '../admin/paths.js';
 
 const TOPIC = /^(?:topic|persistent):\/\/([^/]+\/[^/]+\/.+)$/;
 
+/** Finds the Pulsar topics that store the segments of a scalable topic. */
 export class SegmentTopics {
   /** The name of the scalable topic, `tenant/namespace/name`. */
   private readonly path: string;

@@ -21,6 +21,7 @@ import { entryAt, isAfter, LAST_ID } from './positions.js';
 import { lockSegment, SegmentLock } from './segment-lock.js';
 import { SourceSubscription } from './subscription.js';
 
+/** The options of `pulsarSource`. */
 export interface PulsarSourceOptions {
   /** A client of the source cluster, with the right to consume. */
   readonly client: PulsarClient;

@@ -8,6 +8,7 @@ export type StateAdmin = Pick<
   'namespacePolicy' | 'setNamespacePolicy' | 'createNamespace' | 'persistentTopics' | 'createPersistent'
 >;
 
+/** The options of `prepareState`. */
 export interface PrepareStateOptions {
   /** The name of the state topic, `persistent://tenant/namespace/name`. Nothing else should use its namespace. */
   readonly topic: string;

@@ -26,6 +26,7 @@ import {
   subscriptionKey,
 } from './records.js';
 
+/** How a process connects to the state topic of a cluster. */
 export interface StateTopicOptions {
   /** A client of the destination cluster. */
   readonly client: PulsarClient;

@@ -8,6 +8,7 @@ import { observeSubscription, statisticsOf } from './observe.js';
 import { openReader } from './reader.js';
 import { boundsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
+/** The options of `pulsarSubscriptions`. */
 export interface PulsarSubscriptionsOptions extends PulsarTopicOptions {
   readonly cluster: string;
   /** The state topic of this cluster. It has the cursors of the replication to this cluster, and the failover records. */

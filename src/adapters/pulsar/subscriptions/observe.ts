@@ -12,6 +12,7 @@ import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
 import { boundAt } from '../source/positions.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
+/** Names one subscription of a scalable topic on a Pulsar cluster. */
 export interface PulsarSubscriptionOptions extends PulsarTopicOptions {
   readonly cluster: string;
   readonly subscription: string;

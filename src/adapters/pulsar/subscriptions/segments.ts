@@ -7,6 +7,7 @@ import { segmentTopic } from '../remote/segment-topics.js';
 import { lastEntryOf, lastPositionOf } from '../source/index.js';
 import { boundAt, entryAt } from '../source/positions.js';
 
+/** Names a scalable topic, and the clients of its cluster. */
 export interface PulsarTopicOptions {
   readonly client: PulsarClient;
   readonly admin: PulsarAdmin;
