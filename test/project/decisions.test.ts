@@ -1,10 +1,9 @@
-/** Checks that each decision id in a test title or a scenario has exactly one row in docs/design. */
+/** Checks that each decision id in a test title or a scenario has exactly one entry in the pages. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { DOCS, NOTES, read, root } from './manual.js';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const ID = /\b(?:[CRE]\d{1,2}[bc]?|B\d{2})\b/g;
 
 /** Collects the ids of design decisions that are cited in test titles and in the first comment of each scenario. */
@@ -24,21 +23,15 @@ function namedIds(): Set<string> {
   return ids;
 }
 
-/** The ids and names of all design decisions, read from the tables in docs/design. */
-function rowsOfPages(): { readonly id: string; readonly name: string }[] {
-  const folder = join(root, 'docs/design');
-  return readdirSync(folder).flatMap((file) => {
-    const page = readFileSync(join(folder, file), 'utf8');
-    return [...page.matchAll(/^\| ([A-Z]\d+[bc]?) +\| ([^|]*?) +\|/gm)].map(([, id = '', name = '']) => ({ id, name }));
-  });
+/** The ids of all design decisions and field reports. Each begins an item of a list, as in `- **R1, its name.**`. */
+function explainedIds(): string[] {
+  return [...DOCS, ...NOTES].flatMap((page) => read(page).match(/(?<=^- \*\*)[A-Z]\d+[bc]?(?=, )/gm) ?? []);
 }
 
-it('each decision id in a test title has exactly one row with a name in docs/design', () => {
-  const rows = rowsOfPages();
-  const ids = rows.map(({ id }) => id);
+it('each decision id in a test title is explained exactly once', () => {
+  const ids = explainedIds();
   const named = namedIds();
   expect(named.size).toBeGreaterThan(60);
   expect([...named].filter((id) => !ids.includes(id))).toEqual([]);
   expect(ids.filter((id, i) => ids.indexOf(id) !== i)).toEqual([]);
-  expect(rows.filter(({ name }) => name === '')).toEqual([]);
 });

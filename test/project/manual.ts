@@ -9,13 +9,23 @@ export function read(path: string): string {
   return readFileSync(join(root, path), 'utf8');
 }
 
-export const DOCS: readonly string[] = ['docs', 'docs/design', 'docs/reference'].flatMap((folder) =>
-  readdirSync(join(root, folder))
+function pagesIn(folder: string): string[] {
+  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
-    .map((name) => `${folder}/${name}`),
+    .map((name) => `${folder}/${name}`);
+}
+
+/** These pages only forward the links of alerts that earlier releases have installed. */
+const FORWARDING = ['docs/problems.md', 'docs/runbook.md'];
+
+export const DOCS: readonly string[] = pagesIn('docs').filter(
+  (page) => !FORWARDING.includes(page) && !page.startsWith('docs/api/'),
 );
 
-export const PAGES: readonly string[] = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...DOCS];
+/** The pages that lie beside the code that they explain. */
+export const NOTES: readonly string[] = [...pagesIn('src'), ...pagesIn('scripts/chaos'), 'test/field-reports.md'];
+
+export const PAGES: readonly string[] = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...DOCS, ...FORWARDING];
 
 /** A fenced block of a page. */
 export interface Block {
@@ -37,7 +47,7 @@ export function blocksOf(page: string, language: string): Block[] {
     .map(({ 0: whole, index, groups }) => ({
       place: `${page}:${source.slice(0, index).split('\n').length}`,
       text: (groups?.text ?? '').replace(new RegExp(`^${groups?.indent}`, 'gm'), ''),
-      isCompileOnly: /<!-- compile only: [^\n]+ -->\s*$/.test(source.slice(0, index)),
+      isCompileOnly: /<!-- compile only: [^\n]+ -->\s*(?:<!-- file: .+ -->\s*)?$/.test(source.slice(0, index)),
       output: /^\s*It prints:\s*```\w*\n(.*?)```/s.exec(source.slice(index + whole.length))?.[1],
     }));
 }

@@ -4,10 +4,18 @@ import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseCall } from '../../src/cli/arguments.js';
 import { parseConfig } from '../../src/cli/config/index.js';
-import { anchorsOf, blocksOf, DOCS, PAGES, proseOf, read, root } from './manual.js';
+import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './manual.js';
 
-const MAX_WORDS = 2_500;
-const GENERATED = ['docs/mutants.md', 'docs/topic-creation-table.md'];
+const MAX_WORDS = { page: 3_000, manual: 30_000 };
+
+/** Without the parts that are generated from the code. */
+function writtenWordsOf(page: string): number {
+  return (
+    read(page)
+      .replace(/<!-- generated.*?<!-- end -->/gs, '')
+      .match(/\S*\w\S*/g)?.length ?? 0
+  );
+}
 
 /** The id of a design decision or a field report, such as R15. Only the pages that define them may use them. */
 const DECISION_ID = /\b[BCER]\d{1,2}[bc]?\b/g;
@@ -29,11 +37,10 @@ function linksOf(page: string): { readonly path: string; readonly anchor: string
   );
 }
 
-describe.each(PAGES)('%s', (page) => {
-  it('the page has a title, and at most 2,500 words unless it is generated', () => {
+describe.each([...PAGES, ...NOTES])('%s', (page) => {
+  it('the page has a title, and at most 3,000 written words', () => {
     expect(read(page)).toMatch(/^# \S/);
-    if (!GENERATED.includes(page) && !page.includes('/reference/'))
-      expect(read(page).trim().split(/\s+/).length).toBeLessThanOrEqual(MAX_WORDS);
+    expect(writtenWordsOf(page)).toBeLessThanOrEqual(MAX_WORDS.page);
   });
 
   it('each link leads to a file and a heading that exist', () => {
@@ -54,7 +61,7 @@ describe.each(PAGES)('%s', (page) => {
       }
     }
     for (const { place, text } of blocksOf(page, 'yaml')) {
-      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^topics:/m.test(text)];
+      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^(topics|moves):/m.test(text)];
       if (!hasClusters && !hasTopics) continue;
       const whole = `${hasClusters ? '' : CLUSTERS}${text}${hasTopics ? '' : 'topics: { public/default/orders: }'}`;
       expect(() => parseConfig(whole, 'isthmus.yaml'), place).not.toThrow();
@@ -62,15 +69,25 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
-it('the README links to every page', () => {
-  const linked = linksOf('README.md').map(({ path }) => path);
-  expect(DOCS.filter((page) => !linked.includes(page) && !/deprecated|docs\/(runbook|problems)/.test(page))).toEqual(
-    [],
-  );
+it('the whole manual has at most 30,000 written words', () => {
+  expect(PAGES.reduce((sum, page) => sum + writtenWordsOf(page), 0)).toBeLessThanOrEqual(MAX_WORDS.manual);
+});
+
+it('every page is at most two clicks from the README', () => {
+  const first = linksOf('README.md').map(({ path }) => path);
+  expect(first).toContain('docs/README.md');
+  const linked = ['docs/README.md', ...linksOf('docs/README.md').map(({ path }) => path)];
+  expect(DOCS.filter((page) => !linked.includes(page))).toEqual([]);
+});
+
+it('the pages name only metrics that the program has', () => {
+  const metrics = new Set(read('docs/reference/metrics.md').match(/(?<=^\| `)\w+/gm));
+  const named = PAGES.flatMap((page) => read(page).match(/\b(?:isthmus|pulsar)_[a-z_]*[a-z]\b/g) ?? []);
+  expect(named.filter((name) => !metrics.has(name))).toEqual([]);
 });
 
 it('the pages for users and the comments of the source, which are published, have no ids of design decisions', () => {
-  const pages = PAGES.filter((page) => !page.startsWith('docs/design/') && page !== 'docs/mutants.md');
+  const pages = PAGES.filter((page) => !page.startsWith('docs/internals/'));
   const inPages = pages.flatMap((page) => (read(page).match(DECISION_ID) ?? []).map((id) => `${page}: ${id}`));
   const inComments = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts'))

@@ -1,14 +1,20 @@
-/** Compares the table of policies in the manual with the cases that run on real brokers. */
-import { readFileSync } from 'node:fs';
+/** Compares the policies in the manual with the cases that run on real brokers. */
 import { expect, it } from 'vitest';
 import { POLICY_CASES } from '../pulsar/policy-cases.js';
+import { read } from './manual.js';
 
-it('the table of policies has one row for each case on real brokers, with the same results', () => {
-  const page = readFileSync(new URL('../../docs/policies.md', import.meta.url), 'utf8');
+const page = read('docs/operating/limits.md');
+
+it('the table of policies has one row for each case on real brokers that has a consequence, with the same results', () => {
   const rows = page.matchAll(/^\| (`[^|]+)\| (works|advice|refused) +\| (works|advice|refused) +\|/gm);
   const table = Array.from(rows, ([, names = '', source, destination]) => {
     const fields = Array.from(names.matchAll(/(?:^|, )`(\w+)`/g), ([, field]) => field);
     return { fields, source, destination };
   });
-  expect(table).toEqual(POLICY_CASES.map(({ fields, source, destination }) => ({ fields, source, destination })));
+  const cases = POLICY_CASES.filter(({ source, destination }) => source !== 'works' || destination !== 'works');
+  expect(table).toEqual(cases.map(({ fields, source, destination }) => ({ fields, source, destination })));
+});
+
+it('the manual names the policy of every case on real brokers', () => {
+  expect(POLICY_CASES.flatMap(({ fields }) => fields).filter((field) => !page.includes(`\`${field}\``))).toEqual([]);
 });

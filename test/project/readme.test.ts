@@ -1,32 +1,28 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { blocksOf, read, root } from './manual.js';
+import { PAGES, proseOf, read, root } from './manual.js';
 
-it('the README shows the code of examples/first-steps/main.ts, and its output', () => {
-  const shown = blocksOf('README.md', 'ts').find(({ text }) => text === read('examples/first-steps/main.ts'));
-  expect(shown?.output).toBeDefined();
-});
-
-it('docs/package.md gives a reason for each dependency, and lists no other packages', () => {
+it('the manual gives a reason for each dependency, and lists no other packages', () => {
   const { dependencies, peerDependencies } = JSON.parse(read('package.json')) as Record<string, Record<string, string>>;
-  const named = [...read('docs/package.md').matchAll(/^\| `([^`]+)`(?: \(optional peer\))? *\| /gm)]
-    .map(([, name]) => name as string)
-    .filter((name) => name in { ...dependencies, ...peerDependencies });
+  const named = firstColumnOf('docs/concepts.md', 'dependency');
   expect(named.sort()).toEqual(Object.keys({ ...dependencies, ...peerDependencies }).sort());
 });
 
-it('the files and folders in README and CONTRIBUTING exist', () => {
-  const readme = [...read('README.md').matchAll(/`((?:docs|src|examples)\/[^`]+)`/g)].map(([, path]) => path as string);
-  const [, map = ''] = read('CONTRIBUTING.md').split('## Where to change what');
-  const rows = [...map.matchAll(/^\| [^|]+ \| (`[^|]+) \|$/gm)].flatMap(([, cell = '']) => {
-    let folder = '';
-    return [...cell.matchAll(/`([^`]+)`/g)].map(([, path = '']) => {
-      const isBare = !path.includes('/') && path.endsWith('.ts');
-      if (!isBare) folder = path.replace(/[^/]*\.ts$/, '');
-      return `src/${isBare ? folder : ''}${path}`;
-    });
-  });
-  expect(rows.length).toBeGreaterThanOrEqual(15);
-  expect([...readme, ...rows].filter((path) => !existsSync(join(root, path)))).toEqual([]);
+it('the files and folders that the pages name exist', () => {
+  const named = PAGES.flatMap(
+    (page) => proseOf(page).match(/(?<=`)(?:docs|src|examples|test|scripts|deploy|api)\/[\w./-]+(?=`)/g) ?? [],
+  );
+  const folders = firstColumnOf('CONTRIBUTING.md', 'in `src`').map((folder) => `src/${folder}`);
+  expect(folders.length).toBeGreaterThan(10);
+  // `npm run docs` writes docs/api.
+  expect([...named, ...folders].filter((path) => path !== 'docs/api' && !existsSync(join(root, path)))).toEqual([]);
 });
+
+/** The names in the first column of the table that has this head. */
+function firstColumnOf(page: string, head: string): string[] {
+  const [table = ''] = read(page).split(`\n| ${head} |`)[1]?.split('\n\n') ?? [];
+  return (table.match(/(?<=\n)\|[^|]+/g) ?? []).flatMap((cell) =>
+    Array.from(cell.matchAll(/`(.+?)`/g), ([, name = '']) => name),
+  );
+}

@@ -1,14 +1,14 @@
-/** Keeps docs/reference equal to the code. `UPDATE_DOCS=1 npx vitest run project/reference` rewrites its generated parts. */
+/** Keeps docs/reference and the shown examples equal to the code. `UPDATE_DOCS=1 npx vitest run project/reference` rewrites them. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { read, root } from './manual.js';
+import { PAGES, read, root } from './manual.js';
 import { deprecatedParts, statusParts } from './reference/declarations.js';
 import { fill } from './reference/markdown.js';
 import { errorParts, problemParts, reasonParts } from './reference/problems.js';
 import { commandParts, metricParts, settingParts } from './reference/program.js';
 
-const PAGES: Record<string, () => Record<string, string>> = {
+const REFERENCE: Record<string, () => Record<string, string>> = {
   'docs/reference/settings.md': settingParts,
   'docs/reference/commands.md': commandParts,
   'docs/reference/problems.md': problemParts,
@@ -28,9 +28,23 @@ function namesOf(page: string): string[] {
   return parts.flatMap((part) => (part.startsWith('|') ? (part.match(/`.+?`/g) ?? []) : part)).sort();
 }
 
-it.each(Object.entries(PAGES))('%s says what the code says', (page, partsOf) => {
+it.each(Object.entries(REFERENCE))('%s says what the code says', (page, partsOf) => {
   const current = fill(read(page), partsOf());
   if (process.env.UPDATE_DOCS) writeFileSync(join(root, page), current);
   const compared = (text: string) => (FROM_COMMENTS.test(page) ? namesOf(text) : text);
   expect(compared(read(page)), 'run: UPDATE_DOCS=1 npx vitest run project/reference').toEqual(compared(current));
 });
+
+const SHOWN_FILE = /(<!-- file: (\S+) -->\n\n```\w+\n).*?(?=^```$)/gms;
+
+it.each(PAGES.filter((page) => read(page).includes('\n<!-- file: ')))(
+  '%s shows the current code of its examples',
+  (page) => {
+    const current = read(page).replace(SHOWN_FILE, (_, head: string, file: string) => head + read(file));
+    if (process.env.UPDATE_DOCS) writeFileSync(join(root, page), current);
+    const withoutComments = (text: string) => text.replace(/\s*(?:\/\*\*.*?\*\/|\/\/ [^\n]*)/gs, '');
+    expect(withoutComments(read(page)), 'run: UPDATE_DOCS=1 npx vitest run project/reference').toBe(
+      withoutComments(current),
+    );
+  },
+);
