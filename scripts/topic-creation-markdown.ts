@@ -1,4 +1,4 @@
-/** Writes the decision table of topic creation as Markdown, for docs/topic-creation-table.md. */
+/** Writes the decision table of topic creation as Markdown. */
 import {
   CREATION_OUTCOMES,
   CREATION_PHASES,

@@ -1,6 +1,6 @@
 /**
  * Measures replication between real brokers, directly and over a link: the rates beside those of Pulsar's own geo-replicator, the
- * bytes between regions, and the delays of messages. docs/performance.md explains the options.
+ * bytes between regions, and the delays of messages. docs/internals/performance.md explains the options.
  */
 import { writeFileSync } from 'node:fs';
 import { Contest, type LoadResult } from './contest.js';

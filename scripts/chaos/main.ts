@@ -1,4 +1,4 @@
-/** `npm run chaos`: random faults on three real Pulsar clusters, judged by Pulsar's own clients. See docs/fault-runs.md. */
+/** `npm run chaos`: random faults on three real Pulsar clusters, judged by Pulsar's own clients. See README.md. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

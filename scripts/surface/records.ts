@@ -109,7 +109,7 @@ function withTypeOnlyClasses(report: string, values: object): string {
   );
 }
 
-/** The differences that a later release introduced before this check existed. docs/upgrading.md explains them. */
+/** The differences that a later release introduced before this check existed. docs/operating/upgrading.md explains them. */
 export function knownBreaks(release: Release): ReadonlySet<string> {
   const file = join(ROOT, 'api', release, 'known-breaks.txt');
   return new Set(existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);

@@ -1,4 +1,4 @@
-/** Runs the replicator of docs/custom-replicator.md through splits, merges and crashes. */
+/** Runs the replicator of docs/library/custom-replicator.md through splits, merges and crashes. */
 import { createLayout, type Layout, type RemoteTopic, readEntry, writeEntries } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, mergeSegments, parseEntry, splitSegment } from 'isthmus/core';

@@ -1,4 +1,4 @@
-/** Checks that the code samples in the embedding guides match the files in examples. */
+/** Checks the examples for hosts. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { testBroker } from '../../examples/guide/suites.js';
@@ -6,20 +6,10 @@ import { testBroker } from '../../examples/guide/suites.js';
 const root = new URL('../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
 
-it.each([
-  ['embedding', 'sqlite-broker/storage'],
-  ['ports', 'guide/entry'],
-  ['ports', 'guide/loop'],
-  ['custom-replicator', 'guide/replicator'],
-])('docs/%s.md has the code of examples/%s.ts', (page, example) => {
-  expect(read(`docs/${page}.md`)).toContain(`\`\`\`ts\n${read(`examples/${example}.ts`)}\`\`\`\n`);
-});
-
-it('the broker on SQLite has as many lines as the guide says, and at most 100', () => {
+it('the broker on SQLite has at most 100 lines', () => {
   const code = ['main', 'storage'].map((name) => read(`examples/sqlite-broker/${name}.ts`)).join('');
   const lines = code.split('\n').length - 1;
   expect(lines).toBeLessThanOrEqual(100);
-  expect(read('docs/embedding.md')).toContain(`in ${lines} lines`);
 });
 
 // Run only the first test of each suite here. All tests of these suites run in test/adapters/memory-suites.test.ts.

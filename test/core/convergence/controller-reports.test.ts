@@ -1,4 +1,4 @@
-/** Defects that were reported for other systems, reproduced as sequences of events. docs/design/convergence.md lists them. */
+/** Defects that were reported for other systems, reproduced as sequences of events. test/field-reports.md lists them. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_MARKS, nextShape, type PeerState } from '../../../src/core/convergence/index.js';

@@ -2,10 +2,8 @@
  * Checks the table that decides whether a topic is replicated, created or neither: exactly one rule applies to each case, no
  * decision breaks an invariant, and the cases of Pulsar's proposal PIP-370 have the right results.
  */
-import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { creationMarkdown } from '../../../scripts/topic-creation-markdown.js';
 import { SEEN } from '../../../scripts/topic-creation-seen.js';
 import {
   appliesTo,
@@ -252,11 +250,6 @@ describe('the decision table', () => {
     });
     const law = (input: CreationInput) => broken(input, decideCreation(input)).length === 0;
     fc.assert(fc.property(arbInput, law), { numRuns: 2_000 });
-  });
-
-  it('docs/topic-creation-table.md shows the current decision table', () => {
-    const page = readFileSync(new URL('../../../docs/topic-creation-table.md', import.meta.url), 'utf8');
-    expect(page.includes(`begin -->\n\n${creationMarkdown()}\n\n<!--`)).toBe(true);
   });
 
   it('each topic creation case observed on real Pulsar clusters is listed once, and is covered by the decision table', () => {

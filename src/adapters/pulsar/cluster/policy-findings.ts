@@ -1,4 +1,4 @@
-/** Decides what the policies of a namespace mean for replication. docs/policies.md has the same rules as a table. */
+/** Decides what the policies of a namespace mean for replication. docs/operating/limits.md has the same rules as a table. */
 import type { Finding } from '../../../ports/index.js';
 import type { NamespaceRules } from '../admin/index.js';
 
