@@ -1,20 +1,9 @@
 /** The findings of `check`, and their forms: problems for programs, and groups for people. */
-import { type Condition, compareProblems, type Problem, problemOf } from '../core/health/index.js';
-import type { Finding } from '../ports/index.js';
-
-export type PlacedFinding = Finding & Pick<Condition, 'code' | 'place' | 'command'>;
+import { compareProblems, type Problem, problemOf } from '../core/health/index.js';
+import type { Finding, PlacedFinding } from '../ports/index.js';
 
 /** A group of findings names this many places. */
 const MAX_PLACES = 10;
-
-/** Gives findings their place, and a code if they have none. */
-export function placed(
-  code: Condition['code'],
-  place: Condition['place'],
-  findings: readonly Finding[],
-): readonly PlacedFinding[] {
-  return findings.map((finding) => ({ code, place, ...finding }));
-}
 
 /** Returns the findings as the status lists its problems. A fault is critical, and advice is a warning. */
 export function problemsOf(findings: readonly PlacedFinding[], nowMs: number): readonly Problem[] {

@@ -1,12 +1,14 @@
 /** Limits the result of `check` to the topics that the call names. */
 import { namespaceOf } from '../core/selection/index.js';
+import type { PlacedFinding } from '../ports/index.js';
+import type { CheckResult } from '../runtime/operations/index.js';
 import type { Call } from './arguments.js';
-import type { CheckResult } from './check.js';
-import type { PlacedFinding } from './check-findings.js';
 import { namedAmong, otherTopics } from './targets.js';
 
+type Listed = Omit<CheckResult, 'isReady' | 'moves'> & Partial<Pick<CheckResult, 'moves'>>;
+
 /** Keeps the findings about the named topics, about their namespaces, and about whole clusters. */
-export function narrowed(result: CheckResult, call: Call): CheckResult {
+export function narrowed(result: Listed, call: Call): Listed {
   const { topic: name, all } = call;
   if (name === undefined || all) return result;
   const known = [

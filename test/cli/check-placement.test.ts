@@ -1,7 +1,7 @@
 /** Tests the setting `nearCluster`, and what `check` says about the places of the processes. */
 import { expect, it } from 'vitest';
-import { placementFindings } from '../../src/cli/check-placement.js';
 import { changeOf, parseConfig } from '../../src/cli/config/index.js';
+import { placementFindings } from '../../src/runtime/operations/check-placement.js';
 
 function configOf(more: object) {
   const cluster = (name: string) => [name, { serviceUrls: `pulsar://${name}:6650`, adminUrls: `http://${name}:8080` }];
@@ -18,7 +18,9 @@ it.each<[object, string[], string[]]>([
   [BOTH, ['c'], ['direction a -> b', 'direction b -> a']],
   [{ defaults: { directions: ['a -> b'] }, nearCluster: 'c' }, ['b'], []],
 ])('with %j and processes beside %j, check advises on %j, once for all topics', (settings, running, places) => {
-  const findings = placementFindings({ config: configOf(settings), selected: ['t/n/x', 't/n/y'] }, running);
+  const selection = configOf(settings);
+  const near = [selection.nearCluster ?? [], running].flat();
+  const findings = placementFindings({ selection, selected: ['t/n/x', 't/n/y'] }, near);
   expect(findings.map(({ where, code, severity }) => [where, code, severity])).toEqual(
     places.map((where) => [where, 'farFromSource', 'advice']),
   );

@@ -1,15 +1,16 @@
 /** Tests the parts of `check` that need no cluster. */
 import { expect, it } from 'vitest';
-import { type PlacedFinding, problemsOf, summaryOf } from '../../src/cli/check-findings.js';
-import { directionFindings, idleTopicFindings, patternFindings, type Survey } from '../../src/cli/check-selection.js';
+import { problemsOf, summaryOf } from '../../src/cli/check-findings.js';
 import { parseConfig } from '../../src/cli/config/index.js';
+import type { PlacedFinding, Survey } from '../../src/ports/index.js';
+import { directionFindings, idleTopicFindings, patternFindings } from '../../src/runtime/operations/check-selection.js';
 
 function surveyOf(topics: string, listed: readonly string[], selected: readonly string[]): Survey {
   const clusters = ['a', 'b', 'c'].map(
     (name) => `${name}: { serviceUrls: pulsar://${name}, adminUrls: http://${name} }`,
   );
   const config = parseConfig(`clusters: { ${clusters.join(', ')} }\ntopics: ${topics}`, 'isthmus.yaml');
-  return { config, clusters: new Map(), listed: new Map(listed.map((topic) => [topic, new Set(['a'])])), selected };
+  return { selection: config, listed: new Map(listed.map((topic) => [topic, new Set(['a'])])), selected };
 }
 
 it('isthmus check names the direction that a chain of directions lacks', () => {

@@ -12,6 +12,7 @@ import {
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { hashKey, joinBuffers, parseEntry, restamp, type SegmentWait } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { leftovers } from '../../src/adapters/pulsar/check/leftovers.js';
 import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import {
   answerPeers,
@@ -22,7 +23,6 @@ import {
   statePeerChannel,
 } from '../../src/adapters/pulsar/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
-import { leftovers } from '../../src/cli/check-leftovers.js';
 import { COMMANDS } from '../../src/cli/command-table.js';
 import { answerOperators } from '../../src/cli/operator-requests.js';
 import { readStatus } from '../../src/cli/processes.js';

@@ -69,6 +69,9 @@ export function adminOf(
   const names = subscriptions.size === 0 ? new Set(['isthmus.b']) : subscriptions;
   const admin: Partial<PulsarAdmin> = {
     persistentTopics: async () => ({ type: 'ok', value: [STATE] }),
+    classic: { topics: async () => ({ type: 'ok', value: [] }) } as Partial<
+      PulsarAdmin['classic']
+    > as PulsarAdmin['classic'],
     scalableLayout: async () => ({ type: 'ok', value: topic.layout }),
     layout: PulsarAdmin.prototype.layout,
     deleteSubscription: async (_, name) => (names.delete(name) ? done : { type: 'notFound', reason: 'there is none' }),

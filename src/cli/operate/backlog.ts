@@ -1,6 +1,5 @@
 /** Says how much of a backlog a command drops. */
-import type { StoredDirection } from '../../adapters/pulsar/cluster/index.js';
-import type { Batch, Facts } from '../jobs.js';
+import type { Batch } from '../jobs.js';
 import { plural } from '../status/index.js';
 
 export const DROPPED = {
@@ -8,15 +7,10 @@ export const DROPPED = {
   totals: { dropped: (sum) => `${entries(sum)} not replicated` },
 } as const satisfies Partial<Batch>;
 
-/** Returns a clause for the line of a direction, which is empty if nothing is dropped, and the count as a fact. */
-export function dropping(
-  backlog: Awaited<ReturnType<StoredDirection['backlog']>>,
-  isDryRun: boolean,
-): { readonly clause: string; readonly facts: Facts } {
-  const dropped = backlog === 'unknown' ? null : backlog === 'none' ? 0 : backlog;
+/** Returns a clause for the line of a direction, which is empty if nothing is dropped. */
+export function dropping(dropped: number | null, isDryRun: boolean): string {
   const count = dropped === null ? 'an unknown number of entries' : entries(dropped);
-  const clause = dropped === 0 ? '' : `; ${count} of the backlog ${isDryRun ? 'would' : 'will'} not be replicated`;
-  return { clause, facts: { dropped } };
+  return dropped === 0 ? '' : `; ${count} of the backlog ${isDryRun ? 'would' : 'will'} not be replicated`;
 }
 
 function entries(count: number): string {

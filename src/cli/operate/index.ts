@@ -2,7 +2,7 @@
  * The commands for operators. They reach the running processes through the state topics of the clusters, so they work from every
  * machine that reaches the clusters.
  */
-import { topicsOn } from '../../adapters/pulsar/cluster/index.js';
+import { movedTopicsOn, topicsOn } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
 import { sharedAbortController } from '../../platform/index.js';
 import type { Config } from '../config/index.js';
@@ -103,7 +103,10 @@ async function topicsOnClusters({ call, config, clusters, leftOut }: Session): P
   const selection = { ...config, topics: new Map([[call.topic ?? '', {}]]) };
   const lists = Array.from(clusters.values(), async (cluster) => {
     try {
-      return namedAmong(call, (await topicsOn(cluster, selection)).keys());
+      const scalable = new Set((await topicsOn(cluster, selection)).keys());
+      const isOther = (topic: string) => !scalable.has(topic) && namedAmong(call, [topic]).length > 0;
+      const moved = await movedTopicsOn(cluster, selection, config.subscriptionPrefix, isOther);
+      return namedAmong(call, [...scalable, ...moved]);
     } catch (error) {
       leftOut.push(`what is replicated from ${cluster.name} to ${call.lost} is left out: ${messageOf(error)}`);
       return [];

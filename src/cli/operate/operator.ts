@@ -1,5 +1,5 @@
 /** A command at work on one topic: its clusters, its output, and its requests to the running processes. */
-import { StoredDirection } from '../../adapters/pulsar/cluster/index.js';
+import { askMembers } from '../../adapters/pulsar/cluster/index.js';
 import type { Layout } from '../../core/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../platform/index.js';
 import type { Call } from '../arguments.js';
@@ -62,12 +62,6 @@ export class Operator {
     return clusterNamed(name, this.session.clusters);
   }
 
-  stored({ from, to, as }: Pair): StoredDirection {
-    const { subscriptionPrefix } = this.config;
-    const { clusters } = this.session;
-    return new StoredDirection({ topic: this.operation.topic, from, to, as, subscriptionPrefix, clusters });
-  }
-
   /** Checks that the source has the named segments. Each cluster has its own segment ids, so only one source is allowed. */
   async checkSegments(directions: readonly Direction[]): Promise<void> {
     const { segments } = this.operation;
@@ -99,20 +93,7 @@ export class Operator {
     { from, state, store }: Direction,
     asked: Omit<DirectionRequest, 'process' | 'topic' | 'from'>,
   ): Promise<readonly Answer[]> {
-    const { topic } = this.operation;
-    // Processes can start while the command waits for the user, or works on other topics.
-    const answers = (await state.membersOf(store)).map(async (process): Promise<Answer | []> => {
-      const request: DirectionRequest = { ...asked, process, topic, from };
-      try {
-        return (await state.ask({ direction: request }, this.signal)) as Answer;
-      } catch (error) {
-        const live = await state.membersOf(store);
-        if (live.includes(process)) throw error;
-        // The replication process exited before answering this request, so continue without its answer.
-        return [];
-      }
-    });
-    return (await Promise.all(answers)).flat() as Answer[];
+    return (await askMembers(state, store, { ...asked, topic: this.operation.topic, from })) as Answer[];
   }
 
   withPolicies(clusters: Iterable<OperatedCluster>): Promise<Config> {

@@ -1,24 +1,26 @@
 /** The state that all topics of one call share: the clusters, their directions, and the running processes. */
 import { hostname, userInfo } from 'node:os';
-import { directionsTo, type InventoryCluster, readPolicies, storeOf } from '../../adapters/pulsar/cluster/index.js';
+import {
+  directionsTo,
+  type OperatedCluster,
+  pulsarOperations,
+  readPolicies,
+  storeOf,
+} from '../../adapters/pulsar/cluster/index.js';
 import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
 import { messageOf } from '../../core/errors.js';
 import { getOrCreate } from '../../platform/index.js';
+import type { DirectionOperations, NamedDirection } from '../../ports/index.js';
 import type { Call } from '../arguments.js';
-import type { Cluster } from '../cluster.js';
 import type { Config } from '../config/index.js';
 import type { CommandNotice, NoticeRequest } from '../operator-requests.js';
 import { askProcesses } from '../processes.js';
 import type { StatusDocument } from '../status/index.js';
 
-export type OperatedCluster = InventoryCluster & Pick<Cluster, 'client' | 'brokerName'>;
+export type { OperatedCluster };
 
 /** A direction of a topic that a process replicates, or of which records exist. */
-export interface Direction {
-  readonly from: string;
-  readonly to: string;
-  /** Only for a move: the name of the destination. */
-  readonly as?: string | undefined;
+export interface Direction extends NamedDirection {
   /** The state topic of the destination, and the name of the direction's records in it. */
   readonly state: StateTopic;
   readonly store: StoreName;
@@ -32,6 +34,7 @@ const STATUS_MS = 20_000;
 export class Session {
   /** The configured clusters, without the lost one. */
   readonly clusters: ReadonlyMap<string, OperatedCluster>;
+  readonly operations: DirectionOperations;
   /** The directions of each topic, as `survey` has found them. */
   readonly topics = new Map<string, Direction[]>();
   /** One sentence for each cluster that could not be read. */
@@ -46,6 +49,7 @@ export class Session {
     clusters: ReadonlyMap<string, OperatedCluster>,
   ) {
     this.clusters = new Map([...clusters].filter(([name]) => name !== call.lost));
+    this.operations = pulsarOperations(this.clusters, config.subscriptionPrefix);
   }
 
   /** Reads the state topics of the destinations. */
@@ -62,7 +66,14 @@ export class Session {
       else {
         // Only `end` applies to a direction whose source is no longer in the configuration.
         for (const { topic, from, as } of found.filter((one) => command === 'end' || this.clusters.has(one.from)))
-          getOrCreate(this.topics, topic, () => []).push({ from, to, as, state, store: storeOf(topic, from, to, as) });
+          getOrCreate(this.topics, topic, () => []).push({
+            topic,
+            from,
+            to,
+            as,
+            state,
+            store: storeOf(topic, from, to, as),
+          });
       }
     }
   }

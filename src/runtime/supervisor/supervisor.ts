@@ -20,6 +20,7 @@ import { type Context, reportFailure } from './context.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
 import { competeFor, type Leadership } from './leadership.js';
 import { Step } from './obstacles.js';
+import { operatorOf } from './operate.js';
 import { type Policies, PolicyReader } from './policies.js';
 import { checkCluster, clustersByName, selectionOf } from './settings.js';
 import { Topics } from './topics.js';
@@ -55,6 +56,10 @@ const EXCHANGE_BATCHES = { maxTopics: 10, lingerMs: 100 };
 class RunningSupervisor implements Supervisor {
   readonly slowPath: SharedLimit;
   readonly rates: ReadonlyMap<string, SharedLimit>;
+  readonly verify: Supervisor['verify'];
+  readonly reset: Supervisor['reset'];
+  readonly end: Supervisor['end'];
+  readonly check: Supervisor['check'];
   private readonly clusters: ReadonlyMap<string, SupervisedCluster>;
   private readonly context: Context;
   private readonly topics: Topics;
@@ -94,6 +99,11 @@ class RunningSupervisor implements Supervisor {
     };
     this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster));
     this.monitor = new HealthMonitor(this.context, this.topics, () => this.facts(), options.conditions);
+    const { verify, reset, end, check } = operatorOf(this.context, this.topics, {
+      isStarted: () => this.isStarted,
+      leads: (cluster) => this.leaderships.get(cluster)?.holds() === true,
+    });
+    [this.verify, this.reset, this.end, this.check] = [verify, reset, end, check];
   }
 
   start(): void {

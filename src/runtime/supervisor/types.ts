@@ -15,8 +15,10 @@ import type {
   Random,
   SupervisedCluster,
 } from '../../ports/index.js';
+import type { VerifyEvent, VerifyResult } from '../audit/index.js';
 import type { LayoutController, LayoutControllerEvent, LayoutControllerOptions } from '../layout-controller.js';
 import type { ObservedReplication } from '../metrics.js';
+import type { ChangedDirection, CheckResult } from '../operations/types.js';
 import type { Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { FollowedSubscription } from '../subscriptions/index.js';
@@ -238,6 +240,55 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
    * `invalidArgument` if there is no such direction, and with `invalidState` if the supervisor does not run.
    */
   untilReplicated(topic: string, options?: DirectionChoice): Promise<void>;
+  /**
+   * Compares the messages that a topic has with their copies, one direction after another, while applications and replicators
+   * continue. With `repair`, it sends missing and changed messages again; they arrive after later messages of their keys. Needs the
+   * ports `audit` and `repair`. Rejects if a cluster cannot be read. Like `reset`, `end` and `check`, it needs no `start`.
+   *
+   * @example
+   * ```ts
+   * for (const { from, to, result } of await supervisor.verify('orders')) console.log(`${from} -> ${to}: ${result}`);
+   * ```
+   */
+  verify(
+    topic: string,
+    options?: DirectionChoice & {
+      readonly repair?: boolean | undefined;
+      /** Leaves out the messages that were published before this time, in milliseconds since the epoch. */
+      readonly sinceMs?: number | undefined;
+      /** Called for each entry that differs. */
+      readonly onEvent?: ((event: VerifyEvent & Omit<DirectionPlace, 'topic'>) => void) | undefined;
+    },
+  ): Promise<readonly (VerifyResult & Omit<DirectionPlace, 'topic'>)[]>;
+  /**
+   * Forgets what was sent, and starts replication again: after the last acknowledged entry, or at `startAt`. With `latest`, the
+   * backlog is never replicated. If only the leader of a cluster replicates, call it in that process, or while none runs;
+   * otherwise it rejects with `invalidOperation` after 20 seconds. It is safe to repeat.
+   */
+  reset(
+    topic: string,
+    options?: DirectionChoice & {
+      readonly startAt?: 'earliest' | 'latest' | undefined;
+      /** If true, nothing is changed. */
+      readonly isDryRun?: boolean | undefined;
+    },
+  ): Promise<readonly ChangedDirection[]>;
+  /**
+   * Removes the subscriptions and cursors of the directions that the settings no longer have, so that the sources stop keeping
+   * entries for them. Call `change` first: it rejects with `invalidOperation` if all directions are still selected. It needs the
+   * leader as `reset` does, and is safe to repeat.
+   */
+  end(
+    topic: string,
+    options?: DirectionChoice & {
+      /** A cluster that is lost for good, or is no longer among the supervisor's. It is not contacted. */
+      readonly lost?: string | undefined;
+      /** If true, nothing is changed. */
+      readonly isDryRun?: boolean | undefined;
+    },
+  ): Promise<readonly ChangedDirection[]>;
+  /** Finds what would keep the selected topics from being replicated, and changes nothing on a cluster. */
+  check(options?: Pick<DirectionChoice, 'signal'>): Promise<CheckResult>;
   topic(name: string): TopicControl | undefined;
   /** Answers the layout requests that other clusters send to a cluster. */
   exchangeHandler(cluster: string): ExchangeHandler;

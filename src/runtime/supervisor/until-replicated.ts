@@ -1,9 +1,10 @@
 /** Waits until a topic is replicated in its directions, whichever process replicates them. */
 import { IsthmusError, show } from '../../core/errors.js';
-import { type Direction, followsPolicies, moveOf, settingsFor } from '../../core/selection/index.js';
+import { followsPolicies } from '../../core/selection/index.js';
 import { pollUntil, withSignals } from '../../platform/index.js';
 import { untilReplicated } from '../replicator/until-replicated.js';
 import type { Context } from './context.js';
+import { notReplicated, selectedDirections } from './operate.js';
 import { checkCluster } from './settings.js';
 import type { Topics } from './topics.js';
 import type { DirectionChoice, DirectionPlace } from './types.js';
@@ -21,13 +22,9 @@ export async function untilTopicReplicated(
   const wait = async (signal: AbortSignal) => {
     const isSelected = () => !followsPolicies(topics.selection) || topics.selection.policies.size === clusters.size;
     await pollUntil(clock, isSelected, { intervalMs: POLL_MS, signal });
-    const chosen = directionsOf(topics, topic).filter(([a, b]) => a === (from ?? a) && b === (to ?? b));
-    const waited = await Promise.all(
-      chosen.map(([a, b]) => untilDirectionReplicated(context, topics, { topic, from: a, to: b }, signal)),
-    );
-    if (waited.includes(true)) return;
-    const way = `${from === undefined ? '' : ` from ${from}`}${to === undefined ? '' : ` to ${to}`}`;
-    throw new IsthmusError('invalidArgument', `topic ${show(topic)}: this supervisor does not replicate it${way}`);
+    const chosen = selectedDirections(topics.selection, topic, { from, to });
+    const waited = await Promise.all(chosen.map((place) => untilDirectionReplicated(context, topics, place, signal)));
+    if (!waited.includes(true)) throw notReplicated(topic, { from, to });
   };
   try {
     await withSignals(given === undefined ? [stopping] : [stopping, given], wait);
@@ -35,12 +32,6 @@ export async function untilTopicReplicated(
     if (!stopping.aborted) throw error;
     throw new IsthmusError('invalidState', `the supervisor has stopped before ${show(topic)} was replicated`);
   }
-}
-
-function directionsOf({ selection }: Topics, topic: string): readonly Direction[] {
-  const { directions } = settingsFor(selection, topic);
-  const move = selection.moves && moveOf(selection.moves, topic);
-  return directions.length > 0 || move === undefined ? directions : [[move.from, move.to]];
 }
 
 /** Returns false if this process cannot read the source. That cluster then runs the direction itself. */

@@ -1,6 +1,9 @@
 /** Finds out what a cluster has, for the commands of operators. */
 import { type Selection, settingsFor, type TopicSettings } from '../../../core/selection/index.js';
+import { ConcurrencyLimit } from '../../../platform/index.js';
 import { directionOf, type NamedDirection } from '../direction-names.js';
+import { listTopics } from '../move/index.js';
+import { required } from '../requests.js';
 import type { PulsarConnection } from './connection.js';
 import { readPolicies } from './policies.js';
 
@@ -36,4 +39,38 @@ export async function topicsOn(
       topics.set(name, settingsFor(selection, name));
   }
   return topics;
+}
+
+/** The names of the subscriptions that moves have on a classic or a scalable topic. */
+export async function moveSubscriptions(
+  admin: InventoryCluster['admin'],
+  topic: string,
+  prefix: string,
+): Promise<readonly string[]> {
+  const lists = ['topic', 'persistent'].map(async (scheme) => {
+    const found = await admin.subscriptions(`${scheme}://${topic}`);
+    return found.type === 'notFound' ? [] : [...required(found, `the subscriptions of ${topic}`).keys()];
+  });
+  return (await Promise.all(lists)).flat().filter((name) => name.startsWith(`${prefix}.move-`));
+}
+
+const AT_ONCE = 16;
+
+/** The topics that have the subscription of a move, among those in the namespaces of a selection that `isWanted` accepts. */
+export async function movedTopicsOn(
+  cluster: InventoryCluster,
+  selection: Selection,
+  prefix: string,
+  isWanted: (topic: string) => boolean,
+): Promise<readonly string[]> {
+  const { admin } = cluster;
+  const turns = new ConcurrencyLimit(AT_ONCE);
+  const moved: string[] = [];
+  for (const namespace of (await readPolicies(selection, cluster)).policies.keys()) {
+    const looks = (await listTopics(admin, namespace)).filter(isWanted).map(async (topic) => {
+      if ((await turns.run(() => moveSubscriptions(admin, topic, prefix))).length > 0) moved.push(topic);
+    });
+    await Promise.all(looks);
+  }
+  return moved;
 }

@@ -1,6 +1,6 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 import { resetChanges } from '../../../core/replication/index.js';
-import type { CursorRecord } from '../../../ports/index.js';
+import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic } from '../admin/index.js';
 import { directionNames, keeperOf } from '../direction-names.js';
@@ -16,7 +16,7 @@ import type { PulsarConnection } from './connection.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
 
-export interface StoredDirectionOptions {
+interface DirectionRecordsOptions {
   /** The name of the topic, `tenant/namespace/name`. */
   readonly topic: string;
   readonly from: string;
@@ -33,7 +33,7 @@ function removals(records: ReadonlyMap<number, CursorRecord>): ReadonlyMap<numbe
 }
 
 /** No process may replicate the direction while it is reset or removed. Both are safe to repeat after a failure. */
-export class StoredDirection {
+export class DirectionRecords {
   private readonly source: End | undefined;
   private readonly destination: End | undefined;
   private readonly subscription: string;
@@ -45,7 +45,7 @@ export class StoredDirection {
    */
   private readonly keeper: string;
 
-  constructor(private readonly options: StoredDirectionOptions) {
+  constructor(private readonly options: DirectionRecordsOptions) {
     const { from, to, subscriptionPrefix, clusters } = options;
     const { subscription, pinSubscription, store } = directionNames(subscriptionPrefix, options);
     this.store = store;
@@ -57,13 +57,20 @@ export class StoredDirection {
   }
 
   /** The number of entries that the source keeps for this direction; `none` if it has no subscription for it. */
-  async backlog(): Promise<number | 'none' | 'unknown'> {
+  async backlog(): Promise<KeptBacklog> {
     const found = await this.source?.admin.subscriptions((await this.topics()).source);
     if (found === undefined || found.type === 'notFound') return 'none';
     if (found.type !== 'ok') return 'unknown';
     const own = found.value.get(this.subscription);
     if (own === undefined) return 'none';
     return own.unavailable.length > 0 ? 'unknown' : [...own.backlogs.values()].reduce((sum, one) => sum + one, 0);
+  }
+
+  /** True if a replicator reads through the subscription on the source. */
+  async hasConsumers(): Promise<boolean> {
+    const found = await this.source?.admin.subscriptions((await this.topics()).source);
+    if (found === undefined || found.type === 'notFound') return false;
+    return (required(found, 'the subscriptions of the source').get(this.subscription)?.consumers ?? 0) > 0;
   }
 
   /** Forgets what was sent. Without `start`, the subscription on the source keeps its position. */
@@ -101,9 +108,15 @@ export class StoredDirection {
     if (as === undefined) return { source: `topic://${topic}`, destination: `topic://${topic}` };
     const begun = this.destination && (await new MoveRecords(this.destination.state, this.store).begun());
     return {
-      source: begun?.source.topic ?? `persistent://${topic}`,
+      source: begun?.source.topic ?? `${(await this.isOnScalable()) ? 'topic' : 'persistent'}://${topic}`,
       destination: begun?.destination.topic ?? `persistent://${as}`,
     };
+  }
+
+  /** Without the record of a move, only its subscription shows which kind of topic the source is. */
+  private async isOnScalable(): Promise<boolean> {
+    const found = await this.source?.admin.subscriptions(`topic://${this.options.topic}`);
+    return found?.type === 'ok' && found.value.has(this.subscription);
   }
 
   /** Deletes the pin, the given subscriptions of the source, and the cursors. */

@@ -1,10 +1,20 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
-import { type NamespaceRules, namespaceRules } from '../adapters/pulsar/admin/index.js';
-import { policyFindings, statePolicyFindings, subscriptionsOf } from '../adapters/pulsar/cluster/index.js';
-import { isPattern, matches, namespaceOf, settingsFor } from '../core/selection/index.js';
-import { type PlacedFinding, placed } from './check-findings.js';
-import type { Survey } from './check-selection.js';
-import type { Cluster } from './cluster.js';
+import {
+  allSettings,
+  isPattern,
+  matches,
+  namespaceOf,
+  type Selection,
+  settingsFor,
+} from '../../../core/selection/index.js';
+import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import { type NamespaceRules, namespaceRules } from '../admin/index.js';
+import type { PulsarConnection } from '../cluster/connection.js';
+import { policyFindings, statePolicyFindings } from '../cluster/policy-findings.js';
+import { subscriptionsOf } from '../direction-names.js';
+import { placed } from './findings.js';
+import type { ClusterSurvey } from './survey.js';
 
 const TRANSACTIONS = {
   severity: 'advice',
@@ -13,17 +23,21 @@ const TRANSACTIONS = {
 } as const;
 
 /** The topics of a namespace that are replicated from or to a cluster. A pattern stands for the topics that it will select. */
-export function topicsOn({ config, selected }: Survey, namespace: string, cluster: string): readonly string[] {
-  const coming = [...config.topics.keys()].filter(isPattern).flatMap((pattern) => {
+export function topicsOn(
+  { selection, selected }: ClusterSurvey,
+  namespace: string,
+  cluster: string,
+): readonly string[] {
+  const coming = [...selection.topics.keys()].filter(isPattern).flatMap((pattern) => {
     const topic = `${namespace}/${pattern.split('/')[2]}`;
     return matches(pattern, topic) ? topic : [];
   });
   return [...selected.filter((topic) => namespaceOf(topic) === namespace), ...coming].filter((topic) =>
-    settingsFor(config, topic).directions.flat().includes(cluster),
+    settingsFor(selection, topic).directions.flat().includes(cluster),
   );
 }
 
-export async function checkNamespace(found: Survey, namespace: string): Promise<readonly PlacedFinding[]> {
+export async function checkNamespace(found: ClusterSurvey, namespace: string): Promise<readonly PlacedFinding[]> {
   const used = [...found.clusters.values()].filter(({ name }) => topicsOn(found, namespace, name).length > 0);
   const read = await Promise.all(used.map(({ admin }) => namespaceRules(admin, namespace)));
   const rules = new Map(read.map((one, i) => [used[i]?.name, one.type === 'ok' ? one.value : undefined]));
@@ -53,9 +67,14 @@ export async function checkNamespace(found: Survey, namespace: string): Promise<
   return (await Promise.all(all)).flat();
 }
 
-async function useOf({ config, listed }: Survey, topic: string, cluster: Cluster, rules: NamespaceRules) {
+async function useOf(
+  { selection, listed }: ClusterSurvey,
+  topic: string,
+  cluster: PulsarConnection,
+  rules: NamespaceRules,
+) {
   const { name, admin, subscriptionPrefix } = cluster;
-  const { directions } = settingsFor(config, topic);
+  const { directions } = settingsFor(selection, topic);
   const from = directions.flatMap(([source, destination]) => (destination === name ? source : []));
   const to = directions.flatMap(([source, destination]) => (source === name ? destination : []));
   const use = { from, sources: from.length, destinations: to.length, subscriptions: 0, findings: [] };
@@ -85,10 +104,41 @@ async function useOf({ config, listed }: Survey, topic: string, cluster: Cluster
 }
 
 /** Checks the policies of the state namespace, if it exists. */
-export async function checkStatePolicies({ name, admin, stateNamespace }: Cluster): Promise<readonly PlacedFinding[]> {
+export async function checkStatePolicies({
+  name,
+  admin,
+  stateNamespace,
+}: PulsarConnection): Promise<readonly PlacedFinding[]> {
   const read = await namespaceRules(admin, stateNamespace);
   if (read.type !== 'ok' || read.value === undefined) return [];
   const where = `state namespace ${stateNamespace} on cluster ${name}`;
   const notes = statePolicyFindings(read.value).map((note) => ({ ...note, where }));
   return placed('policyBlocks', { cluster: name, namespace: stateNamespace }, notes);
+}
+
+/** Reports destination clusters on which the configured Pulsar role lacks permission to create topics. */
+export async function creationRights(
+  selection: Selection,
+  clusters: ReadonlyMap<string, PulsarConnection>,
+  namespaces: Iterable<string>,
+): Promise<readonly PlacedFinding[]> {
+  const findings: PlacedFinding[] = [];
+  for (const { name, admin } of clusters.values()) {
+    const isTarget = allSettings(selection).some(
+      ({ createTopics, directions }) => createTopics && directions.some(([, to]) => to === name),
+    );
+    if (!isTarget) continue;
+    for (const namespace of namespaces) {
+      // Probe the permission to create topics by reading the namespace policies: both require a tenant admin.
+      const policies = await admin.namespacePolicies(namespace);
+      if (policies.type !== 'unauthorized') continue;
+      const [where, what] = [
+        `namespace ${namespace} on cluster ${name}`,
+        `this role must not create topics: ${policies.reason}`,
+      ];
+      const place = { cluster: name, namespace };
+      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, what, remedy: CREATION_RIGHTS });
+    }
+  }
+  return findings;
 }

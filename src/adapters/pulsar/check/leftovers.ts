@@ -1,24 +1,27 @@
 /** Finds what the state topic of a cluster still has of topics that are no longer replicated, and records that cannot be read. */
-import { directionOf, isConfiguredMove } from '../adapters/pulsar/cluster/index.js';
-import type { UnreadableRecord } from '../adapters/pulsar/index.js';
-import { messageOf, NewerVersionError, show } from '../core/errors.js';
-import { type PlacedFinding, placed } from './check-findings.js';
-import type { Cluster } from './cluster.js';
-import { type Config, settingsFor } from './config/index.js';
+import { messageOf, NewerVersionError, show } from '../../../core/errors.js';
+import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import { plainName } from '../admin/paths.js';
+import { isConfiguredMove } from '../cluster/conditions.js';
+import type { PulsarConnection } from '../cluster/connection.js';
+import { directionOf } from '../direction-names.js';
+import type { UnreadableRecord } from '../state/index.js';
+import { placed } from './findings.js';
 
 export async function leftovers(
-  { name: to, admin, state, stateTopic }: Pick<Cluster, 'name' | 'admin' | 'state' | 'stateTopic'>,
-  config: Config,
+  { name: to, admin, state, stateTopic }: Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateTopic'>,
+  selection: Selection,
 ): Promise<readonly PlacedFinding[]> {
-  const stateNamespace = config.clusters.get(to)?.stateNamespace ?? config.stateNamespace;
+  const stateNamespace = namespaceOf(plainName(stateTopic));
   const topics = await admin.persistentTopics(stateNamespace);
   if (topics.type !== 'ok' || !topics.value.includes(stateTopic)) return [];
   try {
     const unused = (await state.storeNames()).flatMap((store): PlacedFinding | [] => {
       const direction = directionOf(store, to);
       const { topic, from, as } = direction;
-      const isReplicated = settingsFor(config, topic).directions.some((pair) => pair[0] === from && pair[1] === to);
-      if (as === undefined ? isReplicated : isConfiguredMove(config, direction)) return [];
+      const isReplicated = settingsFor(selection, topic).directions.some((pair) => pair[0] === from && pair[1] === to);
+      if (as === undefined ? isReplicated : isConfiguredMove(selection, direction)) return [];
       return {
         severity: 'advice',
         code: 'topicRemoved',

@@ -1,18 +1,16 @@
 /** Finds the directions whose entries cross a link twice, because no process runs beside their source. */
-import { detourOf } from '../core/routing/index.js';
-import { settingsFor } from '../core/selection/index.js';
-import type { PlacedFinding } from './check-findings.js';
-import type { Survey } from './check-selection.js';
+import { detourOf } from '../../core/routing/index.js';
+import { settingsFor } from '../../core/selection/index.js';
+import type { PlacedFinding, Survey } from '../../ports/index.js';
 
-/** `running` has the setting `nearCluster` of each running process that has it. Each direction is reported once for all topics. */
+/** `places` has the setting `nearCluster` of each process that has it. Each direction is reported once for all topics. */
 export function placementFindings(
-  { config, selected }: Pick<Survey, 'config' | 'selected'>,
-  running: readonly string[],
+  { selection, selected }: Pick<Survey, 'selection' | 'selected'>,
+  places: readonly string[],
 ): readonly PlacedFinding[] {
-  const places = config.nearCluster === undefined ? running : [config.nearCluster, ...running];
   const findings = new Map<string, PlacedFinding>();
   for (const topic of selected) {
-    const { directions } = settingsFor(config, topic);
+    const { directions } = settingsFor(selection, topic);
     for (const [from, to] of directions) {
       const detours = places.map((near) => detourOf(near, { from, to }, directions));
       const what = detours[Math.max(0, places.indexOf(to))];

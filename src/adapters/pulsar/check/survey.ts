@@ -1,0 +1,24 @@
+/** Lists the scalable topics of the clusters. */
+import { type Selection, selectedAmong } from '../../../core/selection/index.js';
+import { getOrCreate } from '../../../platform/index.js';
+import type { Survey } from '../../../ports/index.js';
+import type { PulsarConnection } from '../cluster/connection.js';
+
+export interface ClusterSurvey extends Survey {
+  /** The clusters that can be used. */
+  readonly clusters: ReadonlyMap<string, PulsarConnection>;
+}
+
+export async function survey(selection: Selection, clusters: ClusterSurvey['clusters']): Promise<ClusterSurvey> {
+  const listed = new Map<string, Set<string>>();
+  const lists = [...clusters.values()].flatMap(({ name, admin }) =>
+    Array.from(selection.policies.get(name)?.keys() ?? [], async (namespace) => {
+      const found = await admin.scalableTopics(namespace);
+      for (const full of found.type === 'ok' ? found.value : []) {
+        getOrCreate(listed, full.replace(/^topic:\/\//, ''), () => new Set()).add(name);
+      }
+    }),
+  );
+  await Promise.all(lists);
+  return { selection, clusters, listed, selected: selectedAmong(selection, listed) };
+}

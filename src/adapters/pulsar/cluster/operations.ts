@@ -1,0 +1,143 @@
+/** Verify, reset and end on Pulsar. They reach the running processes through the state topics, so they work from any machine. */
+import { IsthmusError } from '../../../core/errors.js';
+import { moveOf, type Selection } from '../../../core/selection/index.js';
+import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import type { DirectionOperations, NamedDirection, StoredDirection } from '../../../ports/index.js';
+import { directionNames } from '../direction-names.js';
+import { allowAutomaticMerges } from '../layout/index.js';
+import { movePorts } from '../move/index.js';
+import type { StateTopic, StoreName } from '../state/index.js';
+import { auditPorts, repairPorts } from './audited.js';
+import type { PulsarConnection } from './connection.js';
+import { directionsTo, type InventoryCluster, moveSubscriptions } from './inventory.js';
+import { DirectionRecords } from './stored-direction.js';
+
+export type OperatedCluster = InventoryCluster & Pick<PulsarConnection, 'client' | 'brokerName'>;
+type Clusters = ReadonlyMap<string, OperatedCluster>;
+
+/** The longest time for which a reset may stop replication, in milliseconds. */
+export const HALT_MS = 60_000;
+/** The time for all processes to stop replicating a direction. It exceeds the 15 seconds needed to detect a killed process. */
+const LEAVE = { timeoutMs: 20_000, intervalMs: 500 };
+/** Never aborts: an operation that changes a cluster runs to its end. */
+const { signal } = sharedAbortController();
+
+export function pulsarOperations(clusters: Clusters, prefix: string): DirectionOperations {
+  const directionsOf = async (topic: string) =>
+    (await Promise.all(Array.from(clusters.values(), directionsTo))).flat().filter((one) => one.topic === topic);
+  return {
+    clusters: [...clusters.keys()],
+    canRead: async (_, from) => clusters.has(from),
+    directionsOf,
+    async directionsToLost(topic, to, selection) {
+      const found: NamedDirection[] = [];
+      const unknown: string[] = [];
+      for (const { name: from, admin } of clusters.values()) {
+        const direction = { topic, from, to };
+        if ((await storedDirection(clusters, prefix, direction).backlog()) !== 'none') found.push(direction);
+        const names = await moveSubscriptions(admin, topic, prefix);
+        const moves = movesTo(direction, selection);
+        found.push(...moves.filter((move) => names.includes(directionNames(prefix, move).subscription)));
+        unknown.push(...names);
+      }
+      if (found.length > 0 || unknown.length === 0) return found;
+      const known = [...(await directionsOf(topic)), ...[configuredMove(selection, topic) ?? []].flat()];
+      const name = unknown.find((one) => !known.some((move) => directionNames(prefix, move).subscription === one));
+      if (name === undefined) return [];
+      const remedy = `If it went to ${to}, put it back under moves for this call, because only its settings name that subscription`;
+      throw new IsthmusError('invalidOperation', `the subscription ${name} belongs to an unknown move. ${remedy}`);
+    },
+    direction: (direction) => storedDirection(clusters, prefix, direction),
+    async allowAutomaticMerges(topic, name) {
+      const merges = await allowAutomaticMerges(clusterOf(clusters, name).admin, topic);
+      if (merges.type === 'ok' || merges.type === 'notFound') return merges.type === 'ok' && merges.value;
+      throw new Error(`${name} does not merge segments by itself yet: ${merges.reason}`);
+    },
+  };
+}
+
+function configuredMove({ moves }: Selection, topic: string): NamedDirection | undefined {
+  return moves && moveOf(moves, topic);
+}
+
+/** The records of a move are lost with its destination. So its name is taken from the settings, or is that of the source. */
+function movesTo(direction: NamedDirection, selection: Selection): readonly NamedDirection[] {
+  const { topic, from, to } = direction;
+  const move = configuredMove(selection, topic);
+  const names = new Set([topic, move?.from === from && move.to === to ? move.as : topic]);
+  return Array.from(names, (as) => ({ ...direction, as }));
+}
+
+function clusterOf(clusters: Clusters, name: string): OperatedCluster {
+  const cluster = clusters.get(name);
+  if (cluster === undefined) throw new IsthmusError('invalidArgument', `there is no cluster ${name}`);
+  return cluster;
+}
+
+function storedDirection(clusters: Clusters, subscriptionPrefix: string, direction: NamedDirection): StoredDirection {
+  const { topic, from, to, as } = direction;
+  const records = new DirectionRecords({ topic, from, to, as, subscriptionPrefix, clusters });
+  const { store } = directionNames(subscriptionPrefix, direction);
+  const state = () => clusterOf(clusters, to).state;
+  // A process halts its own replicator directly.
+  const ask = (action: 'halt' | 'release') => askMembers(state(), store, { action, topic, from }, state().process);
+  return {
+    backlog: () => records.backlog(),
+    isRunning: async () => (await state().membersOf(store)).length > 0 && !(await state().paused(store)).has(undefined),
+    async compare(compare) {
+      const [source, destination] = [clusterOf(clusters, from), clusterOf(clusters, to)];
+      if (as !== undefined) {
+        const ends = { move: { topic, from, to, as }, from: source, to: destination, subscriptionPrefix };
+        const { compared, repair } = await movePorts(ends);
+        return compare(compared, repair);
+      }
+      const access = { topic, name: `${subscriptionPrefix}.verify` };
+      return compare(await auditPorts(source, destination, access), repairPorts(source, destination, access));
+    },
+    async whileHalted(work) {
+      const resumesAtMs = systemClock.now() + HALT_MS;
+      try {
+        await ask('halt');
+        const result = await work();
+        if (systemClock.now() <= resumesAtMs) return result;
+        throw new Error('replication resumed before the reset was complete. Run it again');
+      } finally {
+        // If this request fails, the processes resume by themselves after a minute.
+        await ask('release').catch(() => undefined);
+      }
+    },
+    reset: (start) => records.reset(start),
+    async untilLeft() {
+      const processes = async () => {
+        if (clusters.has(to)) return (await state().membersOf(store)).join(', ');
+        // The list of processes is lost with the destination, and a move may still be in their settings.
+        return as !== undefined && (await records.hasConsumers()) ? 'a process' : '';
+      };
+      if (await pollUntil(systemClock, async () => (await processes()) === '', { ...LEAVE, signal })) return;
+      throw new Error(
+        `${await processes()} still replicates it from ${from} to ${to}. Remove it from that configuration first`,
+      );
+    },
+    remove: () => records.remove(),
+  };
+}
+
+/** Sends a request about a direction to each process that replicates it, but for the one `except`, and returns the answers. */
+export async function askMembers(
+  state: StateTopic,
+  store: StoreName,
+  request: object,
+  except?: string,
+): Promise<readonly unknown[]> {
+  const processes = (await state.membersOf(store)).filter((process) => process !== except);
+  const answers = processes.map(async (process) => {
+    try {
+      return [await state.ask({ direction: { ...request, process } }, signal)];
+    } catch (error) {
+      if ((await state.membersOf(store)).includes(process)) throw error;
+      // The process has ended before it answered, so continue without its answer.
+      return [];
+    }
+  });
+  return (await Promise.all(answers)).flat();
+}

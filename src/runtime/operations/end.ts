@@ -1,0 +1,61 @@
+/** Ends the replication of a topic in the directions that are no longer selected. */
+import { IsthmusError, show } from '../../core/errors.js';
+import { moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
+import type { DirectionOperations, NamedDirection } from '../../ports/index.js';
+import { changed } from './reset.js';
+import type { ChangedDirection } from './types.js';
+
+const STILL_SELECTED = 'the configuration still selects it. Remove it there first';
+
+export interface Ending {
+  readonly topic: string;
+  /** The directions that have records, as far as the caller wants them ended. */
+  readonly directions: readonly NamedDirection[];
+  /** A cluster that is lost for good. It must not be among those of the operations. */
+  readonly lost: string | undefined;
+  readonly isDryRun: boolean;
+}
+
+export type EndStep =
+  /** With `isLost`, only the subscription on the source was left to remove. */
+  | { readonly type: 'removed'; readonly direction: ChangedDirection; readonly isLost: boolean }
+  | { readonly type: 'mergesAgain'; readonly cluster: string }
+  /** This is the only step then. */
+  | { readonly type: 'nothingToEnd'; readonly reason: string };
+
+/** Yields each step when it is done. `selection` needs the policies of all clusters if it follows them. */
+export async function* endTopic(
+  operations: DirectionOperations,
+  selection: Selection,
+  { topic, directions, lost, isDryRun }: Ending,
+): AsyncGenerator<EndStep, void, undefined> {
+  const selected = settingsFor(selection, topic).directions;
+  const move = selection.moves && moveOf(selection.moves, topic);
+  const left = directions.filter(({ from, to, as }) =>
+    as === undefined
+      ? !selected.some(([a, b]) => a === from && b === to)
+      : move?.from !== from || move.to !== to || move.as !== as,
+  );
+  if (lost !== undefined && (selected.flat().includes(lost) || move?.from === lost)) {
+    throw new IsthmusError('invalidOperation', STILL_SELECTED);
+  }
+  const toLost = lost === undefined ? [] : await operations.directionsToLost(topic, lost, selection);
+  const ended = [...toLost, ...left];
+  if (ended.length === 0) {
+    const reason = lost === undefined ? STILL_SELECTED : `no cluster keeps messages for ${show(lost)}`;
+    yield { type: 'nothingToEnd', reason };
+    return;
+  }
+  for (const direction of ended) {
+    const stored = operations.direction(direction);
+    await stored.untilLeft();
+    const result = changed(direction, await stored.backlog());
+    if (!isDryRun) await stored.remove();
+    yield { type: 'removed', direction: result, isLost: direction.to === lost };
+  }
+  if (isDryRun || ended.every(({ as }) => as !== undefined)) return;
+  for (const cluster of operations.clusters) {
+    if (selected.flat().includes(cluster)) continue;
+    if (await operations.allowAutomaticMerges(topic, cluster)) yield { type: 'mergesAgain', cluster };
+  }
+}

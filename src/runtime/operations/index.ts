@@ -1,0 +1,7 @@
+/** What operators do besides replicating: verify and repair, reset, end and check. The supervisor and the program both call it. */
+export { check } from './check.js';
+export { type EndStep, endTopic } from './end.js';
+export { operationsOnPorts } from './on-ports.js';
+export { resetDirection } from './reset.js';
+export type * from './types.js';
+export { verifyStored } from './verify.js';

@@ -1,0 +1,52 @@
+/** Compares one direction of a topic as its settings describe it, and repairs it on request. */
+import type { Codecs } from '../../core/entry/index.js';
+import { IsthmusError } from '../../core/errors.js';
+import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selection/index.js';
+import type { Clock, DirectionOperations, NamedDirection } from '../../ports/index.js';
+import { clearDifferences } from '../audit/auditor.js';
+import { timeOfDay } from '../audit/compare.js';
+import { type VerifyOptions, type VerifyResult, verifyDirection } from '../audit/verify.js';
+
+/** How long a comparison waits for messages that a running process has not replicated yet. */
+const PATIENCE_MS = 30_000;
+/** If it is unknown whether a process runs, a cursor that rests for this time ends that wait. */
+const STALL_MS = 5_000;
+
+export interface Verification extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onStep' | 'pace'> {
+  readonly repair: boolean;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** `selection` needs the policies of the source. `isCleared` says that the audit no longer reports its earlier differences. */
+export async function verifyStored(
+  operations: DirectionOperations,
+  selection: Selection,
+  direction: NamedDirection,
+  { repair: isRepairing, ...options }: Verification,
+): Promise<{ readonly result: VerifyResult; readonly isCleared: boolean }> {
+  const { topic, from, to, as } = direction;
+  const { clock } = options;
+  const stored = operations.direction(direction);
+  const isRunning = await stored.isRunning();
+  return stored.compare(async (ports, repair) => {
+    if (isRepairing && repair === undefined) {
+      throw new IsthmusError('invalidOperation', `the topic on ${to} has no \`repair\``);
+    }
+    const startMs = timeOfDay(clock);
+    const result = await verifyDirection(
+      { ...ports, repair: isRepairing ? repair : undefined },
+      {
+        ...options,
+        ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,
+        senders: settingsFor(selection, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
+        patienceMs: isRunning === false ? 0 : PATIENCE_MS,
+        ...(isRunning === undefined && { maxStallMs: STALL_MS }),
+      },
+    );
+    const isRepaired = isRepairing && result.repaired >= result.missing + result.changed;
+    const isCleared = isRepaired && (await clearDifferences(ports.store, startMs, clock).catch(() => false));
+    return { result, isCleared };
+  });
+}
