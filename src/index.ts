@@ -114,7 +114,10 @@ export type {
   OpenedMove,
   OpenResult,
   OperationResult,
+  PatternCount,
   PeerChannel,
+  PlacedFinding,
+  PlannedMove,
   PlanningSegmentHost,
   PoliciesRead,
   Random,
@@ -125,6 +128,7 @@ export type {
   RemoteSupport,
   RemoteTopic,
   RemoteTopicLayout,
+  RepairPorts,
   SchemaTranslation,
   SchemaTranslator,
   SegmentClaim,
@@ -147,6 +151,8 @@ export type {
 } from './ports/index.js';
 export {
   batchExchanges,
+  type ChangedDirection,
+  type CheckResult,
   type ConnectAdmin,
   type CutoverOptions,
   type CutoverResult,
@@ -212,4 +218,6 @@ export {
   topicStatus,
   type UndoOptions,
   undoCutover,
+  type VerifyEvent,
+  type VerifyResult,
 } from './runtime/index.js';

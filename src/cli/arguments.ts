@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { show } from '../core/errors.js';
+import { didYouMean } from '../platform/index.js';
 import {
   COMMANDS,
   CONFIG_VARIABLE,
@@ -14,7 +15,6 @@ import {
   optionsOf,
 } from './command-table.js';
 import { seconds } from './config/index.js';
-import { didYouMean } from './similar.js';
 import { suggester } from './suggest.js';
 
 export type Call = ReturnType<typeof parseCall>;

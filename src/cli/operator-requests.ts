@@ -9,9 +9,6 @@ import type { LayoutController, Replicator } from '../runtime/index.js';
 import { packStatus, type StatusRequest } from './processes.js';
 import type { StatusDocument } from './status/index.js';
 
-/** The longest time for which a command may stop replication, in milliseconds. */
-export const HALT_MS = 60_000;
-
 /**
  * The format version of requests; one without a version has version 1. Processes without this check read every unknown `action`
  * as `release`, and ignore unknown members. So a new kind of request needs a new member beside `direction`, not a new action.

@@ -1,8 +1,8 @@
 /** Finds the topics and clusters that a call names. */
 import { show } from '../core/errors.js';
+import { didYouMean } from '../platform/index.js';
 import { ALL_TOPICS, type Call } from './arguments.js';
 import { isPattern, matches } from './config/index.js';
-import { didYouMean } from './similar.js';
 
 type Naming = Pick<Call, 'topic' | 'all' | 'encoded'>;
 

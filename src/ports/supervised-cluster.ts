@@ -6,12 +6,13 @@ import type { Caps, LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { Layout } from '../core/layout/index.js';
 import type { Move, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
-import type { AuditPorts } from './audited-topic.js';
+import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
 import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
 import type { Finding } from './finding.js';
 import type { LoadSource } from './load-source.js';
+import type { Operations } from './operations.js';
 import type { ExchangeHandler, PeerChannel } from './peer-channel.js';
 import type { RemoteTopic } from './remote-topic.js';
 import type { SchemaTranslator } from './schema-translator.js';
@@ -82,6 +83,8 @@ export interface SupervisedCluster {
   readonly topicAdmin?: TopicAdmin;
   /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
   subscriptions?(topic: string): SubscriptionCluster;
+  /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */
+  operations?(clusters: readonly SupervisedCluster[]): Operations | undefined;
   /** A namespace that is never replicated. */
   readonly stateNamespace?: string;
   /** Called when the supervisor begins to stop. Fails the pending calls if the cluster does not answer. */
@@ -128,11 +131,15 @@ export interface SupervisedTopic {
   connect?(destination: SupervisedTopic, notify: Notify, nearCluster?: string): Promise<DirectionConnection>;
   /**
    * Returns the number of entries that each segment keeps for a destination, by segment id. Needed to measure the lag of a direction
-   * whose replicator cannot start.
+   * whose replicator cannot start. Empty if the topic has no subscription for that destination.
    */
   backlogs?(to: string): Promise<ReadonlyMap<number, number>>;
-  /** Needed for the setting `audit`. Called before each comparison with the topic on the cluster `to`. */
+  /** Needed for `verify` and the setting `audit`. Called before each comparison with the topic on the cluster `to`. */
   audit?(destination: SupervisedTopic, to: string): AuditPorts | Promise<AuditPorts>;
+  /** Reads this topic as the destination of a comparison. The `audit` of a broker on a storage needs it on the destination. */
+  audited?(): AuditedTopic;
+  /** Needed on the destination for `verify` with `repair`. */
+  repair?(): RepairPorts;
   /** Needed to change the layout. `isLeader` returns false as soon as this process may have lost its lease. */
   layoutHost?(isLeader: () => boolean): LayoutHost;
   /** Splits and merges segments by their load. */

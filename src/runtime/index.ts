@@ -3,11 +3,13 @@
  * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
  * `createSupervisor` for many topics.
  */
+export type { VerifyEvent, VerifyResult } from './audit/index.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
 export * from './cutover/index.js';
 export * from './exchange.js';
 export * from './layout-controller.js';
 export * from './metrics.js';
+export type { ChangedDirection, CheckResult } from './operations/index.js';
 export * from './replicator.js';
 export * from './replicator-run.js';
 export type { SegmentStatus } from './segment.js';

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { leftovers } from '../../src/adapters/pulsar/check/leftovers.js';
 import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../../src/adapters/pulsar/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
-import { leftovers } from '../../src/cli/check-leftovers.js';
 import { COMMANDS } from '../../src/cli/command-table.js';
 import { answerOperators } from '../../src/cli/operator-requests.js';
 import { remedyText } from '../../src/cli/status/index.js';

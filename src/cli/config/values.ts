@@ -1,6 +1,6 @@
 /** The building blocks of the schema. They accept values as people and templates write them, and word the errors. */
 import { z } from 'zod';
-import { similar } from '../similar.js';
+import { similar } from '../../platform/index.js';
 import { isGroup, Numeral } from './document.js';
 import { type Path, shortened } from './faults.js';
 import { expand } from './variables.js';

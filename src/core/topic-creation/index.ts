@@ -11,5 +11,6 @@ export {
   policyFromConfig,
 } from './policy.js';
 export * from './reasons.js';
+export { CREATION_RIGHTS } from './rights.js';
 export * from './shapes.js';
 export * from './table.js';

@@ -1,5 +1,5 @@
 /** Explains why a topic has not been created yet. */
-import { CREATION_REASONS, type CreationDecision } from '../../core/topic-creation/index.js';
+import { CREATION_REASONS, CREATION_RIGHTS, type CreationDecision } from '../../core/topic-creation/index.js';
 import { placeText } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
@@ -44,5 +44,3 @@ export function explainAttributes(topic: string, directions: readonly CheckedDir
     return { step: 'createTopic', place, severity: 'fault', where: placeText(place), what, remedy };
   });
 }
-
-export const CREATION_RIGHTS = 'name a layoutToken of a tenant admin, or set createTopics to false';

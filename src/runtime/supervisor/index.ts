@@ -3,7 +3,7 @@
  * for the leadership of each cluster, and forgets the topics that are gone.
  */
 
-export { CREATION_RIGHTS, explainCreation } from './creation-obstacles.js';
+export { CREATION_RIGHTS } from '../../core/topic-creation/index.js';
+export { explainCreation } from './creation-obstacles.js';
 export { createSupervisor } from './supervisor.js';
-export { nameOf, scalableOnly } from './topic-creation.js';
 export type * from './types.js';

@@ -5,6 +5,7 @@ import { deferred, orAborted, systemClock } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import { TerminatedWatch } from '../admin/terminated-watch.js';
+import { allOperations } from '../check/index.js';
 import { leaderships } from '../leader.js';
 import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
@@ -64,6 +65,10 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');
       await admission.admit(context.signal);
       return openMove(move, connection, to, context);
+    },
+    operations(clusters) {
+      const connections = new Map(clusters.flatMap((one) => CONNECTIONS.get(one) ?? []).map((one) => [one.name, one]));
+      return connections.size === clusters.length ? allOperations(connections, subscriptionPrefix) : undefined;
     },
     listTopics: (namespace) => listTopics(admin, namespace),
     retain: (topic, to, startAt) => retain(connection, topic, to, startAt),
