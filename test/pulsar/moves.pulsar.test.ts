@@ -182,8 +182,9 @@ it('a cut-over can be tried, undone and repeated, reports messages that pass its
   await expect
     .poll(() => rest(old, 'GET', `persistent/${topic}/partitioned-stats`))
     .toMatchObject({ subscriptions: { app: { msgBacklog: 0 } } });
-  const cutting = isthmus.call('cutover', topic);
-  await sleep(3_000);
+  const steps: string[] = [];
+  const cutting = isthmus.callWatching((text) => steps.push(text), 'cutover', topic);
+  await expect.poll(() => steps.join('')).toContain('stop the consumers of app now');
   expect((await send(200)).stored).toHaveLength(20);
   const consumed = await consumer.end();
   expect((await cutting).output).toContain('Start producers and consumers');

@@ -110,8 +110,8 @@ const OF_CUTOVERS: readonly Change[] = [
   {
     what: 'a failure leaves the fence in force',
     file: CUTOVER,
-    from: 'isDryRun || !(await liftFence(ports, error))',
-    to: 'true',
+    from: 'isDryRun ? undefined : await liftFence(ports, error)',
+    to: 'undefined',
     breaks: ['cutover'],
   },
   {

@@ -45,7 +45,7 @@ export function nameFault(as: string, partitions: number): Fault | undefined {
  * The subscription of a move begins at the first entry, so that no entry is deleted before it is copied. That makes the whole history
  * a backlog. Above a quota, brokers then refuse the producers of the applications, or drop the history from the subscription.
  */
-async function quotaFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
+export async function quotaFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
   const { topic, layout } = source;
   const statistics = [...(await segmentStatistics(cluster.admin, topic, [...layout.segments.values()])).values()];
   const quota = await quotaOf(cluster.admin, topic, statistics[0] ?? {});

@@ -1,0 +1,45 @@
+/** Moves that release 851e82d6 has begun. test/fixtures/releases/write-moves.mjs has written their records with that release. */
+import { readFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { directionNames, keeperOf } from '../../src/adapters/pulsar/direction-names.js';
+import { MoveRecords } from '../../src/adapters/pulsar/move/record.js';
+import { StateTopic } from '../../src/adapters/pulsar/state/index.js';
+import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
+import { systemClock } from '../../src/platform/index.js';
+import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+
+const sample = JSON.parse(readFileSync(new URL('../fixtures/releases/851e82d6/moves.json', import.meta.url), 'utf8'));
+
+it.each(['copying', 'fencing', 'done'])(
+  'a move of release 851e82d6 that is %s keeps its subscriptions and records',
+  async (stage) => {
+    const topic = 'persistent://public/isthmus/state';
+    const broker = new MemoryBroker();
+    broker.create(topic);
+    for (const [partitionKey, value] of sample.records as [string, string][]) {
+      const outer = { producerName: 'old', sequenceId: 0n, publishTimeMs: 0, partitionKey };
+      broker.append(topic, joinBuffers(encodeMessage(Buffer.from(value), { outer, stamp: false })));
+    }
+    const state = new StateTopic({ client: broker.client(), topic, clock: systemClock });
+    onTestFinished(() => state.close());
+    const move = { topic: `shop/eu/${stage}`, from: 'old', to: 'new', as: `shop/eu/${stage}-2` };
+    const names = directionNames('isthmus', move);
+    const records = new MoveRecords(state, names.store);
+
+    expect({ ...names, keeper: keeperOf('isthmus', move) }).toMatchObject(sample.names[stage]);
+    expect(await records.begun()).toEqual({
+      source: { topic: `persistent://${move.topic}`, segmentId: 0, createdAtMs: 1_700_000_000_000, partitions: 3 },
+      destination: { topic: `persistent://${move.as}`, segmentId: 0, createdAtMs: 1_700_000_000_000, partitions: 5 },
+      partitioner: 'java',
+    });
+    const marks = {
+      source: new Map<number, unknown>([
+        [0, { ledgerId: 7n, entryId: 5n }],
+        [1, 'end'],
+      ]),
+      destination: new Map([[4, { ledgerId: 9n, entryId: 2n }]]),
+    };
+    const rights = [{ topic: `persistent://${move.topic}`, role: 'shop', actions: ['produce', 'consume'] }];
+    expect(await records.cutover()).toEqual(stage === 'copying' ? undefined : { stage, marks, rights });
+  },
+);
