@@ -114,14 +114,22 @@ export class ReplicatorProcess {
   }
 
   /** Runs an `isthmus` subcommand with the configuration file of this replicator process. Returns its exit code and output. */
-  async call(...args: readonly string[]): Promise<{ readonly code: number; readonly output: string }> {
+  call(...args: readonly string[]): Promise<{ readonly code: number; readonly output: string }> {
+    return this.callWatching(() => undefined, ...args);
+  }
+
+  /** Like `call`, and reports each text about the command's progress at once. */
+  async callWatching(
+    onProgress: (text: string) => void,
+    ...args: readonly string[]
+  ): Promise<{ readonly code: number; readonly output: string }> {
     const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
     const limit = { timeout: 150_000, killSignal: 'SIGKILL' } as const;
     return new Promise((resolve, reject) => {
       execFile(process.execPath, [program, ...args, '--config', this.file], limit, (error, stdout, stderr) => {
         if (error?.killed) reject(new Error(`isthmus ${args.join(' ')} did not end:\n${stdout}${stderr}`));
         else resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr });
-      });
+      }).stderr?.on('data', onProgress);
     });
   }
 

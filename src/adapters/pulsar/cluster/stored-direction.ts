@@ -7,6 +7,8 @@ import { directionNames, keeperOf } from '../direction-names.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { MoveRecords } from '../move/record.js';
 import { setProducing } from '../move/rights.js';
+import { quotaFaults } from '../move/source-faults.js';
+import { findTopic } from '../move/topics.js';
 import { reasonOf } from '../protocol/index.js';
 import { required, topicRequests } from '../requests.js';
 import { pulsarSource } from '../source/index.js';
@@ -77,6 +79,7 @@ export class DirectionRecords {
   async reset(start?: 'earliest' | 'latest'): Promise<void> {
     const { source } = this;
     if (start === undefined || source === undefined) return this.forget([], resetChanges);
+    if (start === 'earliest' && this.options.as !== undefined) await this.checkQuota(source);
     // A broker may delete the entries of a segment as soon as no subscription needs them.
     if (start === 'earliest') await this.subscribeAtStart(source, this.keeper);
     await this.forget([this.subscription], resetChanges);
@@ -100,6 +103,16 @@ export class DirectionRecords {
     // The applications have not left the source, so they need their rights again.
     if (cutover?.stage === 'fencing' && this.source) await setProducing(this.source.admin, cutover.rights, true);
     await records.remove();
+  }
+
+  /** Throws if the history of a moved topic would exceed a quota as the backlog of the move. */
+  private async checkQuota(source: End): Promise<void> {
+    const { from, subscriptionPrefix } = this.options;
+    const found = await findTopic(source.admin, (await this.topics()).source);
+    const { admin, client, state } = source;
+    const cluster = { name: from, admin, client, state };
+    const [fault] = found === undefined ? [] : await quotaFaults(cluster, found, `${subscriptionPrefix}.check`);
+    if (fault !== undefined) throw new Error(`${fault.what}. Remedy: ${fault.remedy}`);
   }
 
   /** The names of both topics with their schemes. The record of a move says which kind each is. */
