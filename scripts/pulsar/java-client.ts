@@ -99,6 +99,8 @@ export interface ReadSettings {
   readonly show?: boolean;
   /** Whether to acknowledge the messages; default true. */
   readonly acknowledge?: boolean;
+  /** A queue consumer acknowledges in this transaction. */
+  readonly transaction?: JavaTransaction;
 }
 
 export interface ReadMessage {
@@ -428,7 +430,7 @@ export class JavaConsumer {
   read(settings: ReadSettings = {}): Promise<Read> {
     const quietMs = settings.count === undefined ? 5_000 : 60_000;
     const call = { quietMs, ...settings, consumer: this.handle, ignoredProperties: IGNORED_PROPERTIES };
-    return this.clients.call('read', call);
+    return this.clients.call('read', { ...call, transaction: settings.transaction?.name });
   }
 
   close(): Promise<void> {

@@ -2,29 +2,34 @@
 import type { SegmentIdentity } from '../core/dedup/index.js';
 import { messageOf } from '../core/errors.js';
 import type { Clock, OpenResult, RemoteProducer, RemoteTopic, Send, SendResult } from '../ports/index.js';
+import { type ChunkTurns, TurnQueue, type TurnTaker } from './chunk-turns.js';
 
 const CLOSE_ATTEMPTS = 5;
 const CLOSE_RETRY_MS = 200;
 
-interface OpenProducer {
+interface OpenProducer extends TurnTaker {
   readonly producer: RemoteProducer;
   /** The number of sends that have no result yet. */
   unanswered: number;
-  /** An error that the producer has thrown. After that, the producer is not used any more. */
-  error?: string;
+  /** The result of all further sends, if the producer is not used any more. */
+  failure?: SendResult;
 }
 
 export class SegmentProducers {
   /** By lane id. The value is undefined while the producer opens. */
   private readonly producers = new Map<number, OpenProducer | undefined>();
   private readonly closing = new Set<Promise<void>>();
+  private readonly queue: TurnQueue;
 
   constructor(
     private readonly remote: RemoteTopic,
     private readonly source: SegmentIdentity,
     private readonly clock: Clock,
+    turns: ChunkTurns,
     private readonly onResult: (laneId: number, result: SendResult) => void,
-  ) {}
+  ) {
+    this.queue = new TurnQueue(turns, clock);
+  }
 
   /** Opens the producer of a lane. Returns undefined if the lane was closed meanwhile. For `unlessEmpty`, see the effect `open`. */
   async open(laneId: number, segmentId: number, unlessEmpty = false): Promise<OpenResult | 'empty' | undefined> {
@@ -37,12 +42,13 @@ export class SegmentProducers {
     if (!this.producers.has(laneId)) return undefined;
     const result = await this.remote.open(this.source, segmentId, (sent) => {
       const open = this.producers.get(laneId);
-      if (open === undefined || open.error !== undefined) return;
+      if (open === undefined || open.failure !== undefined) return;
       open.unanswered--;
       this.onResult(laneId, sent);
+      this.queue.answered(open);
     });
     if (result.type !== 'opened') this.producers.delete(laneId);
-    else if (this.producers.has(laneId)) this.producers.set(laneId, { producer: result.producer, unanswered: 0 });
+    else if (this.producers.has(laneId)) this.producers.set(laneId, this.opened(laneId, segmentId, result.producer));
     else {
       this.closeProducer(result.producer);
       return undefined;
@@ -50,29 +56,57 @@ export class SegmentProducers {
     return result;
   }
 
-  /** Sends an entry. If the producer throws an error, it is unknown whether the remote has stored the unanswered entries. */
+  private opened(laneId: number, segmentId: number, producer: RemoteProducer): OpenProducer {
+    const open: OpenProducer = {
+      producer,
+      segmentId,
+      unanswered: 0,
+      forward: (send) => {
+        try {
+          if (open.failure === undefined) producer.send(send);
+        } catch (error) {
+          // It is unknown whether the remote has stored the unanswered entries.
+          this.fail(laneId, open, { type: 'ambiguous', reason: `the producer threw an error: ${messageOf(error)}` });
+        }
+      },
+      giveBack: () => this.fail(laneId, open, { type: 'unavailable', reason: 'replication has stopped or paused' }),
+    };
+    return open;
+  }
+
+  private fail(laneId: number, open: OpenProducer, failure: SendResult): void {
+    open.failure = failure;
+    while (open.unanswered > 0) {
+      open.unanswered--;
+      this.onResult(laneId, failure);
+    }
+  }
+
+  /** Sends an entry. The chunks of a large message may wait for their turn. */
   send(laneId: number, send: Send): void {
     const open = this.producers.get(laneId);
     if (open === undefined) return;
     open.unanswered++;
-    try {
-      if (open.error === undefined) open.producer.send(send);
-    } catch (error) {
-      open.error = messageOf(error);
-    }
-    if (open.error === undefined) return;
-    const result: SendResult = { type: 'ambiguous', reason: `the producer threw an error: ${open.error}` };
-    for (; open.unanswered > 0; open.unanswered--) this.onResult(laneId, result);
+    if (open.failure === undefined) this.queue.send(open, send);
+    else this.fail(laneId, open, open.failure);
+  }
+
+  /** Fails the sends that wait for a turn. Call this when replication stops or pauses. */
+  giveBack(): void {
+    this.queue.giveBack();
   }
 
   close(laneId: number): void {
     const open = this.producers.get(laneId);
     this.producers.delete(laneId);
-    if (open !== undefined) this.closeProducer(open.producer);
+    if (open === undefined) return;
+    this.queue.close(open);
+    this.closeProducer(open.producer);
   }
 
   /** Closes all producers. Resolves when those that were open are closed. */
   async closeAll(): Promise<void> {
+    this.giveBack();
     for (const laneId of [...this.producers.keys()]) this.close(laneId);
     await Promise.all(this.closing);
   }

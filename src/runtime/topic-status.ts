@@ -73,6 +73,14 @@ function remoteStatus({ segments, ...status }: ReplicatorStatus): RemoteStatus {
   return { ...status, segments: segments.map(segmentLine) };
 }
 
+/** After this time without progress on a backlog, a segment does not wait for new entries, in milliseconds. */
+const HELD_BACK_MS = 10_000;
+
+function waitOf({ waitingFor, stillMs = 0 }: SegmentStatus): string {
+  if (waitingFor.for !== 'entries' || stillMs < HELD_BACK_MS) return waitText(waitingFor);
+  return 'the source, which holds its backlog back: a transaction is open, or a dispatch rate applies';
+}
+
 function segmentLine(status: SegmentStatus): SegmentLine {
   const { segmentId, state, waitingFor, settled, backlog, lagMs, completeBeforeMs, unsettledEntries, held, lanes } =
     status;
@@ -80,7 +88,7 @@ function segmentLine(status: SegmentStatus): SegmentLine {
     segmentId,
     state,
     waitingFor:
-      status.error === undefined ? waitText(waitingFor) : `nothing: the segment failed with ${String(status.error)}`,
+      status.error === undefined ? waitOf(status) : `nothing: the segment failed with ${String(status.error)}`,
     ...(waitingFor.for === 'operator' ? { remedy: STOP_REASONS[waitingFor.reason] } : {}),
     ...(settled === undefined ? {} : { settled: entryKey(settled) }),
     ...(backlog === undefined ? {} : { backlog }),

@@ -1,6 +1,6 @@
 /** Tests `isthmus switch` with Pulsar's own consumers, while all clusters are written to and change their segments. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, openClusters, startBrokers } from '../../scripts/pulsar/brokers.js';
+import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
 import type { JavaConsumer, ReadSettings } from '../../scripts/pulsar/java-client.js';
 import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
@@ -10,7 +10,8 @@ import { CHECK, expectOk, type Side, Stage } from './stage.js';
 let stage: Stage;
 let third: Broker;
 beforeAll(async () => {
-  const clusters = await openClusters(3, { quickTakeOver: true });
+  // The shared brokers have transactions. There, a partly acknowledged batch comes again as a whole.
+  const clusters = await startBrokers(3, { quickTakeOver: true });
   third = clusters.all[2] as Broker;
   stage = await Stage.open(clusters);
 });

@@ -36,8 +36,10 @@ export {
 // The following exports are for other folders of the core, not for users of the package.
 
 /** @internal */
+export { withoutCompactedOut } from './compacted.js';
+/** @internal */
 export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
 export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */
-export { stampOf } from './stamp.js';
+export { copiedUuid, stampOf } from './stamp.js';

@@ -68,6 +68,7 @@ export function fieldsToRemove(metadata: EntryMetadata, options: RestampOptions)
   let fields = 1 << Outer.replicatedFrom;
   if (metadata.hasPosition) fields |= 1 << Outer.properties;
   if (options.schemaVersion !== undefined) fields |= 1 << Outer.schemaVersion;
+  if (options.chunkUuid !== undefined) fields |= 1 << Outer.uuid;
   if (options.removeTransaction !== false) fields |= (1 << Outer.txnLeastBits) | (1 << Outer.txnMostBits);
   return metadata.present & fields;
 }

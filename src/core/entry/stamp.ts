@@ -22,6 +22,8 @@ export interface RestampOptions {
   readonly removeTransaction?: boolean | undefined;
   /** Adds a property that marks the copy as resent to fill a gap on the remote. Default: false. */
   readonly isSentAgain?: boolean | undefined;
+  /** Replaces the uuid of a chunk. @internal */
+  readonly chunkUuid?: string | undefined;
 }
 
 const SENT_AGAIN = keyValue(SENT_AGAIN_PROPERTY, 'true').slice();
@@ -38,7 +40,7 @@ const stamp = new WireWriter();
  * @internal
  */
 export function stampOf(options: RestampOptions): Uint8Array {
-  const { replicatedFrom, sourcePosition, schemaVersion, bucketHash, isSentAgain } = options;
+  const { replicatedFrom, sourcePosition, schemaVersion, bucketHash, isSentAgain, chunkUuid } = options;
   if (replicatedFrom !== templateName) {
     if (typeof replicatedFrom !== 'string' || replicatedFrom === '') {
       throw new IsthmusError(
@@ -59,7 +61,16 @@ export function stampOf(options: RestampOptions): Uint8Array {
     stamp.uint32(Outer.stampMax, bucketHash);
   }
   if (isSentAgain === true) stamp.bytesField(Outer.properties, SENT_AGAIN);
+  if (chunkUuid !== undefined) stamp.text(Outer.uuid, chunkUuid);
   return stamp.written();
+}
+
+/**
+ * The uuid of the copies of a chunked message. A producer makes a uuid from its name and a sequence id, which repeat in each
+ * partition and on each cluster. Consumers would join the chunks of different messages that meet in one segment. @internal
+ */
+export function copiedUuid(uuid: string, sourceCluster: string, sourceSegmentId: number): string {
+  return `${uuid}@${sourceCluster}/${sourceSegmentId}`;
 }
 
 function buildTemplate(replicatedFrom: string, length: number): Uint8Array {

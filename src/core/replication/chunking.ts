@@ -4,7 +4,7 @@
  * chunks are missing on the source, the replicator stops waiting for them after a timeout.
  */
 import { comparePositions } from '../dedup/index.js';
-import type { ChunkInfo, SourcePosition } from '../entry/index.js';
+import { type ChunkInfo, copiedUuid, type SourcePosition } from '../entry/index.js';
 import type { ChunkedMessage, EntryRecord } from './entry-record.js';
 import type { SegmentReplicatorStart } from './segment-events.js';
 import type { SegmentState } from './segment-state.js';
@@ -12,12 +12,16 @@ import type { SegmentState } from './segment-state.js';
 export class Chunking {
   /** Chunked messages that the remote has not fully stored yet, keyed by uuid, oldest first. */
   private readonly messages = new Map<string, ChunkedMessage>();
+  /** The messages that an earlier release has begun to copy with their own uuid. Their other chunks must keep it too. */
+  private readonly keptUuids = new Set<string>();
+  /** When the wait for the missing chunks of a message has begun again. */
+  private readonly renewedAtMs = new WeakMap<ChunkedMessage, number>();
 
   constructor(
     private readonly state: Pick<
       SegmentState,
-      'window' | 'options' | 'nowMs' | 'before' | 'settle' | 'needPlan' | 'notice'
-    > & { readonly start: Pick<SegmentReplicatorStart, 'counters'> },
+      'window' | 'options' | 'nowMs' | 'before' | 'settle' | 'needPlan' | 'notice' | 'isReadBack'
+    > & { readonly start: Pick<SegmentReplicatorStart, 'counters' | 'sourceCluster' | 'source'> },
   ) {}
 
   get isEmpty(): boolean {
@@ -50,6 +54,21 @@ export class Chunking {
     }
     message.records.push(record);
     record.message = message;
+  }
+
+  /** Notes the uuid that the copy of a chunk has on the remote. */
+  found({ uuid }: ChunkInfo, uuidOfCopy: string | undefined): void {
+    if (uuidOfCopy === uuid) this.keptUuids.add(uuid);
+  }
+
+  /**
+   * Returns the uuid for the copy of a chunk; undefined if it keeps its own. That is the case for a remote that is not read back,
+   * because it cannot say with which uuid an earlier process has sent the first chunks.
+   */
+  uuidOfCopy(chunk: ChunkInfo | undefined): string | undefined {
+    const { isReadBack, start } = this.state;
+    if (chunk === undefined || !isReadBack || this.keptUuids.has(chunk.uuid)) return undefined;
+    return copiedUuid(chunk.uuid, start.sourceCluster, start.source.segmentId);
   }
 
   sending(record: EntryRecord, segmentId: number): void {
@@ -115,13 +134,22 @@ export class Chunking {
    */
   due(): number | undefined {
     const { chunkExpiryMs, maxSpanEntries } = this.state.options;
+    const { nowMs, window } = this.state;
+    let next: number | undefined;
     for (const message of this.messages.values()) {
-      const expiresAtMs = message.openedAtMs + chunkExpiryMs;
-      const isFar = this.state.window.size >= maxSpanEntries && message.stored.size > 0;
-      if (expiresAtMs > this.state.nowMs && !isFar) return expiresAtMs;
-      this.giveUp(message);
+      const expiresAtMs = () => (this.renewedAtMs.get(message) ?? message.openedAtMs) + chunkExpiryMs;
+      // As long as chunks wait for the remote or for their turn, the source is not the cause of the delay.
+      if (expiresAtMs() <= nowMs && message.records.some(({ sends }) => sends.length > 0))
+        this.renewedAtMs.set(message, nowMs);
+      const isFar = window.size >= maxSpanEntries && message.stored.size > 0;
+      if (expiresAtMs() <= nowMs || isFar) {
+        this.giveUp(message);
+        continue;
+      }
+      next = Math.min(next ?? expiresAtMs(), expiresAtMs());
+      if (!this.renewedAtMs.has(message)) break;
     }
-    return undefined;
+    return next;
   }
 
   private giveUp(message: ChunkedMessage): void {

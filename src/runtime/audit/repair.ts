@@ -1,6 +1,6 @@
 /** Sends exactly those messages again that a comparison has found missing or changed on the destination. */
 import type { Difference } from '../../core/comparison/index.js';
-import { countMessages, joinBuffers, parseEntry } from '../../core/entry/index.js';
+import { copiedUuid, countMessages, joinBuffers, parseEntry } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { type PlannedSend, planSends } from '../../core/replication/index.js';
@@ -31,10 +31,11 @@ export class Repair {
     if (entry.difference.indexes?.length === 0) return;
     const { chunk } = parseEntry(entry.stored.bytes).metadata;
     if (chunk === undefined) return this.send([entry]);
-    const chunks = [...(this.chunks.get(chunk.uuid) ?? []), entry];
-    this.chunks.set(chunk.uuid, chunks);
+    const key = `${entry.segment.segmentId} ${chunk.uuid}`;
+    const chunks = [...(this.chunks.get(key) ?? []), entry];
+    this.chunks.set(key, chunks);
     if (chunks.length < chunk.numChunks) return;
-    this.chunks.delete(chunk.uuid);
+    this.chunks.delete(key);
     await this.send(chunks);
   }
 
@@ -98,7 +99,7 @@ export class Repair {
     const { source: from, destination: to, repair, move } = this.ports;
     const { codecs } = this.options;
     const entry = parseEntry(bytes);
-    const { schemaVersion: version, replicateTo, numMessagesInBatch = 1 } = entry.metadata;
+    const { schemaVersion: version, replicateTo, numMessagesInBatch = 1, chunk } = entry.metadata;
     const schema = version === undefined ? undefined : await repair.schemas?.translate(version);
     if (schema !== undefined && schema.type !== 'translated') throw new Error(schema.reason);
     const schemaVersion = schema?.version;
@@ -117,6 +118,7 @@ export class Repair {
     const plan = planSends({
       ...{ entry, position, path, source, sourceCluster: from.cluster, remote, done, isSentAgain: true },
       ...{ maxEntryBytes, options: { codecs }, schemaVersion },
+      chunkUuid: chunk && copiedUuid(chunk.uuid, from.cluster, segmentId),
     });
     if (plan.kind === 'hold') throw new Error(plan.message);
     return plan.sends;

@@ -236,6 +236,22 @@ describe('pulsarRemote: sending', () => {
     expect(made.results[3]).toEqual({ type: 'stored', at: { ledgerId: 9n, entryId: 3n } });
   });
 
+  it('a chunk of the size that the broker allows is sent with its added metadata, and a larger one is refused', async () => {
+    const made = stage();
+    made.client.largestMessageBytes = 10_000;
+    const { producer, types, broker } = await laneOf(made, 0);
+    const outer = {
+      producerName: 'p',
+      sequenceId: 1n,
+      publishTimeMs: 1,
+      chunk: { uuid: 'p-1', chunkId: 0, numChunks: 2, totalSize: 20_000 },
+    };
+    const chunkOf = (size: number) => ({ ...sendOf('7:2'), buffers: encodeMessage(new Uint8Array(size), { outer }) });
+    for (const size of [10_100, 12_100]) producer.send(chunkOf(size));
+    broker.receipt(0);
+    expect(types()).toBe('stored tooLarge');
+  });
+
   it('an entry that is larger than maxEntryBytes is refused, and maxEntryBytes is derived from the size limit of the broker', async () => {
     const made = stage();
     expect(made.remote.maxEntryBytes).toBe(5 * 1024 * 1024 - 1024);

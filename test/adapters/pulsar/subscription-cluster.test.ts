@@ -33,7 +33,10 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
       type: 'ok',
       value: new Map([['app', { type, backlogs: backlogs(), consumers: 0, uncovered: [], unavailable: [] }]]),
     }),
-    read: async (_, parse) => ({ type: 'ok', value: parse({ subscriptions: onSegment ? { app: onSegment } : {} }) }),
+    read: async (path, parse) =>
+      path.includes('/transactions/')
+        ? { type: 'notFound', reason: 'Topic not found' }
+        : { type: 'ok', value: parse({ subscriptions: onSegment ? { app: onSegment } : {} }) },
   };
   return pulsarSubscriptions({
     cluster: 'a',

@@ -1,5 +1,6 @@
 /** Tests how isthmus takes over a subscription that applications use. A fake broker gives the answers that each test chooses. */
 import { expect, it, vi } from 'vitest';
+import type { AdminFailure } from '../../../src/adapters/pulsar/admin/index.js';
 import { lockSubscription, PulsarAdmin } from '../../../src/adapters/pulsar/index.js';
 import { writeEntry } from '../../../src/core/entry/index.js';
 import { joinBuffers } from '../../../src/core/index.js';
@@ -16,11 +17,18 @@ class Topic {
   readonly backlogs = new Map<number, number>();
   /** Segments whose statistics the broker cannot read. */
   unavailable: readonly number[] = [];
+  nextEntryId = 0n;
+  /** The answer to a question about transactions. */
+  transactions: AdminFailure = {
+    type: 'unavailable',
+    reason: 'not configured with transactionCoordinatorEnabled=true',
+  };
 
   lock(): Promise<LockedSubscription> {
     const admin: Partial<PulsarAdmin> = {
       scalableLayout: async () => ({ type: 'ok', value: this.layout }),
       layout: PulsarAdmin.prototype.layout,
+      read: async () => this.transactions,
       subscriptions: async () => {
         const { backlogs, unavailable } = this;
         const orders = { type: 'STREAM', backlogs: new Map(backlogs), consumers: 0, uncovered: [], unavailable };
@@ -36,13 +44,14 @@ class Topic {
   }
 
   /** Waits until the segment's consumer has flow permits, then delivers `count` entries. */
-  async deliver(segmentId: number, count: number): Promise<void> {
+  async deliver(segmentId: number, count: number, ackSet?: readonly bigint[]): Promise<void> {
     const consumer = await vi.waitUntil(
       () =>
         this.client.consumers.find(({ options, permits }) => options.topic.endsWith(`-${segmentId}`) && permits > 0),
       30_000,
     );
-    for (let i = 0; i < count; i++) consumer.events.onEntry({ ledgerId: 1n, entryId: BigInt(i), bytes: ENTRY });
+    for (let i = 0; i < count; i++)
+      consumer.events.onEntry({ ledgerId: 1n, entryId: this.nextEntryId++, bytes: ENTRY, ...(ackSet && { ackSet }) });
   }
 
   /** Closes the consumer of a segment, and removes the segment from the topic's statistics. */
@@ -101,4 +110,31 @@ it('reading a subscription terminates even if producers keep writing to old and 
   topic.backlogs.set(0, 1_000).set(1, 1_000).set(2, 1_000);
   await topic.deliver(0, 1);
   expect(await reading).toEqual(new Map([[0, 3]]));
+});
+
+it.each([
+  ['without', undefined, [4n]],
+  ['with', { type: 'notFound', reason: 'Topic not found' }, undefined],
+] as const)(
+  'on a broker %s transactions, a partly acknowledged batch of a segment keeps its bitmap only if that is proven',
+  async (_, answer, bitmap) => {
+    const topic = new Topic();
+    topic.transactions = answer ?? topic.transactions;
+    topic.backlogs.set(0, 1);
+    const bitmaps: unknown[] = [];
+    const reading = (await topic.lock()).read((_, { ackSet }) => bitmaps.push(ackSet));
+    await topic.deliver(0, 1, [4n]);
+    await reading;
+    expect(bitmaps).toEqual([bitmap]);
+  },
+);
+
+it('reading a subscription fails if the broker begins again, as it does when a transaction is aborted', async () => {
+  const topic = new Topic();
+  topic.backlogs.set(0, 3);
+  const outcome = expect(read(await topic.lock())).rejects.toThrow('a transaction was aborted');
+  await topic.deliver(0, 2);
+  topic.nextEntryId = 0n;
+  await topic.deliver(0, 1);
+  await outcome;
 });

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ChunkInfo, SourcePosition } from '../../../src/core/entry/index.js';
 import { Chunking } from '../../../src/core/replication/chunking.js';
-import type { EntryRecord } from '../../../src/core/replication/entry-record.js';
+import type { EntryRecord, LaneSend } from '../../../src/core/replication/entry-record.js';
 import { EntryWindow } from '../../../src/core/replication/entry-window.js';
 import { DEFAULT_SEGMENT_OPTIONS, newCounters } from '../../../src/core/replication/index.js';
+import { partition } from '../../support/moves.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });
 
@@ -32,7 +33,8 @@ class Stage {
         told.push(`settled ${record.index}`);
       },
       needPlan: ({ index }) => told.push(`again ${index}`),
-      start: { counters: newCounters() },
+      isReadBack: true,
+      start: { counters: newCounters(), sourceCluster: 'a', source: partition(3) },
       notice: (notice) => {
         if (notice.type === 'chunksGivenUp') told.push(`gave up ${notice.uuid} from ${notice.position.entryId}`);
       },
@@ -110,6 +112,17 @@ describe('chunked messages (R6 chunks)', () => {
       [undefined, true],
       [2n, false],
     ]);
+  });
+
+  it('the wait for missing chunks does not end while a chunk waits for the remote', () => {
+    const stage = new Stage();
+    const first = stage.add('m 1/2');
+    first.sends = [{} as LaneSend];
+    stage.nowMs += 1_000;
+    expect([stage.chunking.due(), stage.news]).toEqual([stage.nowMs + 1_000, []]);
+    first.sends = [];
+    stage.nowMs += 1_000;
+    expect([stage.chunking.due(), stage.news]).toEqual([undefined, ['gave up m from 0']]);
   });
 
   it('when a chunk is skipped, the replicator no longer waits for the other chunks of its message', () => {

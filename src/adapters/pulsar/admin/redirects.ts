@@ -6,7 +6,9 @@ import { systemClock } from '../../../platform/index.js';
 import { type Answer, type Attempt, exchange, NotConnected } from './exchange.js';
 import type { AdminCall, AdminOptions } from './types.js';
 
-const API_PATH = '/admin/v2/';
+const ADMIN_PATH = '/admin/';
+/** Only the calls about transactions are below `v3`. */
+const API_PATH = `${ADMIN_PATH}v2/`;
 
 const MAX_REDIRECTS = 5;
 /** How often a call is repeated at the configured URLs, if the broker of a redirect cannot be used directly. */
@@ -144,9 +146,9 @@ function targetOf({ status, location }: Answer, from: URL, bases: readonly URL[]
   if (location === undefined) throw new Error(`a redirect (${status}) without a location`);
   const { origin, protocol, pathname, search } = new URL(location, from);
   const known = bases.filter((base) => base.origin === origin);
-  const prefixed = known.find((base) => pathname.startsWith(below(base, API_PATH).pathname));
+  const prefixed = known.find((base) => pathname.startsWith(below(base, ADMIN_PATH).pathname));
   const path = pathname.slice((prefixed?.pathname.length ?? 1) - 1) + search;
-  if (!/^https?:$/.test(protocol) || !path.startsWith(API_PATH)) {
+  if (!/^https?:$/.test(protocol) || !/^\/admin\/v[23]\//.test(path)) {
     throw new Error(`a redirect to ${origin}${pathname}, which is not the admin REST`);
   }
   // A broker does not know the prefix of its ingress. Without the prefix, the ingress may lead to another cluster.

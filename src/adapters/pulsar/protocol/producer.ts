@@ -2,6 +2,7 @@
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { checkInteger, IsthmusError } from '../../../core/errors.js';
 import { checkDataTopic, checkId } from './checks.js';
+import { exceeds } from './chunk-padding.js';
 import type { BaseCommand, Command } from './commands.js';
 import type { Connection, RequestResult } from './connection.js';
 import { Endpoint } from './endpoint.js';
@@ -95,7 +96,7 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
 
   send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker = false): boolean {
     const bytes = entry.head.length + entry.payload.length;
-    this.checkSend(sequenceId, messages, bytes);
+    this.checkSend(sequenceId, messages, entry);
     if (this.state === 'closed') return true;
     this.lastSent = sequenceId;
     this.inFlight.set(sequenceId, bytes);
@@ -142,13 +143,14 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
     }
   }
 
-  private checkSend(sequenceId: bigint, messages: number, bytes: number): void {
+  private checkSend(sequenceId: bigint, messages: number, entry: EntryBuffers): void {
     checkId('sequenceId', sequenceId);
     checkInteger('messages', messages, 1, MAX_INT32);
     if (sequenceId <= this.lastSent) {
       throw new IsthmusError('invalidArgument', `sequenceId is ${sequenceId} after ${this.lastSent}: it must ascend`);
     }
-    if (bytes <= this.maxMessageBytes) return;
+    if (!exceeds(entry, this.maxMessageBytes)) return;
+    const bytes = entry.head.length + entry.payload.length;
     throw new IsthmusError('tooLarge', `an entry of ${bytes} bytes, but the broker accepts ${this.maxMessageBytes}`);
   }
 

@@ -10,6 +10,7 @@ import type { Clock, RemoteProducer, Send, SendResult } from '../../../ports/ind
 import { isClassic } from '../admin/index.js';
 import {
   type Closed,
+  exceeds,
   type OpenProducerResult,
   type Producer,
   type ProducerEvents,
@@ -129,12 +130,13 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
     this.add(buffers, this.onResult);
   }
 
-  barrier(): Promise<SourcePosition> {
+  barrier(publishTimeMs = Number.POSITIVE_INFINITY): Promise<SourcePosition> {
     const { name, clock } = this.place;
     const outer = {
       producerName: name,
       sequenceId: this.nextSequenceId,
-      publishTimeMs: clock.now(),
+      // A seek by time and a time to live find nothing if the first entry of a topic is younger than the time that they search.
+      publishTimeMs: Math.min(publishTimeMs, clock.timeOfDay?.() ?? clock.now()),
       markerType: BARRIER_MARKER_TYPE,
       encryptionKeys: BARRIER_KEYS,
     };
@@ -221,7 +223,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       const { sequenceId, buffers, dropped } = next;
       const traits = traitsOf(buffers);
       const { bytes, messages } = traits;
-      if (bytes > this.maxEntryBytes) {
+      if (exceeds(buffers, this.maxEntryBytes)) {
         this.isStopped = true;
         next.failure = { type: 'tooLarge', reason: `an entry of ${bytes} bytes; the limit is ${this.maxEntryBytes}` };
         return this.failHead();

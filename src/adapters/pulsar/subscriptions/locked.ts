@@ -13,6 +13,7 @@ import { boundAt, entryAt, isAfter } from '../source/positions.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
 import { openReader, SILENCE_MS } from './reader.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
+import { pendingAcknowledgements } from './transactions.js';
 
 type Visit = (segmentId: number, entry: DeliveredEntry) => void;
 
@@ -43,6 +44,10 @@ class LockedSegment {
   last: SourcePosition | undefined;
   visit: ((entry: DeliveredEntry) => void) | undefined;
   failure: string | undefined;
+  /** True if the messages that a batch lacks may be acknowledged only in an open transaction. They then count as unacknowledged. */
+  isBitmapUnproven = false;
+
+  constructor(readonly topic: string) {}
 }
 
 class Locked implements LockedSubscription {
@@ -65,7 +70,9 @@ class Locked implements LockedSubscription {
     // Read only the segments that exist now. New segments contain only entries that were published after this read began.
     await this.lock();
     const isWanted = ([segmentId]: readonly [number, unknown]) => upTo?.has(segmentId) ?? true;
-    await this.readLocked(new Map([...this.segments].filter(isWanted)), visit, upTo, signal);
+    const locked = new Map([...this.segments].filter(isWanted));
+    await this.checkTransactions([...locked.values()].filter(({ backlog }) => backlog > 0));
+    await this.readLocked(locked, visit, upTo, signal);
     for (const [segmentId, topic] of [...this.uncovered].filter(isWanted)) {
       const { client, subscription: name } = this.options;
       const end = upTo?.get(segmentId) ?? boundAt(await lastPositionOf(client, topic, name));
@@ -104,6 +111,18 @@ class Locked implements LockedSubscription {
 
   async close(): Promise<void> {
     await Promise.all(Array.from(this.segments.values(), ({ consumer }) => consumer?.close()));
+  }
+
+  /** Throws while the outcome of acknowledgements is open. Ask before the read, because an abort during it would go unnoticed. */
+  private async checkTransactions(segments: readonly LockedSegment[]): Promise<void> {
+    const { admin, subscription } = this.options;
+    const topics = segments.map(({ topic }) => topic);
+    const { open, unknown } = await pendingAcknowledgements(admin, topics, subscription);
+    if (open.length > 0) {
+      const what = `an open transaction has acknowledged messages of ${subscription} on ${open[0]}`;
+      throw new Error(`${this.cluster}: ${what}. Commit or abort it, or wait until its time limit ends it`);
+    }
+    for (const segment of segments) segment.isBitmapUnproven = unknown.has(segment.topic);
   }
 
   /** Waits until each segment has delivered its backlog, or has passed its position in `upTo`. */
@@ -192,20 +211,27 @@ class Locked implements LockedSubscription {
   /** Connects the exclusive consumer. If the segment lacks the subscription, this creates it at the first entry. */
   private async subscribe(segmentId: number, topic: string, backlog: number, startsAtEnd = false): Promise<void> {
     const { client, subscription } = this.options;
-    const segment = new LockedSegment();
+    const segment = new LockedSegment(topic);
     segment.backlog = backlog;
     const result = await client.subscribe(
       { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
       {
         onEntry: ({ ledgerId, entryId, bytes, ackSet }) => {
           const position = { ledgerId, entryId };
+          if (!isAfter(position, segment.last)) {
+            // The broker delivers the backlog again when a transaction is aborted. The first delivery lacked its messages.
+            segment.visit = undefined;
+            segment.failure = `${this.place(segmentId)}: a transaction was aborted while the backlog was read`;
+          }
           segment.delivered++;
           segment.first ??= position;
           segment.last = position;
           if (segment.visit === undefined) return;
           segment.consumer?.flow(countMessages(bytes));
           try {
-            segment.visit(ackSet === undefined ? { position, bytes } : { position, bytes, ackSet });
+            segment.visit(
+              ackSet === undefined || segment.isBitmapUnproven ? { position, bytes } : { position, bytes, ackSet },
+            );
           } catch (error) {
             // No later entry may be visited: a cumulative acknowledgement of it would cover this one.
             segment.visit = undefined;

@@ -15,6 +15,7 @@ import org.apache.pulsar.client.api.v5.MessageId;
 import org.apache.pulsar.client.api.v5.PulsarClient;
 import org.apache.pulsar.client.api.v5.QueueConsumer;
 import org.apache.pulsar.client.api.v5.StreamConsumer;
+import org.apache.pulsar.client.api.v5.Transaction;
 import org.apache.pulsar.client.api.v5.auth.PemFileKeyProvider;
 import org.apache.pulsar.client.api.v5.config.ConsumerEncryptionPolicy;
 import org.apache.pulsar.client.api.v5.config.SubscriptionInitialPosition;
@@ -36,6 +37,10 @@ final class Consumers {
 
         /** A stream consumer acknowledges all messages up to this one, because it continues after a sealed segment only then. */
         void acknowledge(MessageId id);
+
+        default void acknowledge(MessageId id, Transaction transaction) {
+            throw new UnsupportedOperationException("only a queue consumer acknowledges in a transaction");
+        }
     }
 
     /** An open consumer with the name of its cluster. */
@@ -140,6 +145,11 @@ final class Consumers {
             }
 
             @Override
+            public void acknowledge(MessageId id, Transaction transaction) {
+                consumer.acknowledge(id, transaction);
+            }
+
+            @Override
             public void close() throws Exception {
                 consumer.close();
             }
@@ -174,7 +184,9 @@ final class Consumers {
                 continue;
             }
             heard = System.nanoTime();
-            if (args.flag("acknowledge", true)) {
+            if (args.has("transaction")) {
+                open.reader().acknowledge(message.id(), clients.transaction(args.text("transaction")));
+            } else if (args.flag("acknowledge", true)) {
                 open.reader().acknowledge(message.id());
             }
             if (!seen.add(Inside.segmentId(message.id()) + "/" + Inside.position(message.id()))) {

@@ -1,0 +1,106 @@
+/** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
+import { randomUUID } from 'node:crypto';
+import { countMessages, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
+import { firstEntries } from '../../../core/replication/index.js';
+import { defaultCodecs, Notifier, systemClock } from '../../../platform/index.js';
+import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
+import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
+import { entryAt, isAfter, readerStart } from '../source/positions.js';
+
+/** The reader asks for about this many bytes at once, judged by the size of the last entry. */
+const PREFETCH_BYTES = 4 * 1024 * 1024;
+const PERMITS = { first: 8, max: 10_000 };
+const POLL_MS = 100;
+
+interface ReaderOptions {
+  readonly client: Pick<PulsarClient, 'subscribe'>;
+  readonly topic: string;
+  /** The name prefix of the temporary subscription. */
+  readonly name: string;
+  /** The last position that is read. */
+  readonly end: SourcePosition;
+}
+
+/** Reads once, from one position on. It acknowledges nothing, because that could move it to the first entry of the log. */
+export class CompactedReader {
+  private buffer: StoredEntry[] = [];
+  private newest: SourcePosition | undefined;
+  private permits = 0;
+  private wanted = PERMITS.first;
+  private failure: string | undefined;
+  private readonly changed = new Notifier();
+  private readonly consumer: Promise<Consumer>;
+
+  /** `at` is the position after which the next read begins. */
+  constructor(
+    private readonly options: ReaderOptions,
+    public at: SourcePosition | undefined,
+  ) {
+    this.newest = at;
+    this.consumer = this.subscribe();
+  }
+
+  /** Returns the next entries, or none at the end. */
+  async read({ signal, ...limits }: ReadLimits & { readonly signal: AbortSignal }): Promise<readonly StoredEntry[]> {
+    const { topic, end } = this.options;
+    const [consumer, codecs] = await Promise.all([this.consumer, defaultCodecs()]);
+    while (this.buffer.length === 0 && isAfter(end, this.newest)) {
+      if (this.failure !== undefined) throw new Error(`reading the compacted view of ${topic}: ${this.failure}`);
+      if (this.permits <= 0) {
+        consumer.flow(this.wanted - this.permits);
+        this.permits = this.wanted;
+      }
+      await this.changed.changedWithin(systemClock, POLL_MS, signal);
+      // Let more entries arrive, because each read has its cost.
+      await new Promise(setImmediate);
+      if (this.buffer.length === 0 && (await this.hasAll(consumer))) break;
+    }
+    signal.throwIfAborted();
+    const entries = this.buffer.splice(0, firstEntries(this.buffer, limits).length);
+    this.at = entries.at(-1)?.position ?? this.at;
+    return entries.map(({ position, bytes }) => ({ position, bytes: withoutCompactedOut(bytes, codecs) }));
+  }
+
+  async close(): Promise<void> {
+    await (await this.consumer.catch(() => undefined))?.close();
+  }
+
+  /** If the log has no entry after the view, the broker names the last entry of the view. */
+  private async hasAll(consumer: Consumer): Promise<boolean> {
+    const answer = await consumer.lastMessageId();
+    return answer.type === 'answered' && !isAfter(entryAt(answer.last), this.newest);
+  }
+
+  private async subscribe(): Promise<Consumer> {
+    const { client, topic, name, end } = this.options;
+    const from = readerStart(this.at);
+    const result = await client.subscribe(
+      {
+        topic,
+        subscription: `${name}.${randomUUID()}`,
+        durable: false,
+        from,
+        readCompacted: true,
+        connection: 'reading',
+      },
+      {
+        onEntry: ({ ledgerId, entryId, bytes }) => {
+          const [position, messages] = [{ ledgerId, entryId }, countMessages(bytes)];
+          this.permits -= messages;
+          this.wanted = Math.min(PERMITS.max, Math.ceil((PREFETCH_BYTES * messages) / bytes.length), 2 * this.wanted);
+          if (isAfter(position, this.newest)) {
+            this.newest = position;
+            if (!isAfter(position, end)) this.buffer.push({ position, bytes });
+          }
+          this.changed.wake();
+        },
+        onClosed: (closed) => {
+          this.failure = reasonOf(closed);
+          this.changed.wake();
+        },
+      },
+    );
+    if (result.type !== 'subscribed') throw new Error(`reading the compacted view of ${topic}: ${reasonOf(result)}`);
+    return result.consumer;
+  }
+}

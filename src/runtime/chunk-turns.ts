@@ -1,0 +1,158 @@
+/**
+ * Keeps the chunked messages of different source segments apart in a remote segment. A consumer assembles only a few messages at
+ * once, by default 10, and drops the oldest one without an error. So one source segment at a time has the turn to leave a message
+ * incomplete in a remote segment. Other entries need no turn.
+ */
+import { after, getOrCreate } from '../platform/index.js';
+import type { Clock, Send } from '../ports/index.js';
+
+/** While other lanes wait, a lane begins new messages for this time after it has got the turn, in milliseconds. */
+const SLICE_MS = 1_000;
+/** A lane that waits this long for the next chunk loses the turn, because the producer may have died. In milliseconds. */
+const IDLE_MS = 15_000;
+
+interface Turn {
+  holder: TurnLane;
+  sinceMs: number;
+  /** The lanes that wait, longest first. */
+  readonly waiting: Set<TurnLane>;
+}
+
+/** The turns of one replicator, by remote segment. */
+export type ChunkTurns = Map<number, Turn>;
+
+/** One open producer. */
+export interface TurnTaker {
+  readonly segmentId: number;
+  /** Sends an entry to the remote. */
+  forward(send: Send): void;
+  /** Fails the sends that were not forwarded. All others have their results. */
+  giveBack(): void;
+}
+
+class TurnLane {
+  /** True if the forwarded sends leave a message incomplete. */
+  isIncomplete = false;
+  waitingSends = 0;
+  unanswered = 0;
+  /** The number of results that are missing until the remote has confirmed all forwarded chunks. */
+  unconfirmed = 0;
+  isGivingBack = false;
+  cancelIdle: (() => void) | undefined;
+
+  constructor(
+    readonly taker: TurnTaker,
+    readonly wake: () => void,
+  ) {}
+}
+
+/**
+ * The sends of one source segment that wait for a turn. Turns are taken in the order of the sends. Otherwise two source segments
+ * could each have a turn for a message whose next chunks do not fit into a window that is full of waiting sends.
+ */
+export class TurnQueue {
+  private readonly lanes = new Map<TurnTaker, TurnLane>();
+  private waiting: { readonly lane: TurnLane; readonly send: Send }[] = [];
+
+  constructor(
+    private readonly turns: ChunkTurns,
+    private readonly clock: Clock,
+  ) {}
+
+  send(taker: TurnTaker, send: Send): void {
+    this.offer(this.lanes.get(taker) ?? this.add(taker), send);
+  }
+
+  /** Call this for each result of a forwarded send. */
+  answered(taker: TurnTaker): void {
+    const lane = this.lanes.get(taker);
+    if (lane === undefined) return;
+    lane.unanswered--;
+    if (lane.unconfirmed > 0 && --lane.unconfirmed === 0) {
+      if (lane.isIncomplete) lane.cancelIdle = after(this.clock, IDLE_MS, () => this.release(lane));
+      else this.release(lane);
+    }
+    if (lane.isGivingBack && lane.unanswered === 0) taker.giveBack();
+  }
+
+  /** Gives the waiting sends back. A source segment that stops or pauses could not complete the last of their messages. */
+  giveBack(): void {
+    const lanes = [...this.lanes.values()].filter(({ waitingSends }) => waitingSends > 0);
+    this.waiting = [];
+    for (const lane of lanes) {
+      lane.isGivingBack = true;
+      this.turns.get(lane.taker.segmentId)?.waiting.delete(lane);
+    }
+    for (const { taker, unanswered } of lanes) if (unanswered === 0) taker.giveBack();
+  }
+
+  close(taker: TurnTaker): void {
+    const lane = this.lanes.get(taker);
+    if (lane === undefined) return;
+    this.lanes.delete(taker);
+    this.waiting = this.waiting.filter((one) => one.lane !== lane);
+    this.turns.get(taker.segmentId)?.waiting.delete(lane);
+    lane.cancelIdle?.();
+    // The source segments of a replicator stop one after the other. The next one must not begin a message just before that.
+    if (this.turns.get(taker.segmentId)?.holder === lane) after(this.clock, 0, () => this.release(lane));
+    this.offerAgain();
+  }
+
+  private add(taker: TurnTaker): TurnLane {
+    const lane = new TurnLane(taker, () => this.offerAgain());
+    this.lanes.set(taker, lane);
+    return lane;
+  }
+
+  private offer(lane: TurnLane, send: Send): void {
+    if (lane.isGivingBack) return;
+    const leavesIncomplete = send.completeTo !== undefined;
+    if (lane.waitingSends > 0 || (leavesIncomplete && !this.takeTurn(lane))) {
+      lane.waitingSends++;
+      this.waiting.push({ lane, send });
+      return;
+    }
+    lane.unanswered++;
+    if (leavesIncomplete || lane.isIncomplete) {
+      lane.cancelIdle?.();
+      lane.unconfirmed = lane.unanswered;
+      lane.isIncomplete = leavesIncomplete;
+    }
+    lane.taker.forward(send);
+  }
+
+  private offerAgain(): void {
+    const { waiting } = this;
+    this.waiting = [];
+    for (const { lane } of waiting) lane.waitingSends = 0;
+    for (const { lane, send } of waiting) this.offer(lane, send);
+  }
+
+  /** Returns true if the lane has the turn. Otherwise it is woken when it gets the turn, or when an earlier send gets its own. */
+  private takeTurn(lane: TurnLane): boolean {
+    const { segmentId } = lane.taker;
+    if (lane.isIncomplete && this.turns.get(segmentId)?.holder === lane) return true;
+    if (this.waiting.length > 0) return false;
+    const nowMs = this.clock.now();
+    const turn = getOrCreate(this.turns, segmentId, () => ({ holder: lane, sinceMs: nowMs, waiting: new Set() }));
+    if (turn.holder === lane && (turn.waiting.size === 0 || lane.unconfirmed === 0)) return true;
+    if (turn.holder === lane && nowMs - turn.sinceMs < SLICE_MS && !turn.waiting.has(lane)) return true;
+    turn.waiting.add(lane);
+    return false;
+  }
+
+  private release(lane: TurnLane): void {
+    lane.cancelIdle?.();
+    const { segmentId } = lane.taker;
+    const turn = this.turns.get(segmentId);
+    if (turn?.holder !== lane) return;
+    const [next] = turn.waiting;
+    if (next === undefined) return void this.turns.delete(segmentId);
+    turn.waiting.delete(next);
+    turn.holder = next;
+    turn.sinceMs = this.clock.now();
+    next.wake();
+    // The lane cannot use the turn if an earlier send of its source segment waits again.
+    if (turn.holder === next && next.unconfirmed === 0) this.release(next);
+  }
+}
