@@ -38,9 +38,10 @@ export interface RemoteProducer {
   /**
    * Writes an entry that consumers never see, called a barrier, and returns its position. After that, the remote must not store
    * any entry that an earlier producer of the same name has sent. Rejects if that is not certain. Only for remotes with `dedup:
-   * 'readBack'`.
+   * 'readBack'`. `publishTimeMs` is that of the copies that follow, if the barrier should have it instead of the present time: a
+   * search by time expects ascending times.
    */
-  barrier(): Promise<SourcePosition>;
+  barrier(publishTimeMs?: number): Promise<SourcePosition>;
   /** Closes the producer and frees its name. Sends that are still in flight get no result. */
   close(): Promise<void>;
 }

@@ -152,6 +152,7 @@ class TopicReplicator implements Replicator {
       clock,
       options,
       counters: this.counters,
+      chunkTurns: new Map(),
       trace: options.trace,
       happened: () => this.pacing.wake(),
       laterSession: (segmentId, session) => laterSessionOf(ports.cursors, segmentId, session),

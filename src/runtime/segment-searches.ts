@@ -103,11 +103,14 @@ export class SegmentSearches {
   /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
   async readBack(
     effect: Extract<SegmentEffect, { type: 'open' | 'recover' }>,
-    producer: RemoteProducer | undefined,
+    opened: RemoteProducer | undefined,
     chunks?: FoundCopy[],
   ): Promise<ReadBackResult | undefined> {
     const { segmentId, checkpoint, knowsCopies = false } = effect;
     const laneId = effect.type === 'open' ? effect.laneId : undefined;
+    // After copies of later entries, a barrier with an older time would make a time to live expire them too early.
+    const timeMs = knowsCopies || checkpoint === undefined ? this.owner.machine.report().unsettledSinceMs : undefined;
+    const producer = opened && { barrier: () => opened.barrier(timeMs) };
     const onPiece = (found: readonly FoundCopy[], lastPosition: SourcePosition, entries: number) => {
       this.progress = { segmentId, entries };
       for (const copy of found) if (copy.chunk !== undefined) chunks?.push(copy);

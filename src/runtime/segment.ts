@@ -21,6 +21,7 @@ import {
 import type { SourceSegment } from '../core/routing/index.js';
 import { after, callHost, deferred, sharedAbortController, Timer } from '../platform/index.js';
 import type { Clock, CursorRecord, SchemaTranslator, StoredEntry } from '../ports/index.js';
+import type { ChunkTurns } from './chunk-turns.js';
 import { isRebuilt } from './rebuilt-source.js';
 import { lossIn } from './replicator/losses.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './segment-backlog.js';
@@ -34,6 +35,7 @@ export interface SegmentContext extends SearchContext {
   readonly rate: SharedLimit | undefined;
   readonly clock: Clock;
   readonly counters: ReplicatorCounters;
+  readonly chunkTurns: ChunkTurns;
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   happened(): void;
@@ -107,7 +109,7 @@ export class SegmentDriver {
     const { source, remote, options, counters, clock, schemas, slowPath } = context;
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.createdAtMs ?? 0);
-    this.producers = new SegmentProducers(remote, this.identity, clock, (laneId, result) =>
+    this.producers = new SegmentProducers(remote, this.identity, clock, context.chunkTurns, (laneId, result) =>
       this.dispatch({ type: 'result', laneId, result }),
     );
     this.backlog = new BacklogWatch(source, clock, {
@@ -240,6 +242,7 @@ export class SegmentDriver {
     this.events.push(event);
     if (event.type !== 'wake') this.context.happened();
     if (!this.isStepping) this.step();
+    if (event.type === 'stop' || event.type === 'pause') this.producers.giveBack();
   }
 
   /** Handles all waiting events. Lets other tasks of the process run in between, because some events take long. */

@@ -386,6 +386,7 @@ export class SimulatedDirection implements Direction {
       range: log.range,
       entryBucketSplits: remote.layout.segments.get(log.segmentId)?.entryBucketSplits ?? [],
       partitions: remote.partitions.has(log.segmentId) ? remote.partitions.size : undefined,
+      isReadBack: this.supports.dedup === 'readBack',
     });
     if (this.onPart.length > 0 && parseEntry(bytes).metadata.sourcePosition?.split(':').length === 3) {
       this.clock.schedule(0, this.onPart.shift() as () => void);

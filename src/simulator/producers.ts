@@ -91,6 +91,8 @@ interface BatchOptions {
 }
 
 interface OpenChunks {
+  /** The uuid in the entries. As in Pulsar, it repeats in each segment and on each cluster. */
+  readonly storedUuid: string;
   readonly uuid: string;
   readonly key: Key;
   readonly numChunks: number;
@@ -105,6 +107,7 @@ export class LocalProducers {
   private readonly open: OpenChunks[] = [];
   private sequenceId = 0n;
   private nextUuid = 0;
+  private readonly chunkedMessages = new Map<number, number>();
 
   constructor(
     private readonly world: World,
@@ -300,7 +303,10 @@ export class LocalProducers {
     if (open === undefined) {
       const uuid = `${this.topic.cluster}-${this.nextUuid++}`;
       const message = this.message(segment, key);
-      open = { uuid, key, numChunks: 2 + (pick % 2), segmentId: segment.segmentId, message, next: 0 };
+      const { segmentId } = segment;
+      const count = this.chunkedMessages.get(segmentId) ?? 0;
+      this.chunkedMessages.set(segmentId, count + 1);
+      open = { uuid, storedUuid: `producer-${count}`, key, numChunks: 2 + (pick % 2), segmentId, message, next: 0 };
       this.open.push(open);
     }
     const { uuid, numChunks, message, segmentId } = open;
@@ -313,7 +319,7 @@ export class LocalProducers {
     const chunkId = open.next++;
     if (open.next === numChunks) this.open.splice(this.open.indexOf(open), 1);
     const chunk = { uuid, chunkId, numChunks, totalSize: 8 * numChunks };
-    const outer = { ...this.outer(open.key), chunk };
+    const outer = { ...this.outer(open.key), chunk: { ...chunk, uuid: open.storedUuid } };
     const buffers = encodeMessage(bytesOf(`${message.id}/${chunkId}`), { outer });
     return this.append(log, buffers, [message], { chunk });
   }

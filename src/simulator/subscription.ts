@@ -83,7 +83,7 @@ export class Subscription implements LockedSubscription {
     const entry = parseEntry(bytes);
     const { numMessagesInBatch, encrypted, markerType, publishTimeMs, chunk } = entry.metadata;
     if (markerType !== undefined) return [];
-    if (chunk !== undefined) return [chunk.uuid];
+    if (chunk !== undefined) return [`chunked ${Buffer.from(entry.payload).toString().split('/')[0]}`];
     if (numMessagesInBatch !== undefined && !encrypted) {
       return readBatch(entry, world.codecs).map(({ payload }) => Buffer.from(payload).toString().trimEnd());
     }

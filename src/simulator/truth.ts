@@ -17,6 +17,7 @@ import {
 import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../core/ring/index.js';
 import type { StoredEntry } from '../ports/index.js';
 import { BrokenInvariant } from './broken-invariant.js';
+import { ChunkUuids } from './chunk-uuids.js';
 import type { Keys } from './moves/client-hashes.js';
 import type { MoveRules } from './moves/rules.js';
 
@@ -83,6 +84,8 @@ export interface StoringPlace {
   readonly entryBucketSplits: readonly number[];
   /** The number of partitions if the topic is still a classic one. */
   readonly partitions: number | undefined;
+  /** Only on a remote that is read back do chunks get uuids of their own. */
+  readonly isReadBack?: boolean;
 }
 
 /** The chunks of a message that one segment of a remote has stored. */
@@ -104,6 +107,7 @@ export class Truth {
   /** The source entry of each copy, by the position of the copy on its remote. */
   private readonly copies = new Map<string, SourceEntry>();
   private readonly assemblies = new Map<string, Assembly>();
+  private readonly uuids = new ChunkUuids();
   private readonly begun = new Set<string>();
   private nextId = 0;
   private nextPlace = 0;
@@ -208,6 +212,9 @@ export class Truth {
     const keys = messages.map((message) => message.keys);
     move?.check({ copy, isPart: position.part !== undefined, keys, source: entry, segmentId: place.segmentId, what });
     if (move?.move.to !== 'classic') this.checkAffinity(copy, entry, messages, place, what);
+    if (metadata.chunk !== undefined && place.isReadBack === true) {
+      this.uuids.check(`${place.remote}/${place.segmentId}`, metadata.chunk.uuid, messages[0] ?? entry, what);
+    }
     if (entry.chunk === undefined) {
       for (const message of messages) this.deliver(message, entry, place, what);
     } else this.storedChunk(entry, place, what);
@@ -215,9 +222,13 @@ export class Truth {
 
   /** Checks that a verbatim copy differs from the entry only in the metadata about its origin. */
   private whole(copy: Entry, entry: SourceEntry, what: string): readonly Message[] {
-    entry.verbatim ??= joinBuffers(
-      restamp(parseEntry(entry.bytes), { replicatedFrom: entry.cluster, sourcePosition: entry.position }),
-    );
+    const { uuid } = copy.metadata;
+    if (entry.verbatim === undefined || uuid !== undefined) {
+      const original = parseEntry(entry.bytes);
+      const chunkUuid = uuid === original.metadata.uuid ? undefined : uuid;
+      const origin = { replicatedFrom: entry.cluster, sourcePosition: entry.position, chunkUuid };
+      entry.verbatim = joinBuffers(restamp(original, origin));
+    }
     if (Buffer.compare(entry.verbatim, copy.bytes) !== 0) {
       throw new BrokenInvariant(`verbatim: ${what} is not the source's entry with origin fields`);
     }

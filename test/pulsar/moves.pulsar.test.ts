@@ -75,8 +75,7 @@ it('with the hash go, each key arrives in the partition that the Go client choos
 it('check and run refuse a bad move with the same words, and change nothing', async () => {
   const { old } = stage;
   const space = await stage.namespace(old);
-  for (const name of ['grown', 'hashless', 'compacted', 'taken']) await filled(old, 3, 200, `${space}/${name}`);
-  await rest(old, 'PUT', `persistent/${space}/compacted/compaction`);
+  for (const name of ['grown', 'hashless', 'taken']) await filled(old, 3, 200, `${space}/${name}`);
   await stage.classic(old, 0, `${space}/empty`);
   await stage.classic(old, 0, `${space}/plain`);
   await sleep(1_500);
@@ -84,7 +83,6 @@ it('check and run refuse a bad move with the same words, and change nothing', as
   const refusals = {
     grown: [{ partitions: 2 }, 'messages from before partitions were added'],
     hashless: [{ partitions: 5 }, 'from 3 partitions to 5 partitions needs the hash'],
-    compacted: [{}, 'the source is compacted'],
     empty: [{ as: `${space}/taken` }, 'has messages already'],
     missing: [{}, 'the source does not exist on old'],
     plain: [{ segments: 2 }, 'old has no scalable topics'],
@@ -99,7 +97,7 @@ it('check and run refuse a bad move with the same words, and change nothing', as
 
   const checked = await ReplicatorProcess.run(stage.settings(moves), 'check');
   const isthmus = await start(moves);
-  const status = await isthmus.until('all moves are refused', (now) => causes(now, 'moveRefused').length === 6);
+  const status = await isthmus.until('all moves are refused', (now) => causes(now, 'moveRefused').length === 5);
 
   expect(checked.code).toBe(1);
   expect(checked.output).toContain('60 keys of the source fit java');

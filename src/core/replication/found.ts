@@ -85,13 +85,19 @@ export function readCopy(
 
 /** Filters the copies found in a sealed remote segment: drops the chunks of incomplete messages. */
 export function completeCopies(copies: readonly FoundCopy[]): readonly FoundCopy[] {
-  const seen = new Map<string, Set<number>>();
-  for (const { chunk } of copies) {
-    if (chunk === undefined) continue;
-    const ids = seen.get(chunk.uuid) ?? new Set();
-    seen.set(chunk.uuid, ids.add(chunk.chunkId));
+  const open = new Map<string, FoundCopy[]>();
+  const complete = new Set<FoundCopy>();
+  for (const copy of copies) {
+    if (copy.chunk === undefined) continue;
+    const { uuid, chunkId, numChunks } = copy.chunk;
+    // A producer that starts again uses its uuids again.
+    const chunks = [...((chunkId > 0 && open.get(uuid)) || []), copy];
+    open.set(uuid, chunks);
+    if (new Set(chunks.map(({ chunk }) => chunk?.chunkId)).size < numChunks) continue;
+    open.delete(uuid);
+    for (const one of chunks) complete.add(one);
   }
-  return copies.filter(({ chunk }) => chunk === undefined || seen.get(chunk.uuid)?.size === chunk.numChunks);
+  return copies.filter((copy) => copy.chunk === undefined || complete.has(copy));
 }
 
 interface SourceEntry extends Pick<FoundCopy, 'position' | 'publishTimeMs'> {
@@ -176,6 +182,10 @@ export class KnownCopies {
   /** True if this chunk was found on the remote. Chunks of incomplete messages in sealed segments are excluded. */
   hasChunk(entry: SourceEntry): boolean {
     return this.copiesOf(entry)?.some(({ chunk }) => chunk !== undefined) ?? false;
+  }
+
+  chunkUuidOf(entry: SourceEntry): string | undefined {
+    return this.copiesOf(entry)?.findLast(({ chunk }) => chunk !== undefined)?.chunk?.uuid;
   }
 
   private copiesOf({ position, publishTimeMs, content }: SourceEntry): readonly PlacedCopy[] | undefined {

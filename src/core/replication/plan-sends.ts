@@ -53,6 +53,8 @@ export interface PlanInput {
   readonly schemaVersion: Uint8Array | undefined;
   /** True if the entry is resent to fill a gap on the remote. The copy is then marked with a property. */
   readonly isSentAgain?: boolean;
+  /** The uuid of the copy of a chunk, if it is another one. @internal */
+  readonly chunkUuid?: string | undefined;
 }
 
 /** Converts an error caused by an entry's content into the reason why the entry is held. Rethrows any other error as a bug. */
@@ -96,8 +98,8 @@ export function planSends(input: PlanInput): Plan {
 }
 
 function stampOf(input: PlanInput, bucketHash?: number): RestampOptions {
-  const { sourceCluster, position, schemaVersion, isSentAgain } = input;
-  return { replicatedFrom: sourceCluster, sourcePosition: position, schemaVersion, isSentAgain, bucketHash };
+  const { sourceCluster, position, schemaVersion, isSentAgain, chunkUuid } = input;
+  return { replicatedFrom: sourceCluster, sourcePosition: position, schemaVersion, isSentAgain, bucketHash, chunkUuid };
 }
 
 function isCuttable({ metadata }: Entry): boolean {

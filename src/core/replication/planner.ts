@@ -166,10 +166,12 @@ export class Planner {
       source: state.start.source,
       sourceCluster: state.start.sourceCluster,
       remote,
-      maxEntryBytes: state.start.maxEntryBytes,
+      maxEntryBytes:
+        state.start.maxEntryBytes + ((entry.metadata.chunk && state.start.supports.chunkPaddingBytes) ?? 0),
       options: state.options,
       done,
       schemaVersion: schema.version,
+      chunkUuid: this.chunking.uuidOfCopy(entry.metadata.chunk),
     };
     return this.carryOut(record, input, remote);
   }
@@ -272,6 +274,7 @@ export class Planner {
     const { message } = record;
     if (path.kind !== 'verbatim' || entry.metadata.chunk === undefined) return false;
     if (found.isEmpty || !found.hasChunk(this.sought(record, entry))) return false;
+    chunking.found(entry.metadata.chunk, found.chunkUuidOf(this.sought(record, entry)));
     this.state.start.counters.foundStored++;
     record.needsPlan = false;
     if (message === undefined) this.state.settle(record);

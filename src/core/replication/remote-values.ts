@@ -29,6 +29,8 @@ export interface RemoteSupport {
    * the result of each send before it sends the next entry.
    */
   readonly failStop: boolean;
+  /** A chunk cannot be divided, and may be larger than `maxEntryBytes` by this number of bytes. Default: 0. */
+  readonly chunkPaddingBytes?: number;
 }
 
 /** A copy of a source entry for one remote segment, or a batch with some of the entry's messages. */

@@ -3,6 +3,7 @@
  * so.
  */
 
+import { exceeds } from '../../../src/adapters/pulsar/protocol/chunk-padding.js';
 import type {
   AckType,
   Closed,
@@ -46,7 +47,7 @@ export class FakeProducer implements Producer {
   }
 
   send(sequenceId: bigint, messages: number, entry: EntryBuffers): boolean {
-    if (entry.head.length + entry.payload.length > this.maxMessageBytes) throw new Error('too large for the client');
+    if (exceeds(entry, this.maxMessageBytes)) throw new Error('too large for the client');
     this.sent.push({ sequenceId, messages });
     return this.hasRoom;
   }

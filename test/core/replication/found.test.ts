@@ -93,6 +93,7 @@ describe('reading a stored entry as a copy (R15 read-back)', () => {
       copy(2, chunk('n', 0, 2)),
       copy(3, chunk('m', 1, 2)),
       copy(4, chunk('n', 0, 2)),
+      copy(5, chunk('m', 0, 2)),
     ];
     expect(completeCopies(copies)).toEqual([copies[0], copies[1], copies[3]]);
   });

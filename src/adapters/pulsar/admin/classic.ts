@@ -128,6 +128,11 @@ export class ClassicAdmin {
     return this.requests.change({ method: 'PUT', path, body: EARLIEST, as: 'data' });
   }
 
+  /** Starts a compaction, and does not wait for it. */
+  compact(topic: string): Reply<void> {
+    return this.requests.change({ method: 'PUT', path: `${persistentPath(topic)}/compaction`, as: 'layout' });
+  }
+
   terminate(topic: string, isPartitioned: boolean): Reply<void> {
     const path = `${persistentPath(topic)}/terminate${isPartitioned ? '/partitions' : ''}`;
     return this.requests.change({ method: 'POST', path, as: 'layout' });

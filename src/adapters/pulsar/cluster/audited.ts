@@ -104,7 +104,7 @@ async function retentionOf({ admin }: AuditedCluster, topic: string): Promise<nu
 }
 
 /** Returns the position before the oldest entry that a Pulsar topic keeps. A new reader at its beginning stands there. */
-async function beforeOldest(
+export async function beforeOldest(
   { client }: AuditedCluster,
   topic: string,
   name: string,

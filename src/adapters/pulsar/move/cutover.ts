@@ -9,6 +9,7 @@ import { type AuditedCluster, auditedTopic, repairPorts } from '../cluster/audit
 import { directionNames, keeperOf, labelOf } from '../direction-names.js';
 import { required, topicRequests } from '../requests.js';
 import { pulsarSubscriptions } from '../subscriptions/cluster.js';
+import { CompactedView } from './compacted.js';
 import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
 import { applicationSubscriptions } from './fence-consumers.js';
 import { type Begun, isSameTopic, MoveRecords } from './record.js';
@@ -158,6 +159,10 @@ async function enter(
     return untilLifted(fenced);
   }
   const endedProducers = stored?.endedProducers ?? (await exclusiveProducers(fenced));
+  if (stored === undefined) {
+    const destination = { cluster: to, topic: begun.destination.topic };
+    await new CompactedView({ cluster: from, topic }, destination, directionNames(subscriptionPrefix, move)).finish();
+  }
   const found = (await producerRights(from.admin, topic)) ?? [];
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),

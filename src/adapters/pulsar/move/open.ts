@@ -7,6 +7,7 @@ import type { PulsarConnection } from '../cluster/connection.js';
 import { directionNames, keeperOf } from '../direction-names.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { required, topicRequests } from '../requests.js';
+import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
@@ -36,6 +37,12 @@ export async function openMove(
     await topicRequests(to.admin, destination.topic).ensureSubscription(keeperOf(subscriptionPrefix, move));
   }
   if (isNew) await subscribe(from, source, names.subscription);
+  const view = new CompactedView(
+    { cluster: from, topic: source.topic },
+    { cluster: to, topic: destination.topic },
+    names,
+  );
+  if (isNew) await view.begin(destination);
   const begun: Begun = {
     source: plan.begun !== undefined && !isClassic(source.topic) ? plan.begun.source : markOf(source),
     destination: plan.begun?.destination ?? markOf(destination),
@@ -47,7 +54,8 @@ export async function openMove(
   const fence = earlyFence ?? new Fence(origin, move, records, context.isLeader);
   return {
     source: Object.assign(statusOf(origin), {
-      connect: (_, notify, nearCluster) => connectTopics(origin, target, names, notify, nearCluster),
+      connect: (_, notify, nearCluster) =>
+        view.connect(() => connectTopics(origin, target, names, notify, nearCluster)),
       backlogs: () => backlogsOf(origin, names.subscription),
     } satisfies SupervisedTopic),
     destination: statusOf(target),

@@ -3,7 +3,6 @@ import { type Entry, parseEntry } from '../../../core/entry/index.js';
 import { HashSurvey } from '../../../core/routing/index.js';
 import type { SourceFlaw } from '../../../core/selection/index.js';
 import { defaultCodecs } from '../../../platform/index.js';
-import { COMPACTION } from '../admin/durable.js';
 import type { AuditedCluster } from '../cluster/audited.js';
 import { required } from '../requests.js';
 import { type FoundTopic, firstPages } from './topics.js';
@@ -28,9 +27,7 @@ export async function surveySource(
 ): Promise<SourceSurvey> {
   const { topic, layout } = source;
   const { active } = layout;
-  const subscriptions = await cluster.admin.subscriptions(topic);
-  const isCompacted = subscriptions.type !== 'notFound' && required(subscriptions, topic).has(COMPACTION);
-  const flaws: SourceFlaw[] = isCompacted ? ['compacted'] : [];
+  const flaws: SourceFlaw[] = [];
   const [first, last] = [active[0], active.at(-1)];
   if (first === undefined || last?.legacyTopicName === undefined || first === last) return { flaws, hashes: undefined };
   const hashes = new HashSurvey(active.length, await defaultCodecs());

@@ -1,4 +1,5 @@
 /** A client for the part of Pulsar's binary protocol that replication needs. The file types.ts describes its interface. */
+export { CHUNK_PADDING_BYTES, exceeds } from './chunk-padding.js';
 export { createPulsarClient } from './client.js';
 export { reasonOf } from './commands.js';
 export { CLIENT_VERSION } from './token.js';

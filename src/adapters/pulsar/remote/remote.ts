@@ -17,7 +17,7 @@ import type {
   StoredEntry,
   WatermarkResult,
 } from '../../../ports/index.js';
-import type { PulsarClient } from '../protocol/index.js';
+import { CHUNK_PADDING_BYTES, type PulsarClient } from '../protocol/index.js';
 import type { TopicRequests } from '../requests.js';
 import { TopicPin } from './pin.js';
 import { openProducer } from './producer.js';
@@ -112,7 +112,7 @@ class TopicRemote implements PulsarRemote {
   readonly cluster: string;
   // After a failed send, the producer reports all later sends as failed, even if the broker has stored some of them. The
   // replicator finds those by reading the segment.
-  readonly supports: RemoteSupport = { dedup: 'readBack', failStop: true };
+  readonly supports: RemoteSupport = { dedup: 'readBack', failStop: true, chunkPaddingBytes: CHUNK_PADDING_BYTES };
   readonly pin: TopicPin;
   private readonly topics: SegmentTopics;
   private maxMessageBytes: number;
