@@ -67,7 +67,7 @@ export interface Row {
   readonly measure: string;
   readonly against: string;
   /** The unit of this row's measurements; default nanoseconds. */
-  readonly unit?: 'bytes';
+  readonly unit?: 'bytes' | 'count';
   /** The benchmark result of isthmus. */
   readonly ns: number;
   /** The benchmark result of the baseline that isthmus is compared with. */
@@ -94,9 +94,9 @@ export function printRows(rows: readonly Row[]): void {
     ['measure', 'isthmus', 'against', '', 'ratio', 'goal', ''],
     ...rows.map(({ measure, against, unit, ns, otherNs, ratio, goal, met }) => [
       measure,
-      unit === 'bytes' ? megabytes(ns) : duration(ns),
+      amount(ns, unit),
       against,
-      unit === 'bytes' ? megabytes(otherNs) : duration(otherNs),
+      amount(otherNs, unit),
       ratio.toFixed(2),
       goal,
       met ? 'met' : 'not met',
@@ -112,8 +112,9 @@ export function printRows(rows: readonly Row[]): void {
     );
 }
 
-function megabytes(bytes: number): string {
-  return `${(bytes / 1e6).toFixed(0)} MB`;
+function amount(value: number, unit: Row['unit']): string {
+  if (unit === undefined) return duration(value);
+  return unit === 'bytes' ? `${(value / 1e6).toFixed(0)} MB` : value.toFixed(0);
 }
 
 function duration(ns: number): string {

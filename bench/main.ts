@@ -12,6 +12,7 @@ import { startPeer } from './java-peer.js';
 import { layoutRows } from './layout.js';
 import { memoryRows } from './memory.js';
 import { postgresRows } from './postgres.js';
+import { postgresTopicRows } from './postgres-topics.js';
 import { readBackRows } from './read-back.js';
 import { rebatchRows } from './rebatch.js';
 import { replicatorRows } from './replicator.js';
@@ -30,6 +31,7 @@ const suites = {
   replicator: replicatorRows,
   readBack: readBackRows,
   postgres: postgresRows,
+  storageTopics: postgresTopicRows,
   sender: senderRows,
   storm: stormRows,
   memory: memoryRows,

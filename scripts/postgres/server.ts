@@ -2,10 +2,10 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
 export const NOT_INSTALLED =
@@ -16,6 +16,10 @@ export interface PostgresServer {
   readonly url: string;
   /** Ends all processes of the server without a checkpoint, and starts it again. It then recovers from its log. */
   crashAndRestart(): Promise<void>;
+  /** Takes a base backup. The returned function crashes the server, and starts it from that backup, as a failover to a replica that lags. */
+  backUp(): Promise<() => Promise<void>>;
+  /** Starts PgBouncer in transaction mode before the server. `stop` ends it too. */
+  startPooler(): Promise<{ readonly url: string; log(): string }>;
   /** Ends the server, and deletes its data. */
   stop(): Promise<void>;
 }
@@ -45,12 +49,15 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
   const all = { port, listen_addresses: '127.0.0.1', unix_socket_directories: '', ...settings };
   const options = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   let server: ChildProcess;
+  let data = 'data';
+  let backups = 0;
+  const poolers: ChildProcess[] = [];
   const start = () => {
-    server = spawn(join(programs, 'postgres'), ['-D', 'data', ...options], {
+    server = spawn(join(programs, 'postgres'), ['-D', data, ...options], {
       ...how,
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    return ready(server);
+    return ready(server, 'ready to accept connections');
   };
   const quit = () => server.kill('SIGQUIT');
   const end = async () => {
@@ -58,25 +65,66 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
   };
   process.once('exit', quit);
   await start();
+  const urlOf = (at: number) => `postgres://isthmus:${password}@127.0.0.1:${at}/postgres`;
   return {
-    url: `postgres://isthmus:${password}@127.0.0.1:${port}/postgres`,
+    url: urlOf(port),
+    backUp: async () => {
+      const backup = `backup-${++backups}`;
+      const call = [`--dbname=${urlOf(port)}`, `--pgdata=${backup}`, '--checkpoint=fast', '--no-sync'];
+      await promisify(execFile)(join(dirname(realpathSync(join(programs, 'initdb'))), 'pg_basebackup'), call, how);
+      return async () => {
+        await end();
+        data = backup;
+        await start();
+      };
+    },
+    startPooler: async () => {
+      const own = await freePort();
+      writeFileSync(join(folder, 'users'), `"isthmus" "${password}"\n`, { mode: 0o644 });
+      writeFileSync(join(folder, 'pooler.ini'), poolerSettings(port, own), { mode: 0o644 });
+      const env = { ...how.env, PATH: `${how.env.PATH}${delimiter}/usr/sbin` };
+      const pooler = spawn('pgbouncer', ['pooler.ini'], { ...how, env, stdio: ['ignore', 'ignore', 'pipe'] });
+      poolers.push(pooler);
+      process.once('exit', () => pooler.kill());
+      let log = '';
+      pooler.stderr.on('data', (text: Buffer) => {
+        log += text;
+      });
+      await ready(pooler, 'process up').catch((cause: unknown) => {
+        throw new Error('PgBouncer does not start: run `apt-get install pgbouncer`', { cause });
+      });
+      return { url: urlOf(own), log: () => log };
+    },
     crashAndRestart: () => end().then(start),
     stop: async () => {
       process.off('exit', quit);
+      for (const pooler of poolers) pooler.kill();
       await end();
       rmSync(folder, { recursive: true, force: true });
     },
   };
 }
 
-function ready(server: ChildProcess): Promise<void> {
+const poolerSettings = (serverPort: number, port: number) => `[databases]
+postgres = host=127.0.0.1 port=${serverPort}
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = ${port}
+unix_socket_dir =
+auth_type = plain
+auth_file = users
+pool_mode = transaction
+default_pool_size = 5
+`;
+
+function ready(server: ChildProcess, sign: string): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = '';
     server.stderr?.on('data', (text: Buffer) => {
       log = log.slice(-2_000) + text;
-      if (log.includes('ready to accept connections')) resolve();
+      if (log.includes(sign)) resolve();
     });
-    server.once('error', reject).once('exit', () => reject(new Error(`PostgreSQL has ended at its start:\n${log}`)));
+    server.once('error', reject).once('exit', () => reject(new Error(`the server has ended at its start:\n${log}`)));
   });
 }
 

@@ -119,14 +119,6 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
     await checkLog(storage, 'a', range(0, 2), 'a log does not start again after all its entries were deleted');
   });
 
-  it('a long log keeps its oldest entries', async ({ storage }) => {
-    await append(storage, entriesOf('log', 0, LONG_LOG));
-    for (const index of [0, LONG_LOG - 1]) {
-      const [found] = await storage.read('log', index, { ...PLENTY, maxEntries: 1 });
-      checkEqual(found?.index, index, `a log of ${LONG_LOG} entries has lost one`);
-    }
-  });
-
   it('an update as large as a broker makes it is stored', async ({ storage }) => {
     const { maxOperations = Infinity, maxBytes = Infinity } = storage.updateLimits ?? {};
     const advice = storage.updateLimits ? 'lower `updateLimits`' : 'state the limits of the database in `updateLimits`';
@@ -141,6 +133,14 @@ export function testBrokerStorage(setup: BrokerStorageFactory, test: RegisterTes
     await storage.get(keys).catch(refused(`a read of ${keys.length} records`));
     await write(storage, { trims: [{ log: 'log', before: count }] }).catch(refused(`a trim of ${count} entries`));
     await checkLog(storage, 'log', [], 'a log has entries after all were trimmed');
+  });
+
+  it('a long log keeps its oldest entries', async ({ storage }) => {
+    await append(storage, entriesOf('log', 0, LONG_LOG));
+    for (const index of [0, LONG_LOG - 1]) {
+      const [found] = await storage.read('log', index, { ...PLENTY, maxEntries: 1 });
+      checkEqual(found?.index, index, `a log of ${LONG_LOG} entries has lost one`);
+    }
   });
 
   it('an update that the database refuses does not resolve', async ({ storage }) => {

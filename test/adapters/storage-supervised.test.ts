@@ -41,3 +41,10 @@ it('a supervisor replicates a topic that is created later, follows its split, an
   await (await east.createTopic('orders')).producer('app').send(numbered(200, 100));
   await arrived(300);
 }, 200_000);
+
+it('a topic whose name is a star is replicated by the pattern that is a star', async () => {
+  const [east, west] = [await start('east', 'west'), await start('west', 'east')];
+  const consumer = await (await west.createTopic('*')).subscribe('s');
+  await (await east.createTopic('*')).producer('app').send(numbered(0, 1));
+  expect((await consumer.receive()).messages).toHaveLength(1);
+});

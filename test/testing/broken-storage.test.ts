@@ -105,6 +105,27 @@ function inTurn<Call extends unknown[], Result>(method: (...call: Call) => Promi
   };
 }
 
+/** Starts again after a conflict, but notices only those on the keys that `watched` returns. */
+const watching = (watched: (keys: readonly string[], change: StorageChange) => readonly string[]) =>
+  storage((inner, step) => ({
+    update: async (keys, decide) => {
+      for (let isDone = false; !isDone; ) {
+        const before = await inner.get(keys);
+        const change = decide(before);
+        await atomically(step, inner.update)(keys, (now) => {
+          isDone = watched(keys, change).every((key) => now[keys.indexOf(key)] === before[keys.indexOf(key)]);
+          return isDone ? change : NOTHING;
+        });
+      }
+    },
+  }));
+
+/** Changes each update before it is stored. */
+const changing = (edit: (change: StorageChange) => StorageChange) =>
+  storage((inner, step) => ({
+    update: (keys, decide) => atomically(step, inner.update)(keys, (values) => edit(decide(values))),
+  }));
+
 const asText =
   <T>(textOf: (value: T) => string) =>
   (a: T, b: T) =>
@@ -250,6 +271,48 @@ it.each<[string, Suite, RegExp]>([
     })),
     /a read returns nothing if its first entry exceeds/,
   ],
+  [
+    'locks only the first key',
+    watching((keys) => keys.slice(0, 1)),
+    /changes a key that an update reads|overwrite each other/,
+  ],
+  [
+    'locks only the keys that it writes',
+    watching((_, { puts }) => puts.map(({ key }) => key)),
+    /changes a key that an update reads/,
+  ],
+  [
+    'keeps only the last 10,000 entries of a log',
+    storage((inner) => ({
+      read: async (log, from, limits) => {
+        const all = await inner.read(log, 0, { ...limits, maxEntries: 1e6 });
+        return inner.read(log, Math.max(from, all.at(-10_000)?.index ?? 0), limits);
+      },
+    })),
+    /a log of 11000 entries has lost one/,
+  ],
+  [
+    'ignores that its commit has refused an entry',
+    storage((inner, step) => ({
+      update: async (keys, decide) => {
+        const [taken] = await inner.read('log', 0, { maxEntries: 1, maxBytes: 1 });
+        const accepted = (change: StorageChange) => ({
+          ...change,
+          appends: change.appends.filter(({ index }) => index !== taken?.index),
+        });
+        await atomically(step, inner.update)(keys, (values) => accepted(decide(values)));
+      },
+    })),
+    /an update resolves although its entry is not stored/,
+  ],
+  [
+    'does not state that its transactions are limited',
+    changing((change) => {
+      if (change.appends.length > 128) throw new Error('too large');
+      return change;
+    }),
+    /state the limits of the database in `updateLimits`/,
+  ],
   ['has a `watch` that reports nothing', storage(() => ({ watch: () => undefined })), /`watch` does not report/],
 ])('the suites reject an adapter that %s', async (_, suite, rule) => {
   expect(await verdictOf(suite)).toMatch(rule);
@@ -261,6 +324,49 @@ it.each<[string, Suite]>([
   ['CursorStore', cursors(() => ({}))],
   ['LayoutStore', layouts(() => ({}))],
   ['BrokerStorage', storage(() => ({}))],
+  ['BrokerStorage with conflicts', watching((keys) => keys)],
 ])('the suite of %s accepts the same adapter without a mistake', async (_, suite) => {
   expect(await verdictOf(suite)).toBe('accepted');
+});
+
+/** Runs the race on one key, and returns its error or the reason why it was skipped. */
+async function raceOf(setup: Parameters<typeof testBrokerStorage>[0]): Promise<string> {
+  let [outcome, race] = ['passed', Promise.resolve()];
+  const skip = (reason: string) => {
+    outcome = reason;
+  };
+  testBrokerStorage(setup, (title, test) => {
+    if (title.includes('between any two statements')) race = test({ skip });
+  });
+  return race.then(() => outcome, String);
+}
+
+it('the suite finds a missing lock although the other process needs 150 ms to reach the database', async () => {
+  const outcome = await raceOf(() => {
+    const [inner, { step, ...hooks }] = [memoryStorage(), statements()];
+    const unlocked = (before: Step, between: Step): BrokerStorage => ({
+      ...inner,
+      update: async (keys, decide) => {
+        await before();
+        const change = decide(await inner.get(keys));
+        await atomically(between, inner.update)(keys, () => change);
+      },
+    });
+    const far = () => new Promise<void>((resolve) => setTimeout(resolve, 150));
+    return { ...hooks, storage: unlocked(step, step), reopen: () => unlocked(far, NO_STEP) };
+  });
+  expect(outcome).toMatch(/concurrent updates overwrite each other/);
+});
+
+it('the suite says that no race has run if no statement waits for the other process', async () => {
+  const outcome = await raceOf(() => {
+    const [inner, { step, ...hooks }] = [memoryStorage(), statements()];
+    const update: BrokerStorage['update'] = (...call) => {
+      void step();
+      return inner.update(...call);
+    };
+    const late: BrokerStorage['update'] = (...call) => new Promise(setImmediate).then(() => inner.update(...call));
+    return { ...hooks, storage: { ...inner, update }, reopen: () => ({ ...inner, update: late }) };
+  });
+  expect(outcome).toMatch(/no race has run/);
 });

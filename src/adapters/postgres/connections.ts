@@ -7,6 +7,8 @@ import { after, Backoff, ConcurrencyLimit, systemClock } from '../../platform/in
 const RETRY = { initialMs: 2, maxMs: 250 };
 const NEVER = new AbortController().signal;
 
+const areLeases = (keys: readonly string[]) => keys.length > 0 && keys.every((key) => key.startsWith('lease/'));
+
 export class Connections {
   /** All calls but those for leases. They leave one connection free, unless there is only one. */
   private readonly ordinary: ConcurrencyLimit;
@@ -24,8 +26,8 @@ export class Connections {
     this.waitingPlaces = Math.floor(max / 4);
   }
 
-  use<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
-    return this.track(() => this.inTurn(work));
+  use<Result>(work: (client: PoolClient) => Promise<Result>, keys: readonly string[] = []): Promise<Result> {
+    return this.track(() => (areLeases(keys) ? this.connected(work) : this.inTurn(work)));
   }
 
   /**
@@ -36,7 +38,7 @@ export class Connections {
     keys: readonly string[],
     attempt: (client: PoolClient, waits: boolean) => Promise<Result | undefined>,
   ): Promise<Result> {
-    const isLease = keys.every((key) => key.startsWith('lease/'));
+    const isLease = areLeases(keys);
     return this.track(async () => {
       const endMs = systemClock.now() + this.timeoutMs;
       const backoff = new Backoff(systemClock, RETRY);

@@ -91,9 +91,12 @@ export class Statements {
 
   /** The entries travel as one binary parameter, because `pg` would send an array of them as hexadecimal text. */
   private insert(puts: StorageChange['puts'], appends: StorageChange['appends']): Statement {
-    const text = `WITH put AS (
-        INSERT INTO ${this.records} SELECT * FROM unnest($1::text[], $2::text[])
-        ON CONFLICT (key) DO UPDATE SET value = excluded.value)
+    const put = `INSERT INTO ${this.records} SELECT * FROM unnest($1::text[], $2::text[])
+      ON CONFLICT (key) DO UPDATE SET value = excluded.value`;
+    const records = [puts.map(({ key }) => key), puts.map(({ value }) => value)];
+    // Leases and acknowledgements must not wait while the table of entries is locked.
+    if (appends.length === 0) return { text: put, values: records };
+    const text = `WITH put AS (${put})
       INSERT INTO ${this.entries} SELECT log, index, substring($3::bytea FROM start FOR length)
       FROM unnest($4::text[], $5::bigint[], $6::int[], $7::int[]) AS entry (log, index, start, length)`;
     const lengths = appends.map(({ bytes }) => bytes.length);
@@ -103,8 +106,7 @@ export class Statements {
       return next - length;
     });
     const values = [
-      puts.map(({ key }) => key),
-      puts.map(({ value }) => value),
+      ...records,
       Buffer.concat(appends.map(({ bytes }) => bytes)),
       appends.map(({ log }) => log),
       appends.map(({ index }) => index),

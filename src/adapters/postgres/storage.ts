@@ -73,10 +73,11 @@ export async function openPostgresStorage(options: PostgresStorageOptions): Prom
       throw error;
     });
   const notifications = listens ? new Notifications(() => new pg.Client(config), schema, onError) : undefined;
-  const query = (text: string) => connections.use(async (client) => (await resultsOf(client, text)).at(-1));
+  const query = (text: string, keys?: readonly string[]) =>
+    connections.use(async (client) => (await resultsOf(client, text)).at(-1), keys);
   let closed: Promise<unknown> | undefined;
   return {
-    get: async (keys) => valuesOf(keys, await query(sql.get(keys))),
+    get: async (keys) => valuesOf(keys, await query(sql.get(keys), keys)),
     read: async (log, from, limits) => {
       const rows: readonly { index: string; bytes: string }[] = (await query(sql.read(log, from, limits)))?.rows ?? [];
       return rows.map(({ index, bytes }) => ({ index: Number(index), bytes: Buffer.from(bytes, 'hex') }));

@@ -4,7 +4,7 @@
  */
 import { sleepOrAbort, Timer } from '../../platform/index.js';
 import { type LeaseRecord, leaseKey } from './format.js';
-import type { Records } from './records.js';
+import { type Records, Values } from './records.js';
 
 /** An exclusive right of one process among those that share a storage. It ends if the process does not renew it in time. */
 export interface Lease {
@@ -32,7 +32,8 @@ export async function acquireLease(
   let seen = { text: undefined as string | undefined, atMs: 0 };
   for (;;) {
     signal.throwIfAborted();
-    const values = await records.read([key]);
+    // Do not share a query with other reads, which may wait for a connection.
+    const values = new Values([key], await records.storage.get([key]));
     const [text, nowMs] = [values.text(key), clock.now()];
     if (text !== seen.text) seen = { text, atMs: nowMs };
     const { term, validMs: heldMs } = values.get(key) ?? { term: 0, validMs: 0 };

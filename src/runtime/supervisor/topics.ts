@@ -1,5 +1,5 @@
 /** Keeps the set of replicated topics: adds those that the clusters have, creates missing ones, and forgets those that are gone. */
-import { messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
+import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
@@ -138,7 +138,7 @@ export class Topics {
   }
 
   private isNamed(topic: string): boolean {
-    return this.current.topics.has(topic);
+    return this.current.topics.has(topic) && !isPattern(topic);
   }
 
   private isCreated(topic: string): boolean {
