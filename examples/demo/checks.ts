@@ -1,10 +1,8 @@
 /** Reads all entries of a cluster, as a consumer would, and checks them. */
 
 import type { Codecs, Segment } from 'isthmus';
-import type { LmdbTopic } from 'isthmus/adapters/lmdb';
 import {
   bucketIndex,
-  type DecodeLimits,
   type Entry,
   parseEntry,
   parseSourcePosition,
@@ -12,6 +10,7 @@ import {
   SOURCE_POSITION_PROPERTY,
   verifyChecksum,
 } from 'isthmus/core';
+import type { Cluster } from './cluster.js';
 import type { FlightRecord } from './flights.js';
 
 export interface Check {
@@ -23,31 +22,39 @@ export interface Check {
 /** The records that producers have written, by the name of their cluster. */
 export type Written = ReadonlyMap<string, readonly FlightRecord[]>;
 
-/** Checks which records a cluster has, their order, and that each is in the segment and bucket of its key. */
-export function checkCluster(topic: LmdbTopic, written: Written, codecs: Codecs, limits?: DecodeLimits): Check[] {
-  const total = [...written.values()].reduce((sum, records) => sum + records.length, 0);
-  const reader = new ClusterReader(written);
-  // Segments have higher ids than their parents, so reading them by id returns the messages of each key in order.
-  const segments = [...topic.layout.segments.values()].sort((a, b) => a.segmentId - b.segmentId);
-  for (const segment of segments) {
-    for (const { bytes } of topic.entries(segment.segmentId)) {
-      reader.read(topic.cluster, segment, parseEntry(bytes), codecs, limits);
+/** Yields all entries of a cluster. Segments have higher ids than their parents, so the messages of each key come in order. */
+async function* entriesOf({ topic }: Cluster): AsyncIterable<readonly [Segment, Uint8Array]> {
+  const reader = topic.audited();
+  const { signal } = new AbortController();
+  for (const segment of [...(await reader.layout()).segments.values()].sort((a, b) => a.segmentId - b.segmentId)) {
+    const through = await reader.end(segment);
+    if (through === undefined) continue;
+    for await (const page of reader.read(segment, { after: undefined, through }, signal)) {
+      for (const { bytes } of page) yield [segment, bytes];
     }
   }
+}
+
+/** Checks which records a cluster has, their order, and that each is in the segment and bucket of its key. */
+export async function checkCluster(cluster: Cluster, written: Written, codecs: Codecs): Promise<Check[]> {
+  const total = [...written.values()].reduce((sum, records) => sum + records.length, 0);
+  const reader = new ClusterReader(written);
+  for await (const [segment, bytes] of entriesOf(cluster))
+    reader.read(cluster.name, segment, parseEntry(bytes), codecs);
   const { seen, repeated, wrong, disordered, straddling, corrupt } = reader;
   return [
     {
-      name: `${topic.cluster}: has every message of every cluster once`,
+      name: `${cluster.name}: has every message of every cluster once`,
       passed: seen === total && repeated === 0 && wrong === 0 && corrupt === 0,
       detail: `${seen} of ${total}, ${repeated} twice, ${wrong} with another value, ${corrupt} checksums wrong`,
     },
     {
-      name: `${topic.cluster}: messages of each key are in order`,
+      name: `${cluster.name}: messages of each key are in order`,
       passed: disordered === 0,
       detail: `${disordered} messages out of order`,
     },
     {
-      name: `${topic.cluster}: each entry belongs to one bucket of its segment`,
+      name: `${cluster.name}: each entry belongs to one bucket of its segment`,
       passed: straddling === 0,
       detail: `${straddling} entries`,
     },
@@ -55,19 +62,19 @@ export function checkCluster(topic: LmdbTopic, written: Written, codecs: Codecs,
 }
 
 /** For each source cluster, counts its copies in this topic: unchanged entries, and parts of divided batches. */
-export function countCopies(topic: LmdbTopic): Map<string, { verbatim: number; parts: number; bytes: number }> {
+export async function countCopies(
+  cluster: Cluster,
+): Promise<Map<string, { verbatim: number; parts: number; bytes: number }>> {
   const counts = new Map<string, { verbatim: number; parts: number; bytes: number }>();
-  for (const { segmentId } of topic.layout.segments.values()) {
-    for (const { bytes } of topic.entries(segmentId)) {
-      const { replicatedFrom, properties } = parseEntry(bytes).metadata;
-      if (replicatedFrom === undefined) continue;
-      const count = counts.get(replicatedFrom) ?? { verbatim: 0, parts: 0, bytes: 0 };
-      counts.set(replicatedFrom, count);
-      const position = properties.findLast(([name]) => name === SOURCE_POSITION_PROPERTY)?.[1] ?? '';
-      if (parseSourcePosition(position).part === undefined) count.verbatim++;
-      else count.parts++;
-      count.bytes += bytes.length;
-    }
+  for await (const [, bytes] of entriesOf(cluster)) {
+    const { replicatedFrom, properties } = parseEntry(bytes).metadata;
+    if (replicatedFrom === undefined) continue;
+    const count = counts.get(replicatedFrom) ?? { verbatim: 0, parts: 0, bytes: 0 };
+    counts.set(replicatedFrom, count);
+    const position = properties.findLast(([name]) => name === SOURCE_POSITION_PROPERTY)?.[1] ?? '';
+    if (parseSourcePosition(position).part === undefined) count.verbatim++;
+    else count.parts++;
+    count.bytes += bytes.length;
   }
   return counts;
 }
@@ -87,7 +94,7 @@ class ClusterReader {
     for (const [origin, records] of written) this.found.set(origin, new Uint8Array(records.length));
   }
 
-  read(cluster: string, segment: Segment, entry: Entry, codecs: Codecs, limits?: DecodeLimits): void {
+  read(cluster: string, segment: Segment, entry: Entry, codecs: Codecs): void {
     const origin = entry.metadata.replicatedFrom ?? cluster;
     if (verifyChecksum(entry) !== 'ok') this.corrupt++;
     const buckets = new Set<number>();
@@ -95,7 +102,6 @@ class ClusterReader {
     for (const { partitionKey = '', payload, sequenceId = 0n, segmentHash = -1, bucketHash } of readBatch(
       entry,
       codecs,
-      limits,
     )) {
       buckets.add(bucketIndex(segment.entryBucketSplits, bucketHash));
       outside ||= segmentHash < segment.range.start || segmentHash > segment.range.end;

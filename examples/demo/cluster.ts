@@ -1,11 +1,12 @@
-/** A cluster of the demo: a topic on disk, and an HTTP endpoint for the other clusters. */
+/** A cluster of the demo: a broker on LMDB, and an HTTP endpoint for the other clusters. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import type { ExchangeHandler, Layout, PeerChannel, SupervisedCluster } from 'isthmus';
+import type { ExchangeHandler, PeerChannel, SupervisedCluster } from 'isthmus';
 import { createHttpExchangeHandler, createHttpPeerChannel, nodeListener } from 'isthmus/adapters/http';
-import { type LmdbTopic, openStore } from 'isthmus/adapters/lmdb';
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
+import { type BrokerTopic, openBroker } from 'isthmus/adapters/storage';
 import { shapeOf } from 'isthmus/core';
 import { channelOver, Link } from './link.js';
 
@@ -13,7 +14,7 @@ export const TOPIC = 'public/default/flights';
 
 export interface Cluster {
   readonly name: string;
-  readonly topic: LmdbTopic;
+  readonly topic: BrokerTopic;
   /** The cluster as the supervisor uses it. */
   readonly ports: SupervisedCluster;
   stop(): Promise<void>;
@@ -27,12 +28,12 @@ export interface Clusters {
 }
 
 /**
- * Opens the stores and starts the HTTP endpoints, which pass layout requests to `handlerOf`. Each direction between two clusters
+ * Opens the brokers and starts the HTTP endpoints, which pass layout requests to `handlerOf`. Each direction between two clusters
  * has its own token.
  */
 export async function openClusters(
   folder: string,
-  layouts: Readonly<Record<string, Layout>>,
+  layouts: Readonly<Record<string, { readonly segments: number; readonly buckets: number }>>,
   handlerOf: (cluster: string) => ExchangeHandler,
 ): Promise<Clusters> {
   const names = Object.keys(layouts);
@@ -60,11 +61,11 @@ export async function openClusters(
   }
   const list: Cluster[] = [];
   for (const [name, layout] of Object.entries(layouts)) {
-    const store = await openStore(join(folder, name));
-    const topic = await store.topic({ topic: TOPIC, cluster: name, layout });
-    const peers = names
-      .filter((peer) => peer !== name)
-      .map((peer) => [peer, { url: urlOf(servers.get(peer)), token: tokenOf(name, peer) }]);
+    const remotes = names.filter((peer) => peer !== name);
+    const storage = await lmdbStorage(join(folder, name));
+    const broker = await openBroker(storage, { cluster: name, remotes });
+    const topic = await broker.createTopic(TOPIC, layout);
+    const peers = remotes.map((peer) => [peer, { url: urlOf(servers.get(peer)), token: tokenOf(name, peer) }]);
     const http = createHttpPeerChannel({ cluster: name, peers: Object.fromEntries(peers) });
     channels.set(
       name,
@@ -73,20 +74,16 @@ export async function openClusters(
     list.push({
       name,
       topic,
+      // Only one process runs at a time, so the ports leave out the broker's lease. A restart need not wait for it then.
       ports: {
         name,
         channel: (from) => channels.get(from) as PeerChannel,
-        openTopic: () => ({
-          source: (to) => topic.source(to),
-          cursors: (to) => topic.cursors(to),
-          remote: (from) => linkOf(from, name).remote(topic.remote(from)),
-          layoutHost: () => topic.layoutHost(),
-        }),
+        openTopic: () => ({ ...topic, remote: (from) => linkOf(from, name).remote(topic.remote(from)) }),
       },
       async stop() {
         servers.get(name)?.closeAllConnections();
         servers.get(name)?.close();
-        await store.close();
+        await storage.close();
       },
     });
   }
@@ -94,14 +91,13 @@ export async function openClusters(
 }
 
 /** Describes the layout of each cluster by its numbers of segments and buckets. */
-export function describe(clusters: readonly Cluster[]): string {
-  return clusters
-    .map(({ name, topic }) => {
-      const { cells } = shapeOf(topic.layout);
-      const buckets = cells.reduce((sum, { entryBucketSplits }) => sum + entryBucketSplits.length + 1, 0);
-      return `${name} ${cells.length} segments, ${buckets} buckets`;
-    })
-    .join('; ');
+export async function describe(clusters: readonly Cluster[]): Promise<string> {
+  const texts = clusters.map(async ({ name, topic }) => {
+    const { cells } = shapeOf(await topic.loadLayout());
+    const buckets = cells.reduce((sum, { entryBucketSplits }) => sum + entryBucketSplits.length + 1, 0);
+    return `${name} ${cells.length} segments, ${buckets} buckets`;
+  });
+  return (await Promise.all(texts)).join('; ');
 }
 
 async function listen(server: Server): Promise<Server> {

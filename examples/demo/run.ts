@@ -6,16 +6,16 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLayout, createSupervisor, defaultCodecs, type LayoutController, type Supervisor } from 'isthmus';
-import { equalShapes, equalWidthSplits, parseEntry, readBatch, shapeOf } from 'isthmus/core';
+import { createSupervisor, defaultCodecs, type LayoutController, type Supervisor } from 'isthmus';
+import { equalShapes, equalWidthSplits, shapeOf } from 'isthmus/core';
 import { type Check, checkCluster, countCopies } from './checks.js';
 import { type Cluster, describe, openClusters, TOPIC } from './cluster.js';
 import { type FlightRecord, readFlights } from './flights.js';
-import { BatchingProducer } from './producer.js';
 import { Progress, printTable } from './screen.js';
 
 const RECORDS = 200_000;
-const SLICE = 500;
+/** The number of records in one send. */
+const SLICE = 1_000;
 /** The index of the demo step that simulates a cluster outage. */
 const OUTAGE = 2;
 const BUDGET = { bytesPerSecond: 32 * 1024 * 1024, slots: 2 };
@@ -23,7 +23,6 @@ const BUDGET = { bytesPerSecond: 32 * 1024 * 1024, slots: 2 };
 const REPLAY_BUDGET = { ...BUDGET, bytesPerSecond: 1024 * 1024 };
 
 const folder = process.argv[2] ?? 'demo-data';
-const nowMs = Date.now();
 const progress = new Progress();
 // End this process when its parent ends.
 const dieAlone = () => process.exit(1);
@@ -36,9 +35,9 @@ const [records, codecs] = await Promise.all([readFlights(RECORDS), defaultCodecs
 const { list: clusters, linkOf } = await openClusters(
   folder,
   {
-    a: createLayout({ segments: 1, buckets: 4, nowMs }),
-    b: createLayout({ segments: 2, buckets: 2, nowMs }),
-    c: createLayout({ segments: 3, buckets: 3, nowMs }),
+    a: { segments: 1, buckets: 4 },
+    b: { segments: 2, buckets: 2 },
+    c: { segments: 3, buckets: 3 },
   },
   (cluster) => supervisor.exchangeHandler(cluster),
 );
@@ -48,13 +47,9 @@ const linksOfC = [linkOf('a', 'c'), linkOf('b', 'c')];
 const written = new Map<string, FlightRecord[]>(
   clusters.map(({ name }, i) => [name, records.filter((_, row) => row % clusters.length === i)]),
 );
-const share = Math.ceil(RECORDS / clusters.length);
-const stored = new Map(clusters.map((cluster) => [cluster.name, storedBefore(cluster)]));
+const slices = Math.ceil(RECORDS / clusters.length / SLICE);
 const producers = new Map(
-  clusters.map(({ name, topic }) => {
-    const compression = name === 'b' ? 'zstd' : 'lz4';
-    return [name, new BatchingProducer(topic, { compression, codecs, maxMessages: 50, nowMs })];
-  }),
+  clusters.map(({ name, topic }) => [name, topic.producer('flights', { compression: name === 'b' ? 'zstd' : 'lz4' })]),
 );
 
 // The layouts stay different during the first step.
@@ -92,7 +87,10 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
     'c is cut off, and b splits a segment',
     async (what) => {
       for (const link of linksOfC) link.isCut = true;
-      (await controllerOf(b)).operate({ type: 'split', segmentId: b.topic.layout.active[0]?.segmentId ?? 0 });
+      (await controllerOf(b)).operate({
+        type: 'split',
+        segmentId: (await b.topic.loadLayout()).active[0]?.segmentId ?? 0,
+      });
       await write(0.35, 0.6, what);
       await meet([a, b]);
     },
@@ -112,7 +110,7 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
     async (what) => {
       (await controllerOf(c)).operate({
         type: 'rebucket',
-        segmentId: c.topic.layout.active[1]?.segmentId ?? 0,
+        segmentId: (await c.topic.loadLayout()).active[1]?.segmentId ?? 0,
         splits: equalWidthSplits(24),
       });
       await write(0.7, 0.8, what);
@@ -125,7 +123,7 @@ const convergesFrom = 1;
 for (const [i, [what, act]] of acts.entries()) {
   if (i === convergesFrom) supervisor.change({ topics: { [TOPIC]: {} } });
   if (i >= first) {
-    await act(`${what} (${describe(clusters)})`);
+    await act(`${what} (${await describe(clusters)})`);
     // Write a new file and rename it, so that the change is atomic.
     writeFileSync(`${stageFile}.new`, String(i + 1));
     renameSync(`${stageFile}.new`, stageFile);
@@ -134,13 +132,14 @@ for (const [i, [what, act]] of acts.entries()) {
 await drained('draining');
 const rebatchedBefore = sum('rebatchedEntries');
 const verbatimBefore = sum('verbatimEntries');
-await write(0.8, 1, `layouts are equal (${describe(clusters)})`);
+await write(0.8, 1, `layouts are equal (${await describe(clusters)})`);
 await drained('draining');
 const seconds = (performance.now() - begun) / 1000;
 await supervisor.stop();
 
 progress.say('reading every cluster back');
-const checks: Check[] = clusters.flatMap(({ topic }) => checkCluster(topic, written, codecs));
+const checks: Check[] = (await Promise.all(clusters.map((cluster) => checkCluster(cluster, written, codecs)))).flat();
+const copies = await Promise.all(clusters.map(countCopies));
 const rebatchedAfter = sum('rebatchedEntries') - rebatchedBefore;
 const verbatimAfter = sum('verbatimEntries') - verbatimBefore;
 checks.push({
@@ -153,8 +152,8 @@ progress.end();
 
 printTable(
   ['stored on', 'of', 'verbatim', 'parts', 'MB'],
-  clusters.flatMap(({ name, topic }) =>
-    [...countCopies(topic)].map(([origin, { verbatim, parts, bytes }]) => [
+  clusters.flatMap(({ name }, i) =>
+    [...(copies[i] ?? [])].map(([origin, { verbatim, parts, bytes }]) => [
       name,
       origin,
       verbatim,
@@ -192,33 +191,21 @@ function stage(): number {
   }
 }
 
-/** Returns a flag per sequence id: 1 if the demo had already stored that record on the cluster before it was restarted. */
-function storedBefore({ name, topic }: Cluster): Uint8Array {
-  const flags = new Uint8Array(share);
-  for (const { segmentId } of topic.layout.segments.values()) {
-    for (const { bytes } of topic.entries(segmentId)) {
-      const entry = parseEntry(bytes);
-      if (entry.metadata.replicatedFrom !== undefined || written.get(name) === undefined) continue;
-      for (const { sequenceId = 0n } of readBatch(entry, codecs)) flags[Number(sequenceId)] = 1;
-    }
-  }
-  return flags;
-}
-
-/** Produces a slice of each cluster's records. `from` and `to` are fractions of the total, 0 to 1. */
+/**
+ * Produces a part of each cluster's records. `from` and `to` are fractions of the total, 0 to 1. Each send has a number, so the
+ * broker ignores those that a killed process has stored already.
+ */
 async function write(from: number, to: number, what: string): Promise<void> {
-  for (let at = Math.floor(share * from); at < Math.floor(share * to); at += SLICE) {
-    const end = Math.min(at + SLICE, Math.floor(share * to));
+  for (let slice = Math.floor(slices * from); slice < Math.floor(slices * to); slice++) {
+    const first = slice * SLICE;
     for (const [name, producer] of producers) {
-      const slice = written.get(name)?.slice(at, end) ?? [];
-      const isNew = stored.get(name);
-      await producer.send(
-        slice.map((record, i) => [at + i, record] as const).filter(([sequenceId]) => isNew?.[sequenceId] !== 1),
-      );
+      const messages = (written.get(name) ?? []).slice(first, first + SLICE).map(({ key, value }, i) => {
+        return { partitionKey: key, payload: value, sequenceId: BigInt(first + i) };
+      });
+      await producer.send(messages, { sequence: slice + 1 });
     }
-    show(what, at / share);
+    show(what, slice / slices);
   }
-  for (const producer of producers.values()) await producer.flush();
 }
 
 /** Waits until the layout controller of a cluster has loaded the layout. */
@@ -231,23 +218,16 @@ async function controllerOf({ name }: Cluster): Promise<LayoutController> {
 
 /** Waits until these clusters have the same segments and buckets. */
 async function meet(some: readonly Cluster[]): Promise<void> {
-  const [one, ...others] = some.map(({ topic }) => topic);
-  while (!others.every((topic) => one && equalShapes(shapeOf(one.layout), shapeOf(topic.layout)))) await sleep(5);
+  for (; ; await sleep(5)) {
+    const [one, ...others] = await Promise.all(some.map(async ({ topic }) => shapeOf(await topic.loadLayout())));
+    if (others.every((other) => one && equalShapes(one, other))) return;
+  }
 }
 
+/** Waits until all that is written is replicated, and shows the progress meanwhile. */
 async function drained(what: string): Promise<void> {
-  const left = () =>
-    clusters.some((from) =>
-      clusters.some(
-        (to) =>
-          to !== from &&
-          [...from.topic.layout.segments.keys()].some((segmentId) => from.topic.backlog(segmentId, to.name) > 0),
-      ),
-    );
-  while (left()) {
-    show(what, undefined);
-    await sleep(20);
-  }
+  const showing = setInterval(() => show(what, undefined), 20);
+  await supervisor.untilReplicated(TOPIC).finally(() => clearInterval(showing));
 }
 
 function show(what: string, part: number | undefined): void {

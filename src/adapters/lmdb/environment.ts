@@ -75,19 +75,7 @@ export class Environment {
   static open(path: string): Environment {
     const folder = preparedFolder(path);
     if (openFolders.has(folder)) refuse('store', folder, 'this process has it open already; share that store');
-    let root: RootDatabase<unknown, string>;
-    try {
-      root = open(folder, {
-        // Set this option, because LMDB would otherwise treat a folder with a dot in its name as a file.
-        noSubdir: false,
-        overlappingSync: false,
-        // If lmdb-js batched writes automatically, a failed commit would end the process with an unhandled rejection.
-        eventTurnBatching: false,
-        encoding: 'json',
-      });
-    } catch (error) {
-      refuse('store', folder, `LMDB cannot open it: ${messageOf(error)}`, { cause: error });
-    }
+    const root = openRoot(folder);
     try {
       checkFormat(folder, root);
       const tables = openTables(root);
@@ -129,6 +117,22 @@ export class Environment {
   }
 }
 
+/** Throws `invalidArgument` if LMDB cannot open the folder. */
+export function openRoot(folder: string): RootDatabase<unknown, string> {
+  try {
+    return open(folder, {
+      // Set this option, because LMDB would otherwise treat a folder with a dot in its name as a file.
+      noSubdir: false,
+      overlappingSync: false,
+      // If lmdb-js batched writes automatically, a failed commit would end the process with an unhandled rejection.
+      eventTurnBatching: false,
+      encoding: 'json',
+    });
+  } catch (error) {
+    refuse('store', folder, `LMDB cannot open it: ${messageOf(error)}`, { cause: error });
+  }
+}
+
 /** True if the LMDB commit itself failed, leaving the state on disk unknown. False if the transaction's callback threw. */
 export function isCommitFailure(error: unknown): boolean {
   return error instanceof Error && 'commitError' in error;
@@ -138,7 +142,7 @@ export function isCommitFailure(error: unknown): boolean {
  * Returns an error with the reason of a failed commit. lmdb-js reports the reason only by rejecting a promise. Without a handler,
  * this rejection would end the process.
  */
-async function withReason(error: unknown): Promise<unknown> {
+export async function withReason(error: unknown): Promise<unknown> {
   if (!isCommitFailure(error)) return error;
   const { commitError } = error as { commitError: Promise<unknown> };
   const reason = await commitError.then(

@@ -14,7 +14,11 @@ import { TopicState } from './topic-state.js';
 import { WriteQueue } from './write-queue.js';
 import type { WriteTransaction } from './write-transaction.js';
 
-/** Names a topic of an `LmdbStore`, and gives a new one its layout. */
+/**
+ * Names a topic of an `LmdbStore`, and gives a new one its layout.
+ *
+ * @deprecated Use `lmdbStorage` with `openBroker`.
+ */
 export interface LmdbTopicOptions {
   /** The topic's name, 1 to 512 characters. */
   readonly topic: string;
@@ -45,12 +49,18 @@ const MOST_MAX_ENTRY_BYTES = 2 ** 30;
  * - *A second process* may open the same folder. Both share transactions, and later reads see the writes of both. But waiting
  * reads and layout watches notice only changes by their own process, and a producer name is locked only within its process.
  * Dedup windows and cursor sessions do work across processes.
+ *
+ * @deprecated Use `lmdbStorage` with `openBroker`.
  */
 export async function openStore(path: string): Promise<LmdbStore> {
   return new LmdbStore(Environment.open(path));
 }
 
-/** A folder with topics. Writes resolve once they are on disk. */
+/**
+ * A folder with topics. Writes resolve once they are on disk.
+ *
+ * @deprecated Use `lmdbStorage` with `openBroker`.
+ */
 export class LmdbStore {
   private readonly queue: WriteQueue;
   private readonly topics = new Map<string, Promise<OpenTopic>>();

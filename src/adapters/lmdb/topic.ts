@@ -23,13 +23,21 @@ import { entrySource } from './source.js';
 import type { TopicState } from './topic-state.js';
 import { loadWindow } from './windows.js';
 
-/** The producer name and source position of a replicated entry, used for deduplication. */
+/**
+ * The producer name and source position of a replicated entry, used for deduplication.
+ *
+ * @deprecated Use `lmdbStorage` with `openBroker`.
+ */
 export interface AppendOffer extends Offer {
   /** The name of the producer. Each segment of each source cluster has its own producer. */
   readonly producer: string;
 }
 
-/** One topic on one cluster. Applications store their messages in it; replicators read from it and write to it. */
+/**
+ * One topic on one cluster. Applications store their messages in it; replicators read from it and write to it.
+ *
+ * @deprecated Use `lmdbStorage` with `openBroker`.
+ */
 export class LmdbTopic {
   private readonly lockedSubscriptions = new Set<string>();
 
