@@ -11,7 +11,7 @@ const ROLE_OF_ARGUMENTS = { received: 'supplied', supplied: 'received', named: '
 
 /** Types that programs supply only after they have received them from isthmus. They may get new required members. */
 const MADE_BY_ISTHMUS =
-  /^(.*(Status|Report|Counters|State)|Replicator|Supervisor|LayoutController|TopicCreator|RemoteSender|Entry|Lmdb(Store|Topic)|PulsarClient|TopicRequests|(Pausable)?Members|ResolvedControllerOptions)$/;
+  /^(.*(Status|Report|Counters|State)|Replicator|Supervisor|Broker(Topic)?|LayoutController|TopicCreator|RemoteSender|Entry|Lmdb(Store|Topic)|PulsarClient|TopicRequests|(Pausable)?Members|ResolvedControllerOptions)$/;
 
 export class Comparison {
   readonly findings = new Set<string>();

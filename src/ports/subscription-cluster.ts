@@ -31,6 +31,8 @@ export interface SubscriptionCluster {
   lock(subscription: string): Promise<LockedSubscription>;
   /** The stored cursors of the replication from another cluster to this one, by source segment. */
   cursorsFrom(source: string): Promise<ReadonlyMap<number, CursorRecord>>;
+  /** For a cluster that stores the cursors of the replication from it. It is then asked in place of the other's `cursorsFrom`. */
+  cursorsTo?(destination: string): Promise<ReadonlyMap<number, CursorRecord>>;
   /** The paused segments of the replication from another cluster to this one. `undefined` stands for the whole topic. */
   pausedFrom?(source: string): Promise<ReadonlySet<number | undefined>>;
   /** The records for a failover from another cluster to this one. They must survive the loss of that cluster. */

@@ -4,13 +4,14 @@ import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/
 import { type CreateLayoutOptions, createLayout } from '../../core/layout/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
 import { defaultCodecs, systemClock, timeOfDay } from '../../platform/index.js';
-import type { BrokerStorage, Clock, TopicListUpdate } from '../../ports/index.js';
+import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
 import { parentsFirst, putSegments } from './layouts.js';
 import { acquireLease, type Lease } from './lease.js';
 import { entryLimitOf } from './limits.js';
 import { Records, type Transaction, type Values } from './records.js';
+import { subscriptionCluster } from './switch.js';
 import { type BrokerTopic, brokerTopic } from './topic.js';
 import { TopicStore } from './topic-store.js';
 
@@ -54,6 +55,8 @@ export interface Broker {
   lease(name: string, signal: AbortSignal): Promise<Lease>;
   /** The lease `leader`. A supervisor replicates the topics of this cluster only while it holds it. */
   lead(signal: AbortSignal): Promise<Lease>;
+  /** One topic as `switchSubscription`, `failOverSubscription` and the setting `subscriptions` use it. */
+  subscriptions(topic: string): SubscriptionCluster;
   /** For a supervisor: reports all topics now and after each change, whatever the namespace. Rejects when the signal aborts. */
   watchTopics(namespace: string, onUpdate: (update: TopicListUpdate) => void, signal: AbortSignal): Promise<never>;
 }
@@ -143,6 +146,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
         onUpdate({ type: 'snapshot', topics: brokerIn(values).topics });
       }
     },
+    subscriptions: (name) => subscriptionCluster(storeOf(name)),
     lease: (name, signal) => acquireLease(records, name, leaseMs, signal),
     lead: (signal) => acquireLease(records, 'leader', leaseMs, signal),
   };

@@ -71,6 +71,11 @@ export class ConsumerProgress {
     if (place.fingerprints.push(fingerprintOf(entry)) >= 2 * REMEMBERED) place.fingerprints.splice(0, REMEMBERED);
   }
 
+  /** Moves past the entries that a switch has acknowledged. */
+  skipTo(segmentId: number, next: number): void {
+    if (next > this.next(segmentId)) this.places.set(segmentId, { next, acknowledged: next, fingerprints: [] });
+  }
+
   /** Moves to the first entry that the segment still has. Throws if that leaves entries out. */
   skipPruned(segmentId: number, start: number): void {
     const missed = start - this.next(segmentId);

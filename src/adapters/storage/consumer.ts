@@ -14,6 +14,8 @@ import type { SegmentRecord } from './format.js';
 import { parentsFirst } from './layouts.js';
 import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
+import { whileReceiving } from './switch-consumers.js';
+import { SwitchedMessages } from './switch-progress.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
 /** The size of a consumer's deliveries, and what it does with an unreadable entry. */
@@ -55,22 +57,30 @@ export async function subscribe(
   const maxBytes = checkInteger('maxBytes', options.maxBytes ?? 1024 * 1024, 1);
   const subscription = new Subscription(topic, 'consumers', name);
   const progress = await ConsumerProgress.open(topic, subscription);
-  return new TopicConsumer(topic, progress, codecs, { ...options, maxEntries, maxBytes });
+  return new TopicConsumer(topic, subscription.key, progress, codecs, { ...options, maxEntries, maxBytes });
 }
 
 class TopicConsumer implements Consumer {
   private readonly calls = new Sequence();
   /** The segment of the last delivery. Segments take turns, so that a busy one does not hold up the others. */
   private lastId = -1;
+  private readonly switched: SwitchedMessages;
 
   constructor(
     private readonly topic: TopicStore,
+    private readonly key: string,
     private readonly progress: ConsumerProgress,
     private readonly codecs: Codecs,
     private readonly options: ConsumerOptions & ReadLimits,
-  ) {}
+  ) {
+    this.switched = new SwitchedMessages(key);
+  }
 
   receive(signal = new AbortController().signal): Promise<Delivery> {
+    return whileReceiving(this.topic.records, this.key, () => this.nextDelivery(signal));
+  }
+
+  private nextDelivery(signal: AbortSignal): Promise<Delivery> {
     const { topic, progress } = this;
     return this.calls.run(async () => {
       for (;;) {
@@ -89,15 +99,23 @@ class TopicConsumer implements Consumer {
   async backlog(): Promise<number> {
     const { topic, progress } = this;
     const state = await topic.state();
-    const values = await topic.records.read(topic.segmentKeys(state.layout));
+    const values = await topic.records.read([this.switched.key, ...topic.segmentKeys(state.layout)]);
+    if (state.generation === progress.generation) this.followSwitch(values);
     let count = progress.missedIn(state);
     for (const segmentId of state.layout.segments.keys()) {
       const segment = values.get(topic.keys.segment(segmentId));
       if (segment === undefined || segment.generation !== state.generation) continue;
       if (state.generation === progress.generation) await progress.verify(segmentId, segment);
-      count += Math.max(0, segment.end - progress.next(segmentId));
+      count += Math.max(
+        0,
+        segment.end - progress.next(segmentId) - this.switched.count(segmentId, progress.next(segmentId)),
+      );
     }
     return count;
+  }
+
+  private followSwitch(values: Values): void {
+    this.switched.follow(values, (segmentId, next) => this.progress.skipTo(segmentId, next));
   }
 
   private async nextSegment(signal: AbortSignal): Promise<readonly [number, SegmentRecord]> {
@@ -108,10 +126,12 @@ class TopicConsumer implements Consumer {
         const now = topic.stateIn(values);
         topic.checkGeneration(now, progress.generation);
         if (now.text !== state.text) return 'changed';
+        this.followSwitch(values);
         progress.follow(state);
         return this.choose(state, values);
       };
-      const chosen = await topic.records.until([topic.keys.topic, ...topic.segmentKeys(state.layout)], pick, signal);
+      const keys = [topic.keys.topic, this.switched.key, ...topic.segmentKeys(state.layout)];
+      const chosen = await topic.records.until(keys, pick, signal);
       if (chosen !== 'changed') return chosen;
     }
   }
@@ -139,7 +159,7 @@ class TopicConsumer implements Consumer {
       // Compressed entries can be a thousand times larger when they are opened.
       if (openedBytes >= Math.max(maxBytes, DEFAULT_MAX_UNCOMPRESSED_BYTES)) break;
       try {
-        for (const message of readEntry(entry.bytes, this.codecs)) {
+        for (const message of this.switched.remaining(segmentId, entry, () => readEntry(entry.bytes, this.codecs))) {
           messages.push(message);
           openedBytes += message.payload.length;
         }

@@ -1,7 +1,20 @@
 /** One topic of a broker: what applications call, and the ports for replication. */
 import type { Codecs } from '../../core/entry/index.js';
 import { type Layout, splitSegment } from '../../core/layout/index.js';
-import type { AtomicSegmentHost, CopyStore, CursorStore, EntrySource, LayoutStore } from '../../ports/index.js';
+import type {
+  AtomicSegmentHost,
+  AuditedTopic,
+  AuditPorts,
+  CopyStore,
+  CursorStore,
+  EntrySource,
+  LayoutStore,
+  RemoteTopic,
+  RepairPorts,
+  SupervisedTopic,
+} from '../../ports/index.js';
+import { auditedTopic, auditPorts, backlogsOf, repairPorts } from './audit.js';
+import { remoteTopic } from './audit-remote.js';
 import { type Consumer, type ConsumerOptions, subscribe } from './consumer.js';
 import { copyStore } from './copies.js';
 import { commit, layoutHost } from './layouts.js';
@@ -35,6 +48,16 @@ export interface BrokerTopic {
   cursors(remote: string): CursorStore;
   layoutHost(): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost };
   copyStore(): CopyStore;
+  /** This topic as the destination of a replicator that can open its storage. Other replicators reach it through `copyStore`. */
+  remote(from: string): RemoteTopic;
+  /** By segment id: the number of entries that are kept for a remote cluster. Empty if it has no subscription. */
+  backlogs(remote: string): Promise<ReadonlyMap<number, number>>;
+  /** For `verify` and the setting `audit`. Rejects with `invalidOperation` unless the destination has `audited`. */
+  audit(destination: SupervisedTopic, to: string): Promise<AuditPorts>;
+  /** Reads the stored entries without a subscription. */
+  audited(): AuditedTopic;
+  /** For `verify` with `repair`. */
+  repair(): RepairPorts;
 }
 
 export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: () => readonly string[]): BrokerTopic {
@@ -61,5 +84,10 @@ export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: () => re
     cursors: (remote) => cursorStore(topic, remote),
     layoutHost: () => layoutHost(topic),
     copyStore: () => copyStore(topic),
+    remote: (from) => remoteTopic(topic, from),
+    backlogs: (remote) => backlogsOf(topic, remote),
+    audit: (destination, to) => auditPorts(topic, destination, to),
+    audited: () => auditedTopic(topic),
+    repair: () => repairPorts(topic),
   };
 }

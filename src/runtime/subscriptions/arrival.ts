@@ -66,7 +66,7 @@ async function waitFor(
     (segment) => new Tail(from, segment, ends.get(segment.segmentId), isMove),
   );
   for (let tails = segments; ; await clock.sleep(POLL_MS, signal)) {
-    const records = await to.cursorsFrom(from.cluster);
+    const records = await (from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster));
     const arrived = await Promise.all(tails.map((tail) => tail.hasArrived(records, signal)));
     tails = tails.filter((_, index) => !arrived[index]);
     if (tails.length === 0) {
