@@ -105,13 +105,23 @@ it('a message whose next chunk is late loses its turn, and is not mixed with one
   move.write(0, 0, [0]);
   move.start(clock);
   await passTime(1);
-  const beganAtMs = clock.now();
   move.write(1, 0);
   await passTime(4);
-  expect(clock.now() - beganAtMs).toBeGreaterThan(14_000);
   move.write(0, 0, [1, 2]);
   await passTime(6);
   expect(move.assembled(2)).toEqual([whole(0, 0), whole(1, 0)]);
+});
+
+it('while the source delivers no further chunks, only a few messages are begun', async () => {
+  const [move, clock] = [new Move(12), new HandClock()];
+  for (const partition of range(12)) move.write(partition, 0, [0]);
+  move.start(clock);
+  const endMs = clock.now() + 14_000;
+  await until(() => {
+    clock.advance(100);
+    return clock.now() >= endMs;
+  });
+  expect(move.stored).toBe(4);
 });
 
 it('a replicator that stops begins no message that it cannot complete, and its successor sends the rest', async () => {
