@@ -136,3 +136,19 @@ it('a sender gets the cause if the destination cannot write', async () => {
   const reason = 'answer 500 internal: the store of topic "orders" has failed here: No space left on device';
   expect(await resultsOf(remote, [1])).toEqual([{ type: 'ambiguous', reason }]);
 });
+
+it('a store that never answers fails alone, and the topic that shares its request gets its layout', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const store = (await (await brokerOn(memoryStorage())).createTopic('orders')).copyStore();
+  const stuck: CopyStore = {
+    ...store,
+    layouts: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) }),
+  };
+  const { follow } = await connect({ copies: (name) => (name === 'stuck' ? stuck : store) });
+  const results = Promise.allSettled(
+    [await follow('stuck'), await follow('orders')].map(({ layouts }) => layouts.next()),
+  );
+  for (const _ of upTo(12)) await new Promise(setImmediate).then(() => vi.advanceTimersByTimeAsync(1_000));
+  const reason = { message: expect.stringContaining('has failed here: no answer within 8 s') };
+  expect(await results).toMatchObject([{ reason }, { status: 'fulfilled' }]);
+});

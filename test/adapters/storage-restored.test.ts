@@ -3,6 +3,7 @@ import type { BrokerStorage, StorageChange } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { describe, expect, it } from 'vitest';
 import { entryChecksum } from '../../src/core/replication/index.js';
+import { HandClock } from '../support/hand-clock.js';
 import { brokerOn, byKey, drain, numbered, upTo } from '../support/storage.js';
 
 async function restorable() {
@@ -101,4 +102,18 @@ it('a source whose storage goes back in time holds only the kept entries, and ac
   await send(10, 1);
   expect(await Promise.all(evidence.map((one) => source.holds?.(0, one)))).toEqual([true, true, true, false, false]);
   expect(await source.backlog(0)).toBe(4);
+});
+
+it('the term of a lease rises although its storage has forgotten the earlier terms', async () => {
+  const clock = new HandClock(Date.UTC(2030, 0));
+  const termOn = async (storage: BrokerStorage) => {
+    const lease = await (await brokerOn(storage, { clock })).lead(new AbortController().signal);
+    await lease.release();
+    clock.advance(1_000);
+    return lease.term;
+  };
+  const storage = memoryStorage();
+  await termOn(storage);
+  const forgotten = await termOn(storage);
+  expect(await termOn(memoryStorage())).toBeGreaterThan(forgotten);
 });

@@ -18,6 +18,10 @@ import { Refusal } from './refusal.js';
 
 /** The most bytes that the header of a request with one entry needs, besides the name of the topic. */
 const SINGLE_HEADER_BYTES = 2_048;
+/** A store that takes longer for a question fails alone, before the sender gives up the whole request. */
+const QUESTION_MS = 8_000;
+/** How long a changed layout waits for the topics of the same poll that have not been read yet. */
+const UNREAD_MS = 1_000;
 const MAX_REASON_LENGTH = 300;
 
 export class CopyHandler {
@@ -33,9 +37,9 @@ export class CopyHandler {
   async answer(from: string, request: CopyRequest, signal: AbortSignal): Promise<object | undefined> {
     if (request.type === 'watch') return this.watch(request.topics, request.waitMs, signal);
     if (request.type === 'questions') {
-      const answerAll = (shared: AbortSignal) =>
-        Promise.all(request.questions.map(({ topic, call }) => this.answerQuestion(from, topic, call, shared)));
-      return withSignals([signal], answerAll);
+      const answerAll = (end: AbortSignal) =>
+        Promise.all(request.questions.map(({ topic, call }) => this.answerQuestion(from, topic, call, end)));
+      return within(QUESTION_MS, signal, answerAll);
     }
     const { topic, call } = request;
     return this.withStore(topic, signal, (store) =>
@@ -49,7 +53,9 @@ export class CopyHandler {
       for await (const layout of store.layouts(signal)) return this.describe(store, layout);
       throw new Error('the store has yielded no layout');
     };
-    return this.withStore(topic, signal, answer).catch(({ code, message }: Refusal) => ({ error: { code, message } }));
+    return this.withStore(topic, signal, (store) => orAborted(answer(store), signal)).catch(
+      ({ code, message }: Refusal) => ({ error: { code, message } }),
+    );
   }
 
   /** Returns the indexes of the topics that have another tag or fail. Waits for the first one, but at most `waitMs`. */
@@ -57,6 +63,7 @@ export class CopyHandler {
     const changed: number[] = [];
     const unread = new Set(topics.keys());
     const isDue = deferred<void>();
+    let cancel: (() => void) | undefined;
     const follow = async ([topic, tag]: WatchedTopic, index: number, end: AbortSignal) => {
       const store = this.storeOf(topic);
       for await (const layout of store.layouts(end)) {
@@ -64,22 +71,26 @@ export class CopyHandler {
         seen(index);
       }
     };
-    // Answer only when all topics have been read, so that changes that are already there come together.
+    // Wait until all topics have been read, so that changes that are already there come together.
     const seen = (index: number) => {
       unread.delete(index);
-      if (unread.size === 0 && changed.length > 0) isDue.resolve();
+      if (changed.length === 0) return;
+      if (unread.size === 0) isDue.resolve();
+      else cancel ??= after(systemClock, UNREAD_MS, isDue.resolve);
     };
     await within(waitMs, signal, (end) => {
       for (const [index, topic] of topics.entries()) {
         // The sender asks for the layout of a topic that has failed, and so gets the error.
         const ended = () => {
-          if (!end.aborted) changed.push(index);
+          if (end.aborted) return;
+          changed.push(index);
           seen(index);
         };
         void follow(topic, index, end).then(ended, ended);
       }
       return orAborted(isDue.promise, end);
     });
+    cancel?.();
     return changed;
   }
 
@@ -149,7 +160,7 @@ function newLayout(
  */
 function within<T>(ms: number, signal: AbortSignal, work: (end: AbortSignal) => Promise<T>): Promise<T | undefined> {
   const timeout = new AbortController();
-  const cancel = after(systemClock, ms, () => timeout.abort());
+  const cancel = after(systemClock, ms, () => timeout.abort(new Error(`no answer within ${ms / 1_000} s`)));
   const run = (end: AbortSignal) =>
     work(end).catch((error: unknown) => (end.aborted ? undefined : Promise.reject(error)));
   return withSignals([signal, timeout.signal], run).finally(cancel);

@@ -48,7 +48,7 @@ export class Link {
     return this.url.host;
   }
 
-  /** Runs a request when the link has room for it. */
+  /** Runs a request when fewer than the allowed number are running. */
   async inTurn<T>(request: () => Promise<T>): Promise<T> {
     const release = await this.requests.acquire();
     const cancel = after(systemClock, AT_ONCE.slowMs, release);

@@ -75,7 +75,7 @@ export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopic
   ): Promise<readonly SendResult[]> {
     let sends: readonly Send[] = [];
     try {
-      // Choose the sends when the link has room, so that those that have come meanwhile share the request.
+      // Choose the sends only when the request can start, so that those that have come meanwhile share the request.
       return await link.inTurn(async () => {
         if (!isOpen()) return [];
         sends = waiting.slice(0, callLength(waiting, Math.min(callBytes, acceptedBytes)));

@@ -18,6 +18,7 @@ import { CALL_ERRORS } from './messages.js';
 /** After a receiver has refused a shared request, topics ask alone for this long. It may have been upgraded then. */
 const ALONE_MS = 10 * 60_000;
 const MAX_REQUESTS = 2;
+const UNCHANGED_MS = 1_000;
 
 type Found = Extract<Answer, { result: unknown }>;
 
@@ -47,6 +48,7 @@ export class SharedCalls {
   /** Yields the layout as JSON, now and whenever it may have changed. Rejects when the signal aborts. */
   async *layouts(topic: string, signal: AbortSignal): AsyncGenerator<{ result: unknown; limit?: EntryLimit }> {
     let known = {};
+    let tag: string | undefined;
     for (;;) {
       signal.throwIfAborted();
       const found = await orAborted(this.ask(topic, { type: 'layout' }), signal);
@@ -56,8 +58,11 @@ export class SharedCalls {
       const { epoch, active } = parseLayout(result);
       known = { epoch, createdAtMs: active[0]?.createdAtMs };
       yield { result, ...(isLimit(found?.limit) && { limit: found.limit }) };
-      if (found !== undefined)
-        await this.watch.changed(topic, String(found.tag), signal).catch((error) => this.goAlone(error));
+      if (found === undefined) continue;
+      // The watch has ended without a change. Pause, because the next one may end at once too.
+      if (found.tag === tag) await systemClock.sleep(UNCHANGED_MS, signal);
+      tag = found.tag;
+      await this.watch.changed(topic, String(tag), signal).catch((error) => this.goAlone(error));
     }
   }
 

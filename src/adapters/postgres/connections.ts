@@ -31,7 +31,7 @@ export class Connections {
   }
 
   /**
-   * Repeats a transaction until it has got the locks of its keys, and returns a result. `waits` tells it whether it may wait for
+   * Repeats a transaction until it has got the locks of its keys, and returns a result. `waits` is true if it may wait for
    * them on the server. At most a quarter of the connections do that.
    */
   lock<Result>(

@@ -102,7 +102,7 @@ async function createTables(client: PoolClient, sql: Statements): Promise<void> 
   if (!found?.tables) await client.query(sql.create(!found?.schema));
 }
 
-/** False behind a pooler, which gives its clients process ids of its own. */
+/** False if a pooler answers, because a pooler gives its clients process ids of its own. */
 async function isDirect(client: PoolClient): Promise<boolean> {
   const { rows } = await client.query<{ id: number }>('SELECT pg_backend_pid() AS id');
   return !('processID' in client) || client.processID === rows[0]?.id;

@@ -2,7 +2,8 @@
  * Elects one of the processes that share a storage. The holder renews a record; another process takes over when it has seen no
  * renewal for the whole duration. Each process measures with its own clock, so the clocks need not agree.
  */
-import { sleepOrAbort, Timer } from '../../platform/index.js';
+import { sleepOrAbort, Timer, timeOfDay } from '../../platform/index.js';
+import type { Clock } from '../../ports/index.js';
 import { type LeaseRecord, leaseKey } from './format.js';
 import { type Records, Values } from './records.js';
 
@@ -19,6 +20,10 @@ export interface Lease {
 }
 
 const RENEWALS_PER_DURATION = 5;
+
+/** A term is at least the number of seconds since 2025, so that it also rises after the storage has gone back in time. */
+const lowestTerm = (clock: Clock): number =>
+  Math.min(2 ** 31, Math.floor((timeOfDay(clock) - Date.UTC(2025, 0)) / 1_000));
 
 /** Resolves when this process holds the lease. Rejects when the signal aborts, or if the storage fails. */
 export async function acquireLease(
@@ -41,7 +46,7 @@ export async function acquireLease(
       await clock.sleep(heldMs / RENEWALS_PER_DURATION, signal);
       continue;
     }
-    const record = { term: term + 1, renewals: 0, validMs };
+    const record = { term: Math.max(term + 1, lowestTerm(clock)), renewals: 0, validMs };
     const isTaken = await records.update([key], (transaction) => {
       if (transaction.text(key) !== text) return false;
       transaction.put(key, record);

@@ -128,7 +128,7 @@ export class Records {
     return outcome();
   }
 
-  /** Tells the other processes that records have changed, at most once in each interval of their polls. */
+  /** Raises `CHANGES` for the other processes, at most once in each interval of their polls. */
   private announce(): void {
     const nowMs = this.clock.now();
     if (nowMs - this.announcedAtMs < this.pollMs) return;

@@ -28,8 +28,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       for (let state: TopicState | undefined; !signal.aborted; yield state.layout) {
         const previous = state?.generation;
         state = await topic.nextState(state, signal);
-        // Also for a known topic, because a storage that has gone back in time may have forgotten the subscription.
-        if (state.generation !== previous || !state.remotes.includes(remote)) await subscription.open();
+        if (state.generation !== previous) await subscription.open();
         known = state.generation;
       }
     },
@@ -76,7 +75,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
         const segment = await records.until([keys.segment(segmentId)], ready, signal);
         const entries = await topic.entries(segmentId, segment, next, limits);
         const isAtEnd = entries.length === 0 || indexAfter(entries.at(-1)?.position) === segment.end;
-        // No entries although there should be some: they were pruned, or the storage has gone back. The next round tells which.
+        // The expected entries were pruned meanwhile, or the storage has gone back in time. Read the record again.
         if (entries.length === 0 && Math.max(next, segment.start) < segment.end) continue;
         if (entries.length > 0 || segment.sealed) return { entries, ended: segment.sealed && isAtEnd };
       }

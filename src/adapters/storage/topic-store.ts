@@ -140,7 +140,7 @@ export class TopicStore {
   }
 }
 
-/** The epoch alone does not tell, because a storage that has gone back in time uses it again. */
+/** Compares more than the epochs, because a storage that has gone back in time uses them again. */
 function hasSameLayout(a: TopicState, b: TopicState): boolean {
   if (a.generation !== b.generation || a.layout.epoch !== b.layout.epoch) return false;
   return a.layout.active.every(({ createdAtMs }, i) => createdAtMs === b.layout.active[i]?.createdAtMs);
