@@ -65,6 +65,8 @@ export function formatSettings(
   const { shortChecks = false, transactions = false } = options;
   return formatProperties({
     loadManagerClassName: 'org.apache.pulsar.broker.loadbalance.NoopLoadManager',
+    // With a load balancer, Pulsar 3.0 does not start on a machine that hides the speed of its network.
+    ...(options.version === '3.0.7' ? { loadBalancerEnabled: false } : {}),
     systemTopicEnabled: transactions,
     topicLevelPoliciesEnabled: transactions,
     functionsWorkerEnabled: false,

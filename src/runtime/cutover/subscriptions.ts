@@ -10,6 +10,8 @@ import type { CutoverRun } from './run.js';
 import type { CutoverResult } from './types.js';
 
 const CONSUMER_WAIT_MS = 600_000;
+/** A wait for copies is reported after this time. */
+const QUIET_WAIT_MS = 10_000;
 const POLL_MS = 250;
 /** How many subscriptions are read at once. */
 const AT_ONCE = 8;
@@ -72,7 +74,7 @@ async function untilStopped({ ports, options, report }: CutoverRun): Promise<rea
 }
 
 async function plan(
-  { ports, options }: CutoverRun,
+  { ports, options, report }: CutoverRun,
   name: string,
   lock: (cluster: SubscriptionCluster, name: string) => Promise<LockedSubscription>,
 ): Promise<PlannedTransfer> {
@@ -82,11 +84,16 @@ async function plan(
     cluster: (cluster: string) => [source, destination].find((one) => one.cluster === cluster),
     directions: () => [[source.cluster, destination.cluster] as const],
   };
+  const begunAtMs = clock.now();
+  const onWaiting = () => {
+    if (clock.now() - begunAtMs > QUIET_WAIT_MS)
+      report('waiting for the move to copy the latest messages; its status says more');
+  };
   const from = await lock(source, name);
   await ports.createSubscription(name);
   return planTransfer({
     ...{ from, to: await lock(destination, name), codecs, signal, isMove: true },
-    arrived: (cluster) => waitForArrivals(cluster, { topic, clock, signal, isMove: true }),
+    arrived: (cluster) => waitForArrivals(cluster, { topic, clock, signal, isMove: true, onWaiting }),
     async mayHaveDeletedUnread() {
       const layout = await layoutOf(source);
       return layout.segments.size < layout.nextSegmentId && mayHaveDeletedUnread(layout, await source.observe(name));

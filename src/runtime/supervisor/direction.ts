@@ -16,7 +16,10 @@ export interface DirectionPlan extends AuditPlan {
   readonly runsHere: boolean;
   readonly rate: Rate;
   readonly subscriptions: readonly string[];
-  readonly options: Pick<ReplicatorOptions, 'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'move'>;
+  readonly options: Pick<
+    ReplicatorOptions,
+    'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'move' | 'chunkExpiryMs'
+  >;
 }
 
 export interface DirectionOwner {

@@ -1,6 +1,6 @@
 /** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
 import type { Condition } from '../../core/health/index.js';
-import { detourOf } from '../../core/routing/index.js';
+import { detourOf, partitionCountOf } from '../../core/routing/index.js';
 import type { Move } from '../../core/selection/index.js';
 import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
@@ -10,6 +10,13 @@ import { Refused } from './obstacles.js';
 import { type Instance, Restarter } from './restarter.js';
 import type { RunningTopic } from './topic.js';
 import type { DirectionPlace, Obstacle, SupervisedTopicStatus } from './types.js';
+
+/**
+ * How long a move waits for missing chunks, by the kind of its destination. A crash of a producer or a fence can cut a message off.
+ * The cursor rests before it meanwhile, and a cut-over waits for the cursor. The wait serves only to send the whole message again
+ * if a segment is sealed midway, which never happens to a partition.
+ */
+const CHUNK_EXPIRY_MS = { classic: 15_000, scalable: 60_000 };
 
 export interface MoveOwner {
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
@@ -120,7 +127,10 @@ export class MovedTopic implements RunningTopic {
   private reconcile(): void {
     const { opened, runsHere } = this;
     const { hash, rate = {} } = this.current;
-    const rest = { runsHere, rate, subscriptions: [], audit: undefined, options: { move: { hash } } };
+    const layout = opened?.destination.layout;
+    const kind = layout === undefined || partitionCountOf(layout) === undefined ? 'scalable' : 'classic';
+    const chunkExpiryMs = this.context.options.replicator?.chunkExpiryMs ?? CHUNK_EXPIRY_MS[kind];
+    const rest = { runsHere, rate, subscriptions: [], audit: undefined, options: { move: { hash }, chunkExpiryMs } };
     this.only.change(opened && { source: opened.source, destination: opened.destination, ...rest });
   }
 

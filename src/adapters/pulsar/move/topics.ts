@@ -1,8 +1,9 @@
 /** Finds, describes and samples the topics of a move, which can be classic or scalable. */
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { partitionCountOf } from '../../../core/routing/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { isClassic, objectOf, type PulsarAdmin } from '../admin/index.js';
+import { isClassic, nameObstacle, objectOf, type PulsarAdmin } from '../admin/index.js';
 import { plainName } from '../admin/paths.js';
 import { type AuditedCluster, auditedTopic } from '../cluster/audited.js';
 import { required } from '../requests.js';
@@ -21,13 +22,20 @@ export async function findTopic(admin: PulsarAdmin, topic: string): Promise<Foun
 
 /** Returns the topics with a name. Pulsar 5.0 lets a classic and a scalable topic share one. */
 export async function topicsNamed(admin: PulsarAdmin, name: string): Promise<readonly FoundTopic[]> {
-  const [scalable, classic] = await Promise.all([
-    findTopic(admin, `topic://${name}`),
-    findTopic(admin, `persistent://${name}`),
-  ]);
+  const [scalable, classic] = await Promise.all([findScalable(admin, name), findTopic(admin, `persistent://${name}`)]);
   // After Pulsar's own migration, the partitions are segments of the scalable topic.
   const isMigrated = scalable !== undefined && [...scalable.layout.segments.values()].some(isLegacy);
   return [scalable, isMigrated ? undefined : classic].flatMap((one) => one ?? []);
+}
+
+/** Brokers cannot look up a scalable topic whose name a URL must encode. So this rejects if they list one with such a name. */
+async function findScalable(admin: PulsarAdmin, name: string): Promise<FoundTopic | undefined> {
+  const topic = `topic://${name}`;
+  if (nameObstacle(name) !== undefined) {
+    const listed = await admin.scalableTopics(namespaceOf(name));
+    if (listed.type === 'notFound' || !required(listed, topic).includes(topic)) return undefined;
+  }
+  return findTopic(admin, topic);
 }
 
 /** The topics that brokers create for themselves. */
