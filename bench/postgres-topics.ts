@@ -12,7 +12,8 @@ const [FEW, MANY] = [100, 1_000];
 const MESSAGES = 20;
 const KEYS = 7;
 const BACKLOG = 10_000;
-const SETTLE_MS = 15_000;
+/** Replicators poll alone for a while after the last message, and together only then. */
+const SETTLE_MS = 40_000;
 /** Layout controllers repeat their layouts at this interval with 1,000 topics, so a shorter time would leave that out. */
 const REST_MS = 100_000;
 const ARRIVAL_LIMIT_MS = 150_000;
