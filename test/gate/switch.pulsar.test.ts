@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => stage?.close());
 
-it('consumers that stop within a batch get every other message once, although the destination splits and isthmus is killed', async () => {
+it('consumers skip no message, and repeat only those of a partly acknowledged batch, although the destination splits and isthmus is killed', async () => {
   const { a, b } = stage;
   const topic = await stage.topic('switched', [1, 2]);
   for (const { admin } of [a, b]) {
@@ -29,7 +29,8 @@ it('consumers that stop within a batch get every other message once, although th
     defaults: { ...FORTH.defaults, subscriptions: names, convergeLayouts: false },
   });
   const load = { count: 300, ratePerSecond: 100, batchDelayMs: 300, keys: 6 };
-  await write(a, topic, { ...load, seed: 1 });
+  await write(a, topic, { ...load, count: 70, seed: 0 });
+  await write(a, topic, { ...load, count: 230, seed: 1 });
   await untilCopied(replicator, 1);
   const before = await Promise.all(names.map((name) => consume(a, name, { count: 77 })));
   await replicator.kill();
@@ -40,11 +41,13 @@ it('consumers that stop within a batch get every other message once, although th
   const all = await consume(a, CHECK, { count: 600 }, { quietMs: 2_000 });
   expect(new Set(all).size).toBe(600);
   for (const [i, name] of names.entries()) {
-    expect(await replicator.call('switch', topic, name, '--from', 'a', '--to', 'b')).toEqual({
-      code: 0,
-      output: expect.stringContaining(`continue with ${all.length - 77} messages`),
-    });
-    const after = await consume(b, name, { count: all.length - 77 }, { quietMs: 2_000 });
-    expect([...(before[i] ?? []), ...after].sort()).toEqual(all.toSorted());
+    const { code, output } = await replicator.call('switch', topic, name, '--from', 'a', '--to', 'b');
+    expect(code, output).toBe(0);
+    const count = Number(/continue with (\d+) messages/.exec(output)?.[1]);
+    const after = await consume(b, name, { count }, { quietMs: 2_000 });
+    expect([after.length, new Set(after).size]).toEqual([count, count]);
+    expect(new Set([...(before[i] ?? []), ...after])).toEqual(new Set(all));
+    // These brokers have transactions, so the switch cannot trust acknowledgements within a batch.
+    expect(after.filter((hash) => all.slice(0, 70).includes(hash))).toEqual([]);
   }
 });
