@@ -41,6 +41,8 @@ export interface MoveVerdict {
   readonly commandMs: number;
   /** The output of `isthmus cutover`. */
   readonly output: string;
+  /** The status after the cut-over. The story ends the program then. */
+  readonly status: Awaited<ReturnType<ReplicatorProcess['status']>>;
   readonly subscriptions: Readonly<Record<string, SubscriptionVerdict>>;
 }
 
@@ -97,6 +99,9 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
       count: LATER_MESSAGES,
     });
     const stored = [...before.stored, ...after.stored];
+    const status = await isthmus.status();
+    // The program locks consumers out of the source, and the verdict needs what the source would still deliver.
+    await isthmus.kill();
     const verdicts = SUBSCRIPTIONS.map(async (one, i) => {
       const consumed = onSource[i] ?? [];
       // The source has its own repeats if a batch was acknowledged in part.
@@ -114,7 +119,7 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
     });
     const subscriptions = Object.fromEntries(await Promise.all(verdicts));
     const producersStoppedMs = after.firstAtMs - before.lastAtMs;
-    return { sent: stored.length, producersStoppedMs, commandMs, output, subscriptions };
+    return { sent: stored.length, producersStoppedMs, commandMs, output, status, subscriptions };
   } finally {
     await producing.end();
   }

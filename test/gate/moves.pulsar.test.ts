@@ -14,7 +14,7 @@ describe('a move under load, with two kills and a cut-over', () => {
   async function expectExact(story: Omit<MoveStory, 'start'>, move: Parameters<MoveStage['start']>[0][string]) {
     let isthmus: ReplicatorProcess | undefined;
     onTestFinished(async () => void (await isthmus?.stop()));
-    const { subscriptions, sent, commandMs, producersStoppedMs } = await runMoveStory({
+    const { subscriptions, sent, commandMs, producersStoppedMs, status } = await runMoveStory({
       ...story,
       start: async () => (isthmus = await stage.start({ [story.topic]: move })),
     });
@@ -26,10 +26,9 @@ describe('a move under load, with two kills and a cut-over', () => {
       // The Shared consumers leave a hole in most batches, and Pulsar 4.0 keeps such a batch unacknowledged as a whole.
       if (type !== 'Shared') expect(onDestination).toBeLessThan(sent - 100);
     }
-    const status = await isthmus?.status();
-    expect(status?.topics[0]?.move?.stage).toBe('done');
-    expect(status?.problems?.filter(({ severity }) => severity === 'critical')).toEqual([]);
-    return status?.topics[0]?.directions[0]?.counters;
+    expect(status.topics[0]?.move?.stage).toBe('done');
+    expect(status.problems?.filter(({ severity }) => severity === 'critical')).toEqual([]);
+    return status.topics[0]?.directions[0]?.counters;
   }
 
   const BY_KEY = { batching: 'byKey', batchDelayMs: 400 } as const;
@@ -60,6 +59,8 @@ describe('a move under load, with two kills and a cut-over', () => {
     const as = `${topic}-classic`;
     const story = { topic, source: stage.onScalable(topic), destination: stage.onClassic(stage.new, as) };
     const laterProducer = { hash: 'Murmur3_32Hash', batching: 'byKey' } as const;
-    await expectExact({ ...story, laterProducer }, { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' });
+    // On a broker with transactions, a partly acknowledged batch of a segment comes again as a whole.
+    const producer = { batching: 'none' } as const;
+    await expectExact({ ...story, producer, laterProducer }, { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' });
   });
 });
