@@ -1,13 +1,13 @@
 /** Reads all entries of a cluster, as a consumer would, and checks them. */
 
-import type { Codecs, Segment } from 'isthmus';
+import { type Codecs, hashKey, readEntry, type Segment } from 'isthmus';
 import {
+  bucketHash,
   bucketIndex,
-  type Entry,
   parseEntry,
   parseSourcePosition,
-  readBatch,
   SOURCE_POSITION_PROPERTY,
+  segmentHash,
   verifyChecksum,
 } from 'isthmus/core';
 import type { Cluster } from './cluster.js';
@@ -39,8 +39,7 @@ async function* entriesOf({ topic }: Cluster): AsyncIterable<readonly [Segment, 
 export async function checkCluster(cluster: Cluster, written: Written, codecs: Codecs): Promise<Check[]> {
   const total = [...written.values()].reduce((sum, records) => sum + records.length, 0);
   const reader = new ClusterReader(written);
-  for await (const [segment, bytes] of entriesOf(cluster))
-    reader.read(cluster.name, segment, parseEntry(bytes), codecs);
+  for await (const [segment, bytes] of entriesOf(cluster)) reader.read(cluster.name, segment, bytes, codecs);
   const { seen, repeated, wrong, disordered, straddling, corrupt } = reader;
   return [
     {
@@ -94,17 +93,16 @@ class ClusterReader {
     for (const [origin, records] of written) this.found.set(origin, new Uint8Array(records.length));
   }
 
-  read(cluster: string, segment: Segment, entry: Entry, codecs: Codecs): void {
+  read(cluster: string, segment: Segment, bytes: Uint8Array, codecs: Codecs): void {
+    const entry = parseEntry(bytes);
     const origin = entry.metadata.replicatedFrom ?? cluster;
     if (verifyChecksum(entry) !== 'ok') this.corrupt++;
     const buckets = new Set<number>();
     let outside = false;
-    for (const { partitionKey = '', payload, sequenceId = 0n, segmentHash = -1, bucketHash } of readBatch(
-      entry,
-      codecs,
-    )) {
-      buckets.add(bucketIndex(segment.entryBucketSplits, bucketHash));
-      outside ||= segmentHash < segment.range.start || segmentHash > segment.range.end;
+    for (const { partitionKey = '', payload, sequenceId = 0n } of readEntry(bytes, codecs)) {
+      const hash = hashKey(partitionKey);
+      buckets.add(bucketIndex(segment.entryBucketSplits, bucketHash(hash)));
+      outside ||= segmentHash(hash) < segment.range.start || segmentHash(hash) > segment.range.end;
       this.message(origin, partitionKey, sequenceId, payload);
     }
     if (buckets.size !== 1 || outside) this.straddling++;

@@ -5,10 +5,12 @@
  *
  * @packageDocumentation
  */
+export { type AuditedTopicSetup, testAuditedTopic } from './audited-suite.js';
 export { type ClockFactory, type ClockSetup, type RandomFactory, testClock, testRandom } from './clock-suite.js';
 export { type CopyStoreFactory, type CopyStoreSetup, testCopyStore } from './copy-suite.js';
 export { type CursorStoreFactory, type CursorStoreSetup, testCursorStore } from './cursor-suite.js';
 export { arbCursorRecord } from './cursor-values.js';
+export { type CutoverPortsSetup, testCutoverPorts } from './cutover-suite.js';
 export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
 export { arbEntry } from './entries.js';
 export { type DedupKeys, type TestedWindow, testDedupKeys } from './laws/dedup-keys.js';
@@ -58,5 +60,6 @@ export { type EntrySourceFactory, type EntrySourceSetup, testEntrySource } from 
 export type { StepSetup } from './steps.js';
 export { type BrokerStorageFactory, type BrokerStorageSetup, testBrokerStorage } from './storage-suite.js';
 export type { RegisterTest, SuiteSetup } from './suite/index.js';
+export { type SupervisedClusterSetup, testSupervisedCluster } from './supervised-suite.js';
 export { type TopicAdminFactory, type TopicAdminSetup, testTopicAdmin } from './topic-admin-suite.js';
 export { VirtualClock } from './virtual-clock.js';

@@ -1,10 +1,11 @@
 /** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
 import type { Condition } from '../../core/health/index.js';
 import { detourOf, partitionCountOf } from '../../core/routing/index.js';
-import type { Move } from '../../core/selection/index.js';
+import type { Move, TopicSettings } from '../../core/selection/index.js';
 import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import { Direction } from './direction.js';
+import { auditOf } from './direction-audit.js';
 import type { Leadership } from './leadership.js';
 import { Refused } from './obstacles.js';
 import { type Instance, Restarter } from './restarter.js';
@@ -21,6 +22,8 @@ const CHUNK_EXPIRY_MS = { classic: 15_000, scalable: 60_000 };
 export interface MoveOwner {
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
   leadership(cluster: string): Leadership | undefined;
+  /** The settings that apply to the name of the source. A move uses those of the audit. */
+  settings(): TopicSettings;
   /** The faults that the settings have for this move. */
   conflicts(): readonly Finding[];
   /** The move was stopped, and nothing of it runs any more. */
@@ -130,7 +133,8 @@ export class MovedTopic implements RunningTopic {
     const layout = opened?.destination.layout;
     const kind = layout === undefined || partitionCountOf(layout) === undefined ? 'scalable' : 'classic';
     const chunkExpiryMs = this.context.options.replicator?.chunkExpiryMs ?? CHUNK_EXPIRY_MS[kind];
-    const rest = { runsHere, rate, subscriptions: [], audit: undefined, options: { move: { hash }, chunkExpiryMs } };
+    const audit = auditOf(this.owner.settings(), 0, () => this.owner.leadership(this.place.from)?.holds() === true);
+    const rest = { runsHere, rate, subscriptions: [], audit, options: { move: { hash }, chunkExpiryMs } };
     this.only.change(opened && { source: opened.source, destination: opened.destination, ...rest });
   }
 
@@ -163,13 +167,14 @@ export class MovedTopic implements RunningTopic {
   status(): SupervisedTopicStatus {
     const { topic, from, to, as } = this.current;
     const { source, destination, stage } = this.opened ?? {};
-    const status = this.only.replicator?.status();
+    const [status, audit] = [this.only.replicator?.status(), this.only.audit.status];
     return {
       topic,
       move: { from, to, as, stage, source: source?.layout, destination: destination?.layout },
       clusters: [],
       directions: status === undefined ? [] : [{ from, status }],
       subscriptions: [],
+      ...(audit && { audits: [audit] }),
     };
   }
 }

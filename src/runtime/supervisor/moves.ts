@@ -93,6 +93,7 @@ export class MovedTopics {
     const topic = new MovedTopic(this.context, move, {
       ready: this.owner.ready,
       leadership: this.owner.leadership,
+      settings: () => settingsFor(this.owner.selection(), name),
       conflicts: () => this.conflicts(move),
       onIdle: () => {
         for (const known of [this.byName, this.stopping, this.replicated]) known.delete(name);

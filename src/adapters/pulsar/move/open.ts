@@ -52,14 +52,16 @@ export async function openMove(
 
   const [origin, target] = [watched(from, source, context), watched(to, destination, context)];
   const fence = earlyFence ?? new Fence(origin, move, records, context.isLeader);
+  const cutover = cutoverPorts({ move, from, to, subscriptionPrefix }, begun);
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>
         view.connect(() => connectTopics(origin, target, names, notify, nearCluster)),
       backlogs: () => backlogsOf(origin, names.subscription),
+      audit: () => ({ ...cutover.compared, store: to.state.audit(names.store) }),
     } satisfies SupervisedTopic),
     destination: statusOf(target),
-    cutover: cutoverPorts({ move, from, to, subscriptionPrefix }, begun),
+    cutover,
     get stage() {
       return fence.stage;
     },

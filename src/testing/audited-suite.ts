@@ -1,0 +1,116 @@
+/** Acceptance suite for `AuditedTopic`. */
+import { type EntryBuffers, parseEntry, type SourcePosition, writeEntry } from '../core/entry/index.js';
+import type { Segment } from '../core/layout/index.js';
+import { hasReached } from '../core/replication/index.js';
+import type { AuditedTopic, StoredEntry } from '../ports/index.js';
+import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
+
+/** A fresh topic with at least two active segments and no entries. It deletes no entry by itself. */
+export interface AuditedTopicSetup extends SuiteSetup {
+  readonly topic: AuditedTopic;
+  /** Stores entries at the end of a segment, in this order. */
+  append(segment: Segment, entries: readonly EntryBuffers[]): Promise<void> | void;
+  /** Splits an active segment into two new ones, which seals the old one. */
+  split(segmentId: number): Promise<void> | void;
+  /** Deletes the entries of a segment up to and including a position, if no subscription needs them. */
+  readonly trim?: (segmentId: number, upTo: SourcePosition) => Promise<void> | void;
+}
+
+type Range = Parameters<AuditedTopic['read']>[1];
+
+/** More entries than a page of most adapters has. */
+const MANY = 1_200;
+
+/** Registers the tests of `AuditedTopic`. `setup` creates a fresh topic for each of them. */
+export function testAuditedTopic(
+  setup: () => Promise<AuditedTopicSetup> | AuditedTopicSetup,
+  test: RegisterTest,
+): void {
+  const it = testsOf('AuditedTopic', setup, test);
+
+  it('a read yields all entries of its segment once and in order, and a second read yields the same', async (made) => {
+    const [segment, other] = await twoSegments(made.topic);
+    await made.append(segment, entriesOf(0, MANY));
+    await made.append(other, entriesOf(MANY, 1));
+    const entries = await readToEnd(made.topic, segment);
+    const wrong = range(0, MANY + 1).find((i) => (entries[i] && numberOf(entries[i])) !== (i < MANY ? i : undefined));
+    checkEqual(wrong, undefined, `a read of ${MANY} entries differs from the stored ones at this index`);
+    const isAscending = entries.every(({ position }, i) => !hasReached(entries[i - 1]?.position, position));
+    check(isAscending, 'the positions of a segment do not ascend');
+    checkEqual((await readToEnd(made.topic, segment)).length, MANY, 'a second read yields another number of entries');
+  });
+
+  it('a read begins after the position `after`, and ends with the position `through`', async ({ topic, append }) => {
+    const [segment] = await twoSegments(topic);
+    await append(segment, entriesOf(0, 5));
+    const all = await readToEnd(topic, segment);
+    const [after, through] = [all[1]?.position, all[3]?.position];
+    check(through !== undefined, 'a read leaves out entries');
+    const part = await read(topic, segment, { after, through });
+    checkEqual(part.map(numberOf), [2, 3], 'a read does not yield the entries after `after` and up to `through`');
+  });
+
+  it('the end of a segment is after all its entries, and before each later one', async ({ topic, append }) => {
+    const [segment] = await twoSegments(topic);
+    let after = await topic.end(segment);
+    for (const first of [0, 2]) {
+      await append(segment, entriesOf(first, 2));
+      const through = await topic.end(segment);
+      check(through !== undefined, 'a segment with entries has no end');
+      const added = await read(topic, segment, { after, through });
+      checkEqual(added.map(numberOf), [first, first + 1], 'the entries between two ends are not those that were added');
+      after = through;
+    }
+  });
+
+  it('the layout shows a split at once, and a sealed segment is read to its last entry', async (made) => {
+    const { topic } = made;
+    const [segment] = await twoSegments(topic);
+    await made.append(segment, entriesOf(0, 3));
+    await made.split(segment.segmentId);
+    const sealed = (await topic.layout()).segments.get(segment.segmentId);
+    check(sealed?.state === 'sealed', 'the layout is from before a split');
+    const entries = await read(topic, sealed, { after: undefined, through: 'end' });
+    checkEqual(entries.map(numberOf), [0, 1, 2], 'a read through `end` does not yield all entries of a sealed segment');
+  });
+
+  it('a read keeps no entry from being deleted, and `deletedUpTo` covers the deleted ones', async (made) => {
+    const { topic } = made;
+    const [segment] = await twoSegments(topic);
+    await made.append(segment, entriesOf(0, 4));
+    const deleted = (await readToEnd(topic, segment))[1]?.position;
+    check(deleted !== undefined, 'a read leaves out entries');
+    await needed(made.trim, 'trim')(segment.segmentId, deleted);
+    const left = await readToEnd(topic, segment);
+    checkEqual(left.map(numberOf), [2, 3], 'after a trim, a read does not yield exactly the entries that are left');
+    const upTo = await topic.deletedUpTo(segment);
+    check(hasReached(upTo, deleted), '`deletedUpTo` is before a deleted entry, so its messages would count as missing');
+  });
+}
+
+async function twoSegments(topic: AuditedTopic): Promise<readonly [Segment, Segment]> {
+  const [segment, other] = (await topic.layout()).active;
+  check(segment !== undefined && other !== undefined, 'the topic of the setup needs two active segments');
+  return [segment, other];
+}
+
+async function read(topic: AuditedTopic, segment: Segment, part: Range): Promise<readonly StoredEntry[]> {
+  const entries: StoredEntry[] = [];
+  for await (const page of topic.read(segment, part, new AbortController().signal)) entries.push(...page);
+  return entries.filter(({ bytes }) => parseEntry(bytes).metadata.markerType === undefined);
+}
+
+async function readToEnd(topic: AuditedTopic, segment: Segment): Promise<readonly StoredEntry[]> {
+  const through = await topic.end(segment);
+  return through === undefined ? [] : read(topic, segment, { after: undefined, through });
+}
+
+const range = (first: number, count: number) => Array.from({ length: count }, (_, i) => first + i);
+
+/** Each entry has its number as its publish time. */
+function entriesOf(first: number, count: number): readonly EntryBuffers[] {
+  const message = { payload: new Uint8Array(4) };
+  return range(first, count).map((number) => writeEntry([message], { producerName: 'suite', publishTimeMs: number }));
+}
+
+const numberOf = ({ bytes }: StoredEntry): number => parseEntry(bytes).metadata.publishTimeMs;

@@ -1,0 +1,195 @@
+/** Acceptance suite for `SupervisedCluster`. The ports of a topic have suites of their own. */
+import { newRecord } from '../core/replication/index.js';
+import { defaultSettings, namespaceOf } from '../core/selection/index.js';
+import type { ClusterLease, Finding, SupervisedCluster, SupervisedTopic, TopicListUpdate } from '../ports/index.js';
+import {
+  check,
+  checkEqual,
+  currentLayout,
+  needed,
+  pause,
+  type RegisterTest,
+  rejects,
+  type SuiteSetup,
+  skip,
+  testsOf,
+  watched,
+} from './suite/index.js';
+
+/** A cluster that no supervisor uses. */
+export interface SupervisedClusterSetup extends SuiteSetup {
+  readonly cluster: SupervisedCluster;
+  /** Two names that no topic has yet, in one namespace. */
+  readonly topics: readonly [string, string];
+  /** Opens the same cluster again, as another process does. */
+  reopen(): Promise<SupervisedCluster> | SupervisedCluster;
+  create(topic: string): Promise<void> | void;
+  /** Deletes a topic. Without this hook, the suite skips the check that needs it. */
+  readonly remove?: (topic: string) => Promise<void> | void;
+}
+
+/** How long a second process must fail to get a lease that is held, in milliseconds. */
+const RIVAL_MS = 500;
+
+/** Registers the tests of `SupervisedCluster`. A test of an optional member is skipped if the cluster lacks it. */
+export function testSupervisedCluster(
+  setup: () => Promise<SupervisedClusterSetup> | SupervisedClusterSetup,
+  test: RegisterTest,
+): void {
+  const prepared = async () => {
+    const made = await setup();
+    const ending = new AbortController();
+    const teardown = () => {
+      ending.abort();
+      return made.teardown?.();
+    };
+    const prepare = async (cluster: SupervisedCluster) => {
+      const faults = faultsOf((await cluster.prepare?.(ending.signal, () => undefined)) ?? []);
+      checkEqual(faults, [], '`prepare` returns a fault');
+      return cluster;
+    };
+    return { ...made, teardown, prepare, signal: ending.signal };
+  };
+  const it = testsOf('SupervisedCluster', prepared, test);
+
+  it('the ports of a topic are complete, and name this cluster', async (made) => {
+    const cluster = await made.prepare(made.cluster);
+    const { name } = cluster;
+    checkEqual(
+      (await made.prepare(await made.reopen())).name,
+      name,
+      'another process has another name for the cluster',
+    );
+    await made.create(made.topics[0]);
+    await withTopic(cluster, made.topics[0], made.signal, async (topic) => {
+      if (topic.connect !== undefined) return;
+      check(Boolean(topic.source) === Boolean(topic.cursors), 'a topic has only one of `source` and `cursors`');
+      check(Boolean(topic.source ?? topic.remote), 'a topic has none of `source`, `remote` and `connect`');
+      const [source, remote] = [topic.source?.('other'), topic.remote?.('other')];
+      for (const port of [source, remote, topic.audited?.()]) {
+        checkEqual(port?.cluster ?? name, name, 'a port of a topic names another cluster');
+      }
+      const isShared = cluster.sharesSegments === true && source !== undefined;
+      check(!isShared || source.claim !== undefined, 'the cluster has `sharesSegments`, and its source has no `claim`');
+    });
+  });
+
+  it('each topic has cursors of its own, which all processes share', async ({ topics, create, signal, ...made }) => {
+    const [one, other] = [await made.prepare(made.cluster), await made.prepare(await made.reopen())];
+    for (const topic of topics) await create(topic);
+    await withTopic(one, topics[0], signal, async (ports) => {
+      const [entries, cursors] = [ports.source?.('other'), ports.cursors?.('other')];
+      if (entries === undefined || cursors === undefined) skip('the topics have no `source`');
+      const [segment] = (await currentLayout((watching) => entries.layouts(watching))).active;
+      check(segment !== undefined, 'a topic has no active segment');
+      await cursors.write(new Map([[segment.segmentId, newRecord(segment, 1)]]));
+    });
+    const sizeIn = (topic: string) =>
+      withTopic(other, topic, signal, async (ports) => (await ports.cursors?.('other').load())?.size);
+    checkEqual(await sizeIn(topics[0]), 1, 'another process does not find the cursors of a topic');
+    checkEqual(await sizeIn(topics[1]), 0, 'two topics share their cursors');
+  });
+
+  it('a watch lists the topics, reports each change, and ends when its signal aborts', async (made) => {
+    const { topics, eventually } = made;
+    const cluster = await made.prepare(made.cluster);
+    if (cluster.watchTopics === undefined) skip('the cluster has no `watchTopics`');
+    await made.create(topics[0]);
+    const updates: TopicListUpdate[] = [];
+    const ending = new AbortController();
+    const watch = watched(cluster.watchTopics(namespaceOf(topics[0]), (update) => updates.push(update), ending.signal));
+    const has = (topic: string) => listAfter(updates).has(topic);
+    try {
+      await eventually(() => updates.length > 0, 'a watch does not begin with an update');
+      check(updates[0]?.type === 'snapshot' && has(topics[0]), 'a watch does not begin with a snapshot of all topics');
+      await made.create(topics[1]);
+      await eventually(() => has(topics[1]), 'a watch does not report a new topic');
+      check(has(topics[0]), 'an update drops a topic that exists');
+      await made.remove?.(topics[0]);
+      if (made.remove) await eventually(() => !has(topics[0]), 'a watch does not report a deleted topic');
+      check(!watch.isSettled(), 'a watch ends before its signal aborts');
+    } finally {
+      ending.abort();
+    }
+    await eventually(watch.isSettled, 'a watch does not end when its signal aborts');
+    needed(made.remove, 'remove');
+  });
+
+  it('one process leads at a time, and each leader has a higher term', async ({ eventually, signal, ...made }) => {
+    const [one, other] = [await made.prepare(made.cluster), await made.prepare(await made.reopen())];
+    if (one.lead === undefined || other.lead === undefined) skip('the cluster has no `lead`');
+    const first = await one.lead(signal, () => undefined);
+    let second: ClusterLease | undefined;
+    try {
+      check(
+        Number.isInteger(first.term) && first.term >= 1,
+        `the term of a lease is ${first.term}: it must be 1 or more`,
+      );
+      check(first.holds?.() ?? true, 'a new lease does not hold');
+      const givingUp = new AbortController();
+      const given = watched(other.lead(givingUp.signal, () => undefined));
+      await pause(RIVAL_MS);
+      check(!given.isSettled(), 'the call of a second process ends while the first one leads');
+      givingUp.abort();
+      await eventually(given.isSettled, '`lead` does not end when its signal aborts');
+      check(await rejects(given.promise), '`lead` resolves when its signal aborts');
+      if (first.release === undefined) skip('a lease has no `release`, so the next term is not tested');
+      const next = watched(other.lead(signal, () => undefined));
+      await first.release();
+      await eventually(next.isSettled, 'no other process leads after a lease was released');
+      second = await next.promise;
+      check(second.term > first.term, `the term ${second.term} follows the term ${first.term}`);
+      check(first.holds?.() !== true, 'a lease holds while another process leads');
+    } finally {
+      await (second ?? first).release?.();
+    }
+  });
+
+  it('a topic that the cluster lacks is reported as missing, and asking does not create it', async (made) => {
+    const cluster = await made.prepare(made.cluster);
+    const [present, missing] = made.topics;
+    if (!(cluster.checkTopic ?? cluster.subscriptions ?? cluster.retain))
+      skip('the cluster cannot be asked for a topic');
+    await made.create(present);
+    const settings = defaultSettings([cluster.name, 'other']);
+    for (const topic of [present, missing, missing]) {
+      const answers = {
+        checkTopic: cluster.checkTopic && faultsOf(await cluster.checkTopic(topic, settings)).length === 0,
+        subscriptions: cluster.subscriptions && (await cluster.subscriptions(topic).layout()) !== undefined,
+        retain: await cluster.retain?.(topic, 'other', 'earliest'),
+      };
+      for (const [member, exists] of Object.entries(answers)) {
+        const rule = topic === present ? 'does not find a topic that exists' : 'finds a topic that does not exist';
+        check(exists === undefined || exists === (topic === present), `\`${member}\` ${rule}`);
+      }
+    }
+  });
+}
+
+function faultsOf(findings: readonly Finding[]): readonly string[] {
+  return findings.flatMap(({ severity, what }) => (severity === 'fault' ? what : []));
+}
+
+function listAfter(updates: readonly TopicListUpdate[]): ReadonlySet<string> {
+  const topics = new Set<string>();
+  for (const update of updates) {
+    if (update.type === 'snapshot') topics.clear();
+    else for (const topic of update.removed) topics.delete(topic);
+    for (const topic of update.type === 'snapshot' ? update.topics : update.added) topics.add(topic);
+  }
+  return topics;
+}
+
+async function withTopic<T>(
+  cluster: SupervisedCluster,
+  name: string,
+  signal: AbortSignal,
+  work: (topic: SupervisedTopic) => Promise<T>,
+): Promise<T> {
+  const topic = await cluster.openTopic(name, { signal, onRecreated: () => undefined });
+  try {
+    return await work(topic);
+  } finally {
+    await cluster.closeTopic?.(topic);
+  }
+}

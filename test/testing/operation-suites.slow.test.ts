@@ -1,0 +1,265 @@
+/** The suites for `AuditedTopic`, `SupervisedCluster` and `CutoverPorts` accept correct adapters, and name each planted mistake. */
+import {
+  type AuditedTopic,
+  type CutoverPorts,
+  type CutoverRecord,
+  createLayout,
+  createReplicator,
+  joinBuffers,
+  type SupervisedCluster,
+} from 'isthmus';
+import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
+import type { Broker } from 'isthmus/adapters/storage';
+import { splitSegment } from 'isthmus/core';
+import {
+  type AuditedTopicSetup,
+  type CutoverPortsSetup,
+  type SupervisedClusterSetup,
+  testAuditedTopic,
+  testCutoverPorts,
+  testSupervisedCluster,
+} from 'isthmus/testing';
+import { describe, expect, it } from 'vitest';
+import { brokerOn, drain, numbered } from '../support/storage.js';
+import { verdictOf } from '../support/verdict.js';
+
+function auditedInMemory(): AuditedTopicSetup {
+  const topic = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
+  return {
+    topic: topic.audited(),
+    append: ({ segmentId }, entries) => void entries.map((entry) => topic.append(segmentId, entry)),
+    split: (segmentId) => topic.change((layout) => splitSegment(layout, segmentId, { nowMs: 2 })),
+    trim: (segmentId, upTo) => void topic.trim(segmentId, upTo),
+  };
+}
+
+async function auditedOnStorage(): Promise<AuditedTopicSetup> {
+  const topic = await (await brokerOn(memoryStorage())).createTopic('orders', { segments: 2 });
+  return {
+    topic: topic.audited(),
+    append: async ({ segmentId }, entries) => {
+      await topic.copyStore().store(segmentId, entries.map(joinBuffers), { producers: {} });
+    },
+    split: (segmentId) => topic.split(segmentId),
+    trim: async (_, { entryId }) => {
+      await (await (await topic.subscribe('s', { maxEntries: Number(entryId) + 1 })).receive()).acknowledge();
+      await topic.prune();
+    },
+  };
+}
+
+describe('a topic in memory', () => testAuditedTopic(auditedInMemory, it));
+describe('a topic on a storage', () => testAuditedTopic(auditedOnStorage, it));
+
+const before = (position: { ledgerId: bigint; entryId: bigint }) => ({ ...position, entryId: position.entryId - 1n });
+
+it.each<[string, (inner: AuditedTopic) => Partial<AuditedTopic>, string]>([
+  [
+    'yields only the first page',
+    (inner) => ({
+      async *read(...call) {
+        for await (const page of inner.read(...call)) return yield page;
+      },
+    }),
+    'differs from the stored ones at this index',
+  ],
+  [
+    'includes the entry at `after`',
+    (inner) => ({
+      read: (segment, range, signal) =>
+        inner.read(segment, { ...range, after: range.after && before(range.after) }, signal),
+    }),
+    'does not yield the entries after `after`',
+  ],
+  [
+    'ignores `through`',
+    (inner) => ({ read: (segment, { after }, signal) => inner.read(segment, { after, through: 'end' }, signal) }),
+    'does not yield the entries after `after` and up to `through`',
+  ],
+  [
+    'takes the position of the next entry for the end',
+    (inner) => ({ end: (segment) => inner.end(segment).then((end) => end && { ...end, entryId: end.entryId + 1n }) }),
+    'the entries between two ends are not those that were added',
+  ],
+  [
+    'caches its layout',
+    (inner) => {
+      const layout = inner.layout();
+      return { layout: () => layout };
+    },
+    'the layout is from before a split',
+  ],
+  ['denies its deletions', () => ({ deletedUpTo: async () => undefined }), '`deletedUpTo` is before a deleted entry'],
+])('the suite refuses an AuditedTopic that %s', async (_, mistake, rule) => {
+  const setup = () => {
+    const made = auditedInMemory();
+    return { ...made, topic: { ...made.topic, ...mistake(made.topic) } };
+  };
+  expect(await verdictOf((test) => testAuditedTopic(setup, test))).toContain(rule);
+});
+
+type ClusterMistake = (inner: Broker) => Partial<SupervisedCluster>;
+
+async function supervised(mistake: ClusterMistake = () => ({})): Promise<SupervisedClusterSetup> {
+  const storage = memoryStorage();
+  const broker = await brokerOn(storage);
+  const reopen = async () => {
+    const inner = await brokerOn(storage, { leaseMs: 2_000 });
+    return { ...inner, ...mistake(inner) };
+  };
+  const create = async (topic: string) => void (await broker.createTopic(topic));
+  return { cluster: await reopen(), topics: ['orders', 'bills'], reopen, create, remove: broker.deleteTopic };
+}
+
+describe('a broker on a storage', () => testSupervisedCluster(() => supervised(), it));
+
+it.each<[string, ClusterMistake, string]>([
+  [
+    'gives a source the name of its destination',
+    ({ openTopic }) => ({
+      openTopic: (name) => ({ ...openTopic(name), source: (to) => ({ ...openTopic(name).source(to), cluster: to }) }),
+    }),
+    'a port of a topic names another cluster',
+  ],
+  ['shares segments without claims', () => ({ sharesSegments: true }), 'its source has no `claim`'],
+  [
+    'keeps one set of cursors for all topics',
+    ({ openTopic }) => ({ openTopic: (name) => ({ ...openTopic(name), cursors: openTopic('orders').cursors }) }),
+    'two topics share their cursors',
+  ],
+  [
+    'reports only the topics that are created later',
+    ({ watchTopics }) => ({
+      watchTopics: (namespace, onUpdate, signal) =>
+        watchTopics(namespace, () => onUpdate({ type: 'diff', added: [], removed: [] }), signal),
+    }),
+    'does not begin with a snapshot',
+  ],
+  [
+    'lets each process lead',
+    ({ lease }) => ({ lead: (signal) => lease(String(Math.random()), signal) }),
+    'the call of a second process ends while the first one leads',
+  ],
+  [
+    'counts its terms in each process',
+    ({ lead }) => ({ lead: async (signal) => ({ ...(await lead(signal)), term: 1 }) }),
+    'the term 1 follows the term 1',
+  ],
+  [
+    'creates a topic that it is asked for',
+    ({ createTopic }) => ({ retain: async (topic) => Boolean(await createTopic(topic)) }),
+    '`retain` finds a topic that does not exist',
+  ],
+])('the suite refuses a SupervisedCluster that %s', async (_, mistake, rule) => {
+  expect(await verdictOf((test) => testSupervisedCluster(() => supervised(mistake), test))).toContain(rule);
+});
+
+interface Fence {
+  record: CutoverRecord | undefined;
+  isClosed: boolean;
+}
+type CutoverMistake = (inner: CutoverPorts, fence: Fence, destination: Broker) => Partial<CutoverPorts>;
+
+/** A move between two brokers on storages, with a fence that the producer of this test obeys. */
+async function move(mistake: CutoverMistake = () => ({})): Promise<CutoverPortsSetup> {
+  const [a, b] = [await brokerOn(memoryStorage(), { cluster: 'a' }), await brokerOn(memoryStorage(), { cluster: 'b' })];
+  const [source, destination] = [await a.createTopic('orders'), await b.createTopic('orders')];
+  const copying = { source: source.source('b'), cursors: source.cursors('b'), remote: destination.remote('a') };
+  const replicator = createReplicator(copying, { codecs: {} });
+  replicator.start();
+  const fence: Fence = { record: undefined, isClosed: false };
+  const names: string[] = [];
+  const backlogOf = async (name: string) => (await source.subscribe(name)).backlog();
+  const inner: CutoverPorts = {
+    source: a.subscriptions('orders'),
+    destination: b.subscriptions('orders'),
+    compared: await source.audit(destination, 'b'),
+    subscriptions: () =>
+      Promise.all(names.map(async (name) => ({ name, consumers: 0, backlog: await backlogOf(name) }))),
+    createSubscription: async (name) => void (await destination.subscribe(name)),
+    load: async () => fence.record,
+    enter: async (record) => void Object.assign(fence, { record, isClosed: record !== undefined }),
+    whyUnfenced: async () => (fence.isClosed ? undefined : 'there is no fence'),
+  };
+  const reopen = () => ({ ...inner, ...mistake(inner, fence, b) });
+  const send = async () =>
+    !fence.isClosed &&
+    source
+      .producer('app')
+      .send(numbered(0, 1))
+      .then(() => true);
+  const subscribe = async (name: string) => void names.push(name);
+  return { ports: reopen(), reopen, send, subscribe, teardown: () => replicator.stop() };
+}
+
+describe('a move between two brokers', () => testCutoverPorts(() => move(), it));
+
+it.each<[string, CutoverMistake, string]>([
+  [
+    'keeps its record in one process',
+    (inner) => {
+      let own: CutoverRecord | undefined;
+      const enter: CutoverPorts['enter'] = (record) => {
+        own = record;
+        return inner.enter(record);
+      };
+      return { load: async () => own, enter };
+    },
+    'another process does not load the record',
+  ],
+  [
+    'drops the marks',
+    (inner) => ({
+      enter: (record) => inner.enter(record && { ...record, marks: { source: new Map(), destination: new Map() } }),
+    }),
+    'another process does not load the record',
+  ],
+  [
+    'takes the record for the fence',
+    (_, fence) => ({
+      enter: async (record) => void Object.assign(fence, { record }),
+      whyUnfenced: async () => (fence.record ? undefined : 'there is no record'),
+    }),
+    'a producer can send in the stage fencing',
+  ],
+  [
+    'lifts the fence when it is done',
+    (_, fence) => ({
+      enter: async (record) => void Object.assign(fence, { record, isClosed: record?.stage === 'fencing' }),
+    }),
+    'the fence does not hold in the stage done',
+  ],
+  [
+    'never lifts the fence',
+    (_, fence) => ({ enter: async (record) => void Object.assign(fence, { record, isClosed: true }) }),
+    'the source refuses producers after the record was removed',
+  ],
+  [
+    'lists the subscription of the replicator',
+    (inner) => ({
+      subscriptions: async () => [...(await inner.subscriptions()), { name: 'b', consumers: 1, backlog: 0 }],
+    }),
+    'a subscription is listed that no application has created',
+  ],
+  [
+    'creates a subscription at the end',
+    (_, __, b) => ({
+      createSubscription: async (name) => void (await drain(await b.openTopic('orders').subscribe(name))),
+    }),
+    'does not begin at the first message',
+  ],
+  [
+    'replaces a subscription that exists',
+    (inner, _, b) => ({
+      createSubscription: (name) =>
+        b
+          .openTopic('orders')
+          .unsubscribe(name)
+          .then(() => inner.createSubscription(name)),
+    }),
+    'creating a subscription again moves it',
+  ],
+])('the suite refuses CutoverPorts whose adapter %s', async (_, mistake, rule) => {
+  const setup = async () => ({ ...(await move(mistake)), patienceMs: 500 });
+  expect(await verdictOf((test) => testCutoverPorts(setup, test))).toContain(rule);
+});
