@@ -87,7 +87,7 @@ async function checkInstalled(way, home, bin) {
   expect('the program does not print its version', (await run(home, `"${join(bin, name)}" --version`)) === version);
   expect('the types are missing', existsSync(join(home, 'node_modules', name, 'dist/index.d.ts')));
   writeFileSync(join(home, 'example.mjs'), example);
-  const copies = (await run(home, `"${process.execPath}" example.mjs`)).match(/from east: hello \w+/g) ?? [];
-  expect(`the library has replicated ${copies.length} of 4 messages`, new Set(copies).size === 4);
+  const printed = await run(home, `"${process.execPath}" example.mjs`);
+  expect(`the first example has printed "${printed}"`, printed === 'hello from east');
   console.log(`${way}: the program runs, and the library replicates`);
 }

@@ -27,10 +27,12 @@ const entryPoints = Object.keys(exports).filter((entryPoint) => entryPoint !== '
 
 const project = mkdtempSync(join(tmpdir(), `${name}-package-`));
 try {
-  execFileSync(process.execPath, [join(root, 'scripts/install-packed.mjs'), project], { stdio: 'inherit' });
+  runOnProject('install-packed.mjs');
   lintTarball();
   checkProgram();
   checkSize();
+  runOnProject('check-modules.mjs');
+  runOnProject('check-editor.mjs');
   linkPeers();
   const offered = await valuesAtRunTime();
   typeCheck(offered);
@@ -45,6 +47,10 @@ try {
   process.exitCode = 1;
 } finally {
   rmSync(project, { recursive: true, force: true });
+}
+
+function runOnProject(script) {
+  execFileSync(process.execPath, [join(root, 'scripts', script), project], { stdio: 'inherit' });
 }
 
 function lintTarball() {

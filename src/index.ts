@@ -6,14 +6,25 @@
  * copies one topic to one remote cluster, in order and without loss, and `createLayoutController` makes the clusters agree on
  * the segments of a topic.
  *
- * Pure functions for single tasks are in `isthmus/core`, ready-made ports in `isthmus/adapters/*`, and acceptance suites for
- * your own ports in `isthmus/testing`.
+ * {@includeCode ../examples/first-steps/main.ts}
+ *
+ * The five pure modules on which all this is built have entry points of their own: `isthmus/join-lattice`, `isthmus/fit-checks`,
+ * `isthmus/re-batcher`, `isthmus/dedup-keys` and `isthmus/merge-rule`. Ready-made ports are in `isthmus/adapters/*`. The laws of
+ * the modules, and acceptance suites for your own ports, are in `isthmus/testing`.
  *
  * @packageDocumentation
  */
 
 // Deprecated names of earlier releases.
 export * from './compat/root.js';
+export type {
+  ComparisonSummary,
+  Difference,
+  DifferenceCounts,
+  NotCompared,
+  NotComparedReason,
+  Verdict,
+} from './core/comparison/index.js';
 export {
   type Condition,
   type DirectionAudit,
@@ -57,6 +68,7 @@ export {
   writeEntries,
   writeEntry,
 } from './core/index.js';
+export { type Evidence, entryChecksum } from './core/replication/index.js';
 export type {
   Direction,
   GivenSettings,

@@ -2,6 +2,9 @@
  * All decisions of isthmus, as pure functions and state machines: the same inputs give the same outputs. Nothing here uses a
  * clock, random numbers, the network or a disk. The code does not need Node, so it also runs in browsers.
  *
+ * Begin with the five modules, which have small entry points of their own: `isthmus/join-lattice`, `isthmus/fit-checks`,
+ * `isthmus/re-batcher`, `isthmus/dedup-keys` and `isthmus/merge-rule`. This one has their names too, and all other pure logic.
+ *
  * @packageDocumentation
  */
 export {
@@ -9,6 +12,7 @@ export {
   Comparison,
   type ComparisonCounts,
   type ComparisonOptions,
+  type Difference,
   type DifferingSpan,
   type MovedCopy,
   type SegmentPlace,
@@ -264,8 +268,6 @@ export {
 // Internal parts that a release exported. They stay for programs that use them, and are left out of the reference.
 
 export {
-  /** @deprecated An internal helper. @hidden */
-  type Difference,
   /** @deprecated An internal helper. @hidden */
   Examination,
   /** @deprecated An internal helper. @hidden */

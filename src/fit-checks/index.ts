@@ -5,6 +5,8 @@
  * makes both checks from the metadata alone. `restamp` writes the copy of an entry that fits; `isthmus/re-batcher` divides one
  * that does not. `testFitChecks` of `isthmus/testing` checks the laws.
  *
+ * {@includeCode ../../examples/modules/fit-checks.ts}
+ *
  * @packageDocumentation
  */
 export { type Entry, parseEntry, type RestampOptions, restamp } from '../core/entry/index.js';

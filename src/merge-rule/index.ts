@@ -5,6 +5,8 @@
  * two segments only if they are siblings and no cluster needs their boundary. `testMergeRule` of `isthmus/testing` checks these
  * laws.
  *
+ * {@includeCode ../../examples/modules/merge-rule.ts}
+ *
  * @packageDocumentation
  */
 export { type ColdMarks, type NextShape, type NextShapeInput, NO_MARKS, nextShape } from '../core/convergence/index.js';

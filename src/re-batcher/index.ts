@@ -4,6 +4,8 @@
  * `rebatch` keeps the bytes of each message and the order of each key. The same batch and layout always give the same parts, and
  * each part has an index, by which `isthmus/dedup-keys` recognises it. `testReBatcher` of `isthmus/testing` checks these laws.
  *
+ * {@includeCode ../../examples/modules/re-batcher.ts}
+ *
  * @packageDocumentation
  */
 export { type Entry, joinBuffers, parseEntry } from '../core/entry/index.js';

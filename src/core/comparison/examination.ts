@@ -8,6 +8,7 @@ import type { Absence } from './absences.js';
 import type { Comparison } from './comparison.js';
 import { CopyReader, eachComparedMessage, partitionHasherOf } from './copies.js';
 
+/** The messages of one source entry that the destination lacks, has changed, or has too often. */
 export interface Difference {
   /** The segment and the position of the entry in the source. */
   readonly segmentId: number;

@@ -29,6 +29,7 @@ export type NotComparedReason =
   /** They have a copy, and the source has deleted them. */
   | 'gone';
 
+/** Messages of the source that a comparison has left out, with the reason. */
 export interface NotCompared {
   readonly reason: NotComparedReason;
   readonly messages: number;

@@ -2,6 +2,7 @@
 import type { Comparison } from './comparison.js';
 import type { NotCompared } from './left-out.js';
 
+/** Whether a topic and its copy are equal. `cannotTell` means that no difference was found, but some messages are in doubt. */
 export type Verdict = 'equal' | 'different' | 'cannotTell';
 
 /** The differences that a comparison has found. */
@@ -18,6 +19,7 @@ export interface DifferenceCounts {
   readonly unexamined: number;
 }
 
+/** The counts of a comparison, and the messages that it has left out. */
 export interface ComparisonSummary extends DifferenceCounts {
   /** Number of messages of which it is known whether the destination has them. */
   readonly compared: number;

@@ -32,12 +32,14 @@ export interface VerifyOptions extends CompareOptions {
   readonly onEvent: (event: VerifyEvent) => void;
 }
 
+/** What a verification reports while it runs. */
 export type VerifyEvent =
   /** Messages of a source entry are missing on the destination, changed, or stored twice. */
   | { readonly type: 'difference'; readonly difference: Difference }
   | { readonly type: 'notRepaired'; readonly difference: Difference; readonly reason: string }
   | { readonly type: 'outOfOrder'; readonly copy: MovedCopy };
 
+/** What the verification of one direction has found and repaired. */
 export interface VerifyResult extends ComparisonSummary {
   /** Missing messages that were sent again do not count as a difference. */
   readonly result: Verdict;

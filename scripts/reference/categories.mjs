@@ -1,0 +1,65 @@
+/** The categories of the reference. */
+
+const words = (text) => text.split(' ');
+
+/** The names with which a reader of each entry point begins, in the order in which the reference shows them. */
+export const MAIN = {
+  'isthmus/join-lattice': words('joinShapes isAtLeastAsFine Shape'),
+  'isthmus/fit-checks': words('choosePath Path restamp'),
+  'isthmus/re-batcher': words('rebatch Part'),
+  'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
+  'isthmus/merge-rule': words('nextShape ColdMarks'),
+  isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
+  'isthmus/core': words('createLayout writeEntry readEntry hashKey SegmentReplicator'),
+  'isthmus/adapters/storage': words('openBroker Broker BrokerTopic Producer Consumer'),
+  'isthmus/adapters/http': words('createHttpCluster createHttpExchangeHandler nodeListener'),
+  'isthmus/adapters/memory': words('memoryStorage MemoryTopic'),
+  'isthmus/adapters/postgres': words('openPostgresStorage'),
+  'isthmus/adapters/pulsar': words('pulsarCluster PulsarClusterOptions oauth2Token'),
+  'isthmus/testing': words('testJoinLattice testFitChecks testReBatcher testDedupKeys testMergeRule testBrokerStorage'),
+  'isthmus/simulator': words('simulate describeFailure'),
+  'isthmus/https-sender': words('createHttpsSender HttpsSender HttpsSenderOptions'),
+  'isthmus/https-sender/testing': words('startFakeTarget FakeTarget'),
+};
+
+/** The categories in their order, each with the files under src that declare its names. The first match counts. */
+const BY_FILE = [
+  ['Supervisor', /^(runtime\/supervisor|core\/selection|ports\/supervised)/],
+  ['Replicator', /^runtime\/(replicator|segment|shared-limit)/],
+  ['Layout controller', /^(runtime\/(layout|exchange)|core\/convergence)/],
+  ['Switching consumers', /^(runtime\/subscriptions|core\/subscriptions|ports\/.*(subscription|failover))/],
+  ['Moving topics', /^(runtime|ports)\/cutover/],
+  ['Verifying', /^(runtime\/audit|ports\/audit|core\/comparison)/],
+  ['Creating topics', /^(runtime\/(topic-creator|cluster-admin)|ports\/topic-admin|core\/topic-creation)/],
+  ['Status, problems and metrics', /^(runtime\/(metrics|topic-status)|core\/(health|errors)|platform\/meter)/],
+  ['Ports', /^(ports|platform\/clock|core\/replication\/(remote-values|evidence))/],
+  ['Layouts', /^core\/layout/],
+  ['Entries and codecs', /^(core\/entry|platform\/codecs)/],
+  ['Hashes and ranges', /^core\/ring/],
+  ['Routing', /^core\/routing/],
+  ['Duplicates', /^core\/dedup/],
+  ['Replication of one segment', /^core\/replication/],
+  ['Source and destination', /^adapters\/pulsar\/(source|remote|schema|requests|layout|subscriptions)/],
+  ['State and leadership', /^adapters\/pulsar\/(state|leader)/],
+  ['Admin REST', /^adapters\/pulsar\/admin/],
+  ['Connections', /^adapters\/pulsar\/(protocol|cluster|oauth2)/],
+  ['Laws of the five modules', /^testing\/laws/],
+  ['Acceptance suites', /^(https-sender\/testing|testing\/(.*suite|steps|remote-lane))/],
+  ['Virtual time and network', /^testing\/(virtual-clock|lossy-network)/],
+  ['Generators', /^testing/],
+  ['Sender', /^https-sender\/(runtime|machine|address-filter)/],
+  ['Ports and store of the sender', /^https-sender\/(ports|store)/],
+  ['Credentials', /^https-sender\/credentials/],
+];
+
+const [FIRST, LAST] = ['Start here', 'Other names'];
+
+export const ORDER = [FIRST, ...BY_FILE.map(([title]) => title), LAST];
+
+/** Only these entry points have so many names that they need more than the first and the last category. */
+const LARGE = /^isthmus(\/(core|adapters\/pulsar|testing|https-sender.*))?$/;
+
+export function categoryOf(entryPoint, name, file) {
+  if (MAIN[entryPoint]?.includes(name)) return FIRST;
+  return (LARGE.test(entryPoint) ? BY_FILE.find(([, files]) => files.test(file))?.[0] : undefined) ?? LAST;
+}

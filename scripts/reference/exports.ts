@@ -1,0 +1,81 @@
+/** Finds the names that the entry points publish, with the TypeScript compiler. */
+import ts from 'typescript';
+import { entryPointsOf, ROOT } from '../surface/records.js';
+
+export interface PublishedName {
+  /** Such as `isthmus/core`. */
+  readonly entryPoint: string;
+  readonly name: string;
+  /** The symbol that the entry point exports, which is usually an alias. */
+  readonly exported: ts.Symbol;
+  /** The declared symbol, which several names can share. */
+  readonly symbol: ts.Symbol;
+}
+
+export interface Exports {
+  readonly checker: ts.TypeChecker;
+  readonly all: readonly PublishedName[];
+  /** The names that are not deprecated. The reference shows these. */
+  readonly shown: readonly PublishedName[];
+}
+
+/** `fileOf` returns the source or declaration file of a module such as `core/index`. */
+export function loadExports(fileOf: (module: string) => string): Exports {
+  const files = entryPointsOf(ROOT).map(({ name, module }) => [name, fileOf(module)] as const);
+  // Nothing is type-checked, so the types of the language, of Node and of packages are not loaded.
+  const options = { module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2022, types: [], noLib: true };
+  const host = ts.createCompilerHost(options, true);
+  host.fileExists = (file) => !file.slice(ROOT.length).includes('node_modules') && ts.sys.fileExists(file);
+  const program = ts.createProgram(
+    files.map(([, file]) => file),
+    options,
+    host,
+  );
+  const checker = program.getTypeChecker();
+  const all = files.flatMap(([entryPoint, file]) => {
+    const source = program.getSourceFile(file);
+    const module = source && checker.getSymbolAtLocation(source);
+    if (module === undefined) throw new Error(`${file} is not a module`);
+    return checker
+      .getExportsOfModule(module)
+      .map((exported) => ({ entryPoint, name: exported.name, exported, symbol: declared(checker, exported) }));
+  });
+  return {
+    checker,
+    all,
+    shown: all.filter(({ exported, symbol }) => !isDeprecated(exported) && !isDeprecated(symbol)),
+  };
+}
+
+function declared(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol {
+  return symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+}
+
+function isDeprecated({ declarations }: ts.Symbol): boolean {
+  return declarations?.every(ts.getJSDocDeprecatedTag) === true;
+}
+
+/** The symbols, and all types that their public signatures name, directly or through other types. */
+export function withTheirTypes(checker: ts.TypeChecker, symbols: readonly ts.Symbol[]): ReadonlySet<ts.Symbol> {
+  const found = new Set(symbols);
+  const visit = (node: ts.Node): void => {
+    if (isUnpublished(node)) return;
+    const name = typeNameIn(node);
+    const symbol = name && checker.getSymbolAtLocation(name);
+    if (symbol !== undefined) found.add(declared(checker, symbol));
+    ts.forEachChild(node, visit);
+  };
+  for (const { declarations = [] } of found) declarations.forEach(visit);
+  return found;
+}
+
+function isUnpublished(node: ts.Node): boolean {
+  if (ts.isBlock(node) || ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal')) return true;
+  return ts.isClassElement(node) && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0;
+}
+
+function typeNameIn(node: ts.Node): ts.Node | undefined {
+  if (ts.isTypeReferenceNode(node)) return node.typeName;
+  if (ts.isExpressionWithTypeArguments(node)) return node.expression;
+  return ts.isTypeQueryNode(node) ? node.exprName : undefined;
+}
