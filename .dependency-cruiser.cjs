@@ -14,6 +14,7 @@ const CORE = {
   'core/subscriptions': ['core/entry', 'core/dedup', 'core/replication', 'core/comparison'],
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
+  'core/inventory': ['core/selection'],
   'core/health': ['core/replication', 'core/convergence'],
 };
 

@@ -69,9 +69,11 @@ export {
   writeEntry,
 } from './core/index.js';
 export { type Evidence, entryChecksum } from './core/replication/index.js';
+export type { InventoryItem } from './core/inventory/index.js';
 export type {
   Direction,
   GivenSettings,
+  InventoryKind,
   Move,
   MoveSettings,
   Moves,

@@ -1,13 +1,13 @@
 /** The command `check`. */
 import { check } from './check.js';
 import { problemsOf, summaryOf } from './check-findings.js';
-import { moveText } from './check-moves.js';
+import { moveText, verdictOf } from './check-moves.js';
 import { narrowed } from './check-narrowed.js';
 import { type Invocation, withClusters } from './invocation.js';
 
 export async function checkCommand(invocation: Invocation): Promise<number> {
   const { call, print } = invocation;
-  const { findings, patterns, moves = [] } = narrowed(await withClusters(invocation, check), call);
+  const { findings, patterns, selected, moves = [] } = narrowed(await withClusters(invocation, check), call);
   const isReady = findings.every(({ severity }) => severity !== 'fault');
   if (call.json) {
     print.log(
@@ -27,6 +27,12 @@ export async function checkCommand(invocation: Invocation): Promise<number> {
     if (severity === 'fault') print.error(`fault: ${where}: ${what}\n  remedy: ${help}`);
     else print.log(`advice: ${where}: ${what}\n  note: ${help}`);
   }
-  if (isReady) print.log(`ready to replicate: ${call.suggest(['run'])}`);
+  if (isReady)
+    print.log(
+      `${verdictOf(
+        moves,
+        selected.some((topic) => moves.every((move) => move.topic !== topic)),
+      )}: ${call.suggest(['run'])}`,
+    );
   return isReady ? 0 : 1;
 }

@@ -1,4 +1,5 @@
 /** Lets the consumers of one subscription continue on another cluster, and says what they will get there. */
+import { RANGES_SETTING } from '../adapters/pulsar/admin/index.js';
 import { subscriptionsOf } from '../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../adapters/pulsar/index.js';
 import { defaultCodecs } from '../platform/index.js';
@@ -39,7 +40,7 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
   const [from, to] = [options.from.name, options.to.name];
   const clusters = new Map(options.clusters.map((cluster) => [cluster.name, portOf(cluster, options)]));
   const directions = options.directions ?? (await startedDirections(options));
-  const { acknowledged, divided, remaining, unproven, notDelivered } = await switchSubscription({
+  const { acknowledged, divided, remaining, unproven, notDelivered, unstoredRanges } = await switchSubscription({
     topic: { cluster: (name) => clusters.get(name), directions: () => directions },
     subscription,
     from,
@@ -60,7 +61,12 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
   log(`consumers on ${to} ${isDryRun ? 'would continue' : 'continue'} with ${remaining} messages`);
   if (unproven > 0)
     log(`up to ${unproven} of them may be repeats: nothing proves that they were acknowledged on ${from}`);
-  return { from, to, acknowledged, divided, remaining, repeats: unproven, notDelivered };
+  if (unstoredRanges !== undefined) {
+    const why = `the acknowledgements have ${plural(unstoredRanges, 'range')} more than the brokers of ${to} store (${RANGES_SETTING})`;
+    log(`${why}. Their messages come again if the topic is unloaded before the consumers have closed the gaps`);
+  }
+  const facts = { from, to, acknowledged, divided, remaining, repeats: unproven, notDelivered };
+  return unstoredRanges === undefined ? facts : { ...facts, unstoredRanges };
 }
 
 /** The directions whose replicator has created its subscription. */

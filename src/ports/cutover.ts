@@ -1,5 +1,6 @@
 /** One move, as its cut-over uses it. */
 import type { SegmentPlace } from '../core/comparison/index.js';
+import type { InventoryItem } from '../core/inventory/index.js';
 import type { AuditPorts } from './audited-topic.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';
 
@@ -51,6 +52,8 @@ export interface CutoverPorts {
    * its messages until the stage is `done`. The call is safe to repeat.
    */
   enter(record: CutoverRecord | undefined): Promise<void>;
+  /** Returns what the source has and the destination will lack. With `carries`, it first carries what it can. */
+  leftBehind?(options: { readonly carries: boolean }): Promise<readonly InventoryItem[]>;
   /** Returns sentences for the operator about what the cut-over cannot do with these ports. */
   warnings?(): Promise<readonly string[]>;
   /** Returns why the source would refuse a fence now, and the way out; undefined if nothing is known against it. */

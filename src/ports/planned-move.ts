@@ -1,3 +1,4 @@
+import type { InventoryItem } from '../core/inventory/index.js';
 import type { Move } from '../core/selection/index.js';
 
 /** A move that can begin, or has begun. */
@@ -6,5 +7,8 @@ export interface PlannedMove extends Pick<Move, 'topic' | 'from' | 'to' | 'as'> 
   readonly source: string;
   readonly destination: string;
   readonly createsDestination: boolean;
+  /** True if each partition goes to one partition, so that no batch is opened. */
   readonly isVerbatim: boolean;
+  /** Everything that the source has beside its messages. */
+  readonly inventory: readonly InventoryItem[];
 }

@@ -35,6 +35,11 @@ export interface SubscriptionCluster {
   cursorsTo?(destination: string): Promise<ReadonlyMap<number, CursorRecord>>;
   /** The paused segments of the replication from another cluster to this one. `undefined` stands for the whole topic. */
   pausedFrom?(source: string): Promise<ReadonlySet<number | undefined>>;
+  /**
+   * How many separate ranges of acknowledgements a broker stores for a subscription on one segment. It delivers the messages of
+   * further ranges again when it loads the segment anew. Absent without a limit.
+   */
+  storedRanges?(): Promise<number>;
   /** The records for a failover from another cluster to this one. They must survive the loss of that cluster. */
   failoversFrom(source: string): FailoverStore;
 }

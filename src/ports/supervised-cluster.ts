@@ -5,7 +5,7 @@
 import type { Caps, LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { Move, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
+import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
 import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
@@ -168,6 +168,8 @@ export interface SupervisedTopic {
 export interface MoveContext {
   readonly signal: AbortSignal;
   readonly notify: Notify;
+  /** Returns all configured moves. */
+  readonly moves?: () => Moves;
   /** True while this process is the leader of the source's cluster. */
   readonly isLeader: () => boolean;
   /** Call this when a topic was deleted, or has another number of partitions. The move is closed, and opened again. */

@@ -1,6 +1,12 @@
 /** Which topics the entries of `moves` select, and which entries are refused. */
 import { describe, expect, it } from 'vitest';
-import { type MoveSettings, moveConflict, movedNamespaces, moveOf } from '../../src/core/selection/index.js';
+import {
+  configuredMove,
+  type MoveSettings,
+  moveConflict,
+  movedNamespaces,
+  moveOf,
+} from '../../src/core/selection/index.js';
 
 type Entries = Readonly<Record<string, Partial<MoveSettings>>>;
 
@@ -14,6 +20,48 @@ function conflicts(entries: Entries, isReversed = false): readonly string[] {
   const moves = movesOf(entries, isReversed);
   return [...moves.keys()].flatMap((entry) => moveConflict(moves, entry) ?? []);
 }
+
+describe('a retry or dead-letter topic', () => {
+  const TOPICS = ['orders', 'orders-eu', 'orders-v2'].map((name) => `t/n/${name}`);
+  const SAME_CLUSTER = { 't/n/*': { to: 'east', as: 't/n/*-v2' } };
+
+  it.each([
+    ['follows a named topic', { 't/n/orders': {} }, 'orders-app-RETRY', 't/n/orders-app-RETRY'],
+    [
+      'gets the name that clients derive',
+      { 't/n/orders': { as: 't/m/sales' } },
+      'orders-my-app-DLQ',
+      't/m/sales-my-app-DLQ',
+    ],
+    [
+      'of a partition follows too',
+      { 't/n/orders': { as: 't/n/x' } },
+      'orders-partition-0-app-DLQ',
+      't/n/x-partition-0-app-DLQ',
+    ],
+    ['is not renamed by a pattern like other topics', SAME_CLUSTER, 'orders-app-RETRY', 't/n/orders-v2-app-RETRY'],
+    ['follows a pattern that does not match it', { 't/n/*s': {} }, 'orders-app-RETRY', 't/n/orders-app-RETRY'],
+    ['obeys an entry of its own', { 't/n/orders': {}, 't/n/orders-a-DLQ': { as: 't/n/x' } }, 'orders-a-DLQ', 't/n/x'],
+    ['without a topic is moved like any other', SAME_CLUSTER, 'gone-app-DLQ', 't/n/gone-app-DLQ-v2'],
+    ['of a topic with a longer name stays', { 't/n/orders': {} }, 'orders-eu-app-RETRY', undefined],
+    ['of a destination stays', SAME_CLUSTER, 'orders-v2-app-RETRY', undefined],
+    ['of a destination that is not created yet stays', SAME_CLUSTER, 'orders-eu-v2-app-RETRY', undefined],
+  ])('%s', (_, entries, name, as) => {
+    const moves = movesOf(entries);
+    const move = moveOf(moves, `t/n/${name}`, (topic) => TOPICS.includes(topic));
+    expect(move?.as).toBe(as);
+    if (move !== undefined) expect(configuredMove(moves, move)).toEqual(move);
+  });
+
+  it('keeps its own partitions, and shares what the operator has accepted', () => {
+    const moves = movesOf({
+      't/n/orders': { partitions: 5, hash: 'java', accept: ['retention'], copyAttributes: true },
+    });
+    const move = moveOf(moves, 't/n/orders-app-RETRY', (topic) => TOPICS.includes(topic));
+    expect(move).toMatchObject({ accept: ['retention'], copyAttributes: true });
+    expect([move?.partitions, move?.hash]).toEqual([undefined, undefined]);
+  });
+});
 
 describe('moveOf', () => {
   it('a named topic keeps its name unless `as` gives another one', () => {

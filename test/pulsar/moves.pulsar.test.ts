@@ -114,7 +114,8 @@ it('check and run refuse a bad move with the same words, and change nothing', as
   });
   await isthmus.until(
     'the corrected moves run',
-    (now) => now.topics.length === 2 && isCaughtUp(now) && now.problems?.length === 0,
+    (now) =>
+      now.topics.length === 2 && isCaughtUp(now) && now.problems?.every(({ code }) => code === 'leftBehind') === true,
   );
   expect(isthmus.log).toContain('hash is murmur3, but 60 keys of the source fit java');
   await expectCall(isthmus, 'check', 0, /acknowledgmentAtBatchIndexLevelEnabled is off/);
@@ -160,7 +161,12 @@ it('a pattern moves a whole namespace with its schemas, and a second move copies
     [`${space}/four`]: { from: 'a', to: 'a', as: `${later}/three`, partitions: 3, hash: 'java' },
   });
   await second.until('the copies are copied', isCaughtUp);
-  await expectCall(second, `cutover ${space}/four`, 0, '200 messages compared, all equal');
+  await expectCall(
+    second,
+    `cutover ${space}/four`,
+    0,
+    /200 messages compared\n.*left behind: the order of publish times/,
+  );
   expect(left).toHaveLength(150);
   expect(numbersOf(await stage.onClassic(next, `${later}/three`).consume(APP))).toEqual(numbersOf(left));
   expect(await rest(next, 'GET', `schemas/${later}/three/schema`)).toMatchObject({ type: 'STRING' });

@@ -84,3 +84,21 @@ describe('a cut-over before its fence', () => {
     expect(steps[0]).toBe('warning: no right is taken');
   });
 });
+
+describe('a cut-over that leaves behind what can lose a message', () => {
+  it.each([
+    ['at its start', 0, []],
+    ['when the consumers have stopped', 1, []],
+    ['under the fence', 2, ['fencing', undefined]],
+  ])('stops if it finds that %s, and lets the producers go on', async (_, goodCalls, stages) => {
+    const stage = await copied(1);
+    let calls = 0;
+    const item = { kind: 'replicators', what: 'a replicator', fate: 'leftBehind', canLose: true } as const;
+    const { error, entered } = await cut(stage, stage.ports(), {
+      leftBehind: async () => (calls++ < goodCalls ? [] : [item]),
+      load: async () => (calls > 2 ? ({ stage: 'fencing' } as CutoverRecord) : undefined),
+    });
+    expect(error).toContain('accept: [replicators]');
+    expect(entered.map(([name]) => name)).toEqual(stages);
+  });
+});

@@ -80,3 +80,22 @@ it('moving a subscription to another cluster counts the unconsumed messages, and
   await expect(unlinked).rejects.toMatchObject({ code: 'invalidOperation' });
   for (const { replicator } of Object.values(links)) await replicator.stop();
 });
+
+it('a transfer counts the ranges of acknowledgements that its destination cannot store', async () => {
+  const [a, b] = [topicOf('a', 1), topicOf('b', 1)];
+  const replicator = createReplicator(
+    { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') },
+    { codecs },
+  );
+  replicator.start();
+  // The batches of two messages are consumed: a prefix, and three ranges after it.
+  for (const size of [2, 1, 2, 2, 1, 1, 2, 1, 2]) write(a, Array(size).fill('k'));
+  await replicator.untilReplicated();
+  await consume(a, ({ bytes }) => (countMessages(bytes) === 2 ? 0n : undefined));
+  const [from, to] = [a.lockSubscription('orders'), b.lockSubscription('orders')];
+  const arrived = async (cluster: string) => new Map(cluster === 'b' ? [['a', []]] : []);
+  const plan = (storedRanges: number) => planTransfer({ from, to, arrived, codecs, storedRanges });
+
+  expect([(await plan(1)).unstoredRanges, (await plan(3)).unstoredRanges]).toEqual([2, undefined]);
+  await replicator.stop();
+});

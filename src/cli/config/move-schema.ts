@@ -1,10 +1,10 @@
 /** The settings of the entries of `moves`. */
 import type { z } from 'zod';
 import { PARTITION_HASHES } from '../../core/ring/index.js';
-import { MAX_MOVE_SEGMENTS, type MoveSettings, type Rate, SOURCE_FLAWS } from '../../core/selection/index.js';
+import { INVENTORY_KINDS, MAX_MOVE_SEGMENTS, type MoveSettings, type Rate } from '../../core/selection/index.js';
 import { clusterName, topicName, type Warn, withoutScheme } from './names.js';
 import { count } from './units.js';
-import { choice, group, type Kind, one, optional, required, several, table, Unfit } from './values.js';
+import { choice, FLAG, group, type Kind, one, optional, required, several, table, Unfit } from './values.js';
 import { expand } from './variables.js';
 
 /** An entry of `moves`. `key` leads to it in the file. */
@@ -54,8 +54,13 @@ export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.Zod
       about:
         'The hash of the producers that will use a classic destination: `java`, `go` or `murmur3`. Needed unless its partitions divide those of the source',
     }),
-    accept: optional(several(choice(...SOURCE_FLAWS), { mayBeEmpty: true }), {
-      about: 'Move the source although it is `compacted`, or has `grown`',
+    accept: optional(several(choice(...INVENTORY_KINDS), { mayBeEmpty: true }), {
+      about: 'The kinds of things that may be left behind. `isthmus check` names those that the source has',
+    }),
+    copyAttributes: optional(one(FLAG), {
+      about:
+        'Give the destination the policies, rights and properties of the source, and create its tenant and namespace',
+      absent: '`false`',
     }),
     rate: optional(rate, { about: 'The limit for each moved topic', absent: 'unlimited' }),
   } satisfies { readonly [Name in keyof MoveSettings]-?: z.ZodType<MoveSettings[Name]> };

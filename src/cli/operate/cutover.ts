@@ -1,7 +1,15 @@
 /** The command `cutover`: ends a move, or undoes that, and prints what the operator must do with the applications. */
 import { isConfiguredMove, listTopics, movePorts } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
-import { isPattern, matches, movedNamespaces, moveOf, namespaceOf } from '../../core/selection/index.js';
+import { leftBehindLines } from '../../core/inventory/index.js';
+import {
+  configuredMove,
+  isPattern,
+  matches,
+  movedNamespaces,
+  moveOf,
+  namespaceOf,
+} from '../../core/selection/index.js';
 import { defaultCodecs } from '../../platform/index.js';
 import type { CutoverPorts } from '../../ports/index.js';
 import { type CutoverResult, cutOver, restartAdvice, undoCutover } from '../../runtime/index.js';
@@ -9,6 +17,7 @@ import { NotApplicable } from '../jobs.js';
 import { plural } from '../status/index.js';
 import { namedAmong } from '../targets.js';
 import type { Direction, Operator } from './operator.js';
+import { retryTopicsAmong } from './retry-topics.js';
 import type { Session } from './session.js';
 
 type Moved = Direction & { readonly as: string };
@@ -26,9 +35,10 @@ export async function cutover(
       throw new NotApplicable('the configuration has no move of it that has begun');
     throw new Error(`no move of it has begun${(await refusalOf(operator)) ?? '. isthmus check says why'}`);
   }
-  const ends = { from: operator.cluster(move.from), to: operator.cluster(move.to) };
+  const { moves = new Map() } = config;
+  const ends = { moves: () => moves, from: operator.cluster(move.from), to: operator.cluster(move.to) };
   const { cutover: ports } = await movePorts({
-    move: { ...move, topic },
+    move: configuredMove(moves, { ...move, topic }) ?? { ...move, topic },
     ...ends,
     subscriptionPrefix: config.subscriptionPrefix,
   });
@@ -106,14 +116,16 @@ async function perform(operator: Operator, move: Moved, ports: CutoverPorts, sig
     before: result.before ?? null,
     terminated,
   });
-  for (const line of resultLines(result, move, isDryRun)) operator.report(move, line);
+  const hasRetries = retryTopicsAmong(operator.session.topics, [topic]).length > 0;
+  const start = hasRetries ? 'when its retry and dead-letter topics are cut over too' : 'now';
+  for (const line of resultLines(result, move, isDryRun, start)) operator.report(move, line);
   if (terminate)
     operator.report(move, `${isDryRun ? 'would terminate' : 'terminated'} the source, which cannot be undone`);
   operator.announce('cutover', move);
   return 'done';
 }
 
-function* resultLines(result: CutoverResult, { to, as }: Moved, isDryRun: boolean): Iterable<string> {
+function* resultLines(result: CutoverResult, { to, as }: Moved, isDryRun: boolean, start: string): Iterable<string> {
   const { before, compared, overridden, subscriptions, fencedMs = 0 } = result;
   for (const reason of overridden) yield `forced: ${reason}`;
   if (before === 'done' || before === 'terminated') {
@@ -122,7 +134,9 @@ function* resultLines(result: CutoverResult, { to, as }: Moved, isDryRun: boolea
       yield `${plural(compared, 'message')} reached the source after it. The copies may be out of order`;
     return;
   }
-  yield `${plural(compared, 'message')} compared${overridden.length === 0 ? ', all equal' : ''}`;
+  const lacking = leftBehindLines(result.leftBehind);
+  yield `${plural(compared, 'message')} compared${overridden.length + lacking.length === 0 ? ', all equal' : ''}`;
+  yield* lacking;
   for (const { name, consumers, backlog, transfer } of subscriptions) {
     const stop = consumers > 0 ? `, after its ${plural(consumers, 'consumer has', 'consumers have')} stopped` : '';
     yield transfer === undefined
@@ -132,5 +146,5 @@ function* resultLines(result: CutoverResult, { to, as }: Moved, isDryRun: boolea
   if (subscriptions.length === 0) yield 'the source has no subscription to move';
   yield isDryRun
     ? 'would stop the producers of the source'
-    : `the producers of the source were stopped ${(fencedMs / 1_000).toFixed(1)} s ago. Start producers and consumers on ${as} on ${to} now`;
+    : `the producers of the source were stopped ${(fencedMs / 1_000).toFixed(1)} s ago. Start producers and consumers on ${as} on ${to} ${start}`;
 }

@@ -17,6 +17,7 @@ import { merge } from './merge.js';
 import { Operator } from './operator.js';
 import { setPause } from './pause.js';
 import { reset } from './reset.js';
+import { afterOwners, retryTopicsAmong } from './retry-topics.js';
 import { type Direction, type OperatedCluster, Session } from './session.js';
 import { skip } from './skip.js';
 import { verify } from './verify.js';
@@ -74,7 +75,9 @@ export async function operate(
   const isPattern = namesPattern(call, known.keys());
   const directionsOf = (topic: string) =>
     (known.get(topic) ?? []).filter(({ from }) => source === undefined || source === from);
-  const found = namedAmong(call, known.keys()).filter((topic) => directionsOf(topic).length > 0);
+  const named = namedAmong(call, known.keys());
+  const following = call.command === 'cutover' || call.command === 'end' ? retryTopicsAmong(known, named) : [];
+  const found = [...named, ...following].filter((topic) => directionsOf(topic).length > 0);
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
   const configured = call.command === 'cutover' ? await topicsToCutOver(session) : [];
@@ -92,7 +95,14 @@ export async function operate(
   // A topic is unknown only if all clusters have answered.
   if (jobs.length === 0 && leftOut.length === 0) leftOut.push(whyNone(session, isPattern));
   const code = await runJobs(
-    { jobs, unit: 'topic', isPattern, atOnce: TOPICS_AT_ONCE, leftOut, ...action },
+    {
+      jobs: call.command === 'cutover' ? afterOwners(known, jobs) : jobs,
+      unit: 'topic',
+      isPattern: isPattern || following.length > 0,
+      atOnce: TOPICS_AT_ONCE,
+      leftOut,
+      ...action,
+    },
     invocation,
   );
   await session.announced();

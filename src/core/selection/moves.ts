@@ -1,9 +1,13 @@
 /** Says which topics are moved, and where to. A move copies one topic into another one, in one direction. */
 import { isPattern, matches } from './patterns.js';
 import { namespaceOf } from './settings.js';
-import type { Move, Moves, SourceFlaw } from './types.js';
+import type { InventoryKind, Move, Moves } from './types.js';
 
-export const SOURCE_FLAWS: readonly SourceFlaw[] = Object.freeze(['compacted', 'grown']);
+export const INVENTORY_KINDS: readonly InventoryKind[] = Object.freeze([
+  ...(['compacted', 'grown', 'retention', 'expiry', 'policies', 'rights', 'properties', 'schemas'] as const),
+  ...(['subscriptions', 'acknowledgements', 'readers', 'retryTopics', 'replicators', 'transactions'] as const),
+  ...(['sequenceIds', 'publishOrder', 'unknown'] as const),
+]);
 
 /** The most partitions or segments with which a move creates its destination. */
 export const MAX_MOVE_SEGMENTS = 1_024;
@@ -14,8 +18,53 @@ export const REPLICATED_SOURCE = Object.freeze({
   remedy: 'give it `directions: []` under topics, or remove it from moves',
 });
 
-/** The move of a topic. A name overrides a pattern, and a longer pattern overrides a shorter one. */
-export function moveOf(moves: Moves, topic: string): Move | undefined {
+/**
+ * The move of a topic. A name overrides a pattern, and a longer pattern overrides a shorter one.
+ *
+ * Clients derive the names of retry and dead-letter topics from that of their topic. So such a topic follows its topic, unless it has
+ * an entry of its own. `exists` tells which topics the source's cluster has.
+ */
+export function moveOf(
+  moves: Moves,
+  topic: string,
+  exists: (topic: string) => boolean = () => false,
+): Move | undefined {
+  const own = selectedMove(moves, topic);
+  if (moves.has(topic)) return own;
+  const owners = possibleOwners(topic);
+  const owner = owners.find(exists);
+  const leading = owner === undefined ? undefined : moveOf(moves, owner, exists);
+  const cluster = (leading ?? own)?.from;
+  // The retry topic of a destination is a destination too.
+  if (cluster !== undefined && owners.some((name) => arrivingAt(moves, cluster, name) !== undefined)) return undefined;
+  if (leading === undefined || (own !== undefined && own.from !== leading.from)) return own;
+  const { from, to, accept, copyAttributes, rate } = leading;
+  const as = leading.as + topic.slice(leading.topic.length);
+  return own?.to === to && own.as === as ? own : { from, to, accept, copyAttributes, rate, topic, as };
+}
+
+/** The move with this source and this destination, if the settings have it. */
+export function configuredMove(
+  moves: Moves,
+  { topic, from, to, as }: Pick<Move, 'topic' | 'from' | 'to'> & { readonly as?: string | undefined },
+): Move | undefined {
+  return [topic, ...possibleOwners(topic)]
+    .map((owner) => moveOf(moves, topic, (name) => name === owner))
+    .find((move) => move?.from === from && move.to === to && move.as === as);
+}
+
+/** The topics whose retry or dead-letter topic `TOPIC-SUBSCRIPTION-RETRY` or `-DLQ` can have this name, the longest first. */
+export function possibleOwners(topic: string): readonly string[] {
+  const [, stem] = /^(.*)-(?:RETRY|DLQ)$/.exec(topic) ?? [];
+  const owners: string[] = [];
+  if (stem === undefined) return owners;
+  for (let end = stem.lastIndexOf('-'); end > stem.lastIndexOf('/') + 1; end = stem.lastIndexOf('-', end - 1)) {
+    owners.push(stem.slice(0, end));
+  }
+  return owners;
+}
+
+function selectedMove(moves: Moves, topic: string): Move | undefined {
   const entry = entryOf(moves, topic);
   const settings = entry === undefined ? undefined : moves.get(entry);
   if (entry === undefined || settings === undefined) return undefined;
@@ -41,6 +90,11 @@ function renamed(topic: string, from: string, to: string): string {
 export function movedNamespaces(moves: Moves, cluster: string): readonly string[] {
   const patterns = [...moves].filter(([entry, { from }]) => isPattern(entry) && from === cluster);
   return [...new Set(patterns.map(([entry]) => namespaceOf(entry)))];
+}
+
+/** The namespaces of a cluster that have sources, and so can have their retry topics. */
+export function sourceNamespaces(moves: Moves, cluster: string): readonly string[] {
+  return [...new Set([...moves].flatMap(([entry, { from }]) => (from === cluster ? namespaceOf(entry) : [])))];
 }
 
 /** Returns the first entry whose destinations include a topic, or all topics of a pattern. */

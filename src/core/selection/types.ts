@@ -53,6 +53,25 @@ export type GivenSettings = Omit<TopicSettings, 'directions'> & {
  */
 export type SourceFlaw = 'compacted' | 'grown';
 
+/** The kinds of things that the source of a move can have beside its messages. */
+export type InventoryKind =
+  | SourceFlaw
+  | 'retention'
+  | 'expiry'
+  | 'policies'
+  | 'rights'
+  | 'properties'
+  | 'schemas'
+  | 'subscriptions'
+  | 'acknowledgements'
+  | 'readers'
+  | 'publishOrder'
+  | 'retryTopics'
+  | 'replicators'
+  | 'transactions'
+  | 'sequenceIds'
+  | 'unknown';
+
 /** Where a classic topic is moved from, and what it becomes at its destination. */
 export interface MoveSettings {
   /** The cluster of the source. */
@@ -67,8 +86,10 @@ export interface MoveSettings {
   readonly segments?: number | undefined;
   /** The hash of the producers that will use the destination. Needed unless its number of partitions divides that of the source. */
   readonly hash?: PartitionHash | undefined;
-  /** The flaws in spite of which the source is moved. */
-  readonly accept?: readonly SourceFlaw[] | undefined;
+  /** The kinds of things that may be left behind, and the flaws in spite of which the source is moved. */
+  readonly accept?: readonly InventoryKind[] | undefined;
+  /** If true, the destination gets the policies, rights and properties of the source. A missing tenant or namespace is created. */
+  readonly copyAttributes?: boolean | undefined;
   readonly rate?: Rate | undefined;
 }
 

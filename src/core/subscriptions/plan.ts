@@ -20,6 +20,9 @@ export class AcknowledgementPlan {
   /** Entries that are acknowledged wholly and in part, and messages that stay. `remaining` includes `unproven`. */
   readonly counts = { acknowledged: 0, divided: 0, remaining: 0, unproven: 0 };
   private readonly plans = new Map<number, SegmentPlan>();
+  private readonly ranges = new Map<number, number>();
+  /** The segments whose latest entry stays. */
+  private readonly inGap = new Set<number>();
 
   /**
    * The acknowledgement for each segment. One cumulative acknowledgement covers the consumed prefix, which can be millions of
@@ -27,6 +30,11 @@ export class AcknowledgementPlan {
    */
   get segments(): ReadonlyMap<number, Acknowledgement> {
     return this.plans;
+  }
+
+  /** The highest number of separate ranges that one segment acknowledges after an entry that stays. A broker stores each range. */
+  get mostRanges(): number {
+    return Math.max(0, ...this.ranges.values());
   }
 
   /** Adds the next entry of a segment's backlog. The caller must not leave out an entry. */
@@ -37,11 +45,13 @@ export class AcknowledgementPlan {
     this.plans.set(segmentId, plan);
     if (needed === 'none') {
       counts.acknowledged++;
+      if (this.inGap.delete(segmentId)) this.ranges.set(segmentId, (this.ranges.get(segmentId) ?? 0) + 1);
       if (plan.isKeeping) plan.entries.push({ position });
       else plan.upTo = position;
       return;
     }
     plan.isKeeping = true;
+    this.inGap.add(segmentId);
     if (typeof needed === 'string') {
       const messages = countUnacknowledged(entry);
       counts.remaining += messages;

@@ -36,7 +36,8 @@ export function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<C
     const isDone = record !== undefined && record.stage !== 'fencing';
     const { marks, ...result } = await (isDone ? confirm(run, record) : perform(run, record));
     if (options.terminates === true && options.isDryRun !== true) await ports.enter({ stage: 'terminated', marks });
-    return { before: record?.stage, compared: run.compared, overridden: run.overridden, ...result };
+    const { compared, overridden, leftBehind } = run;
+    return { before: record?.stage, compared, overridden, ...(leftBehind && { leftBehind }), ...result };
   });
 }
 
@@ -47,10 +48,12 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
   const { clock, isDryRun } = options;
   try {
     if (interrupted === undefined) await checkFenceable(ports);
+    await run.checkInventory();
     run.report('comparing the source with the destination');
     const first = await run.verify(interrupted?.marks, isDryRun ? 0 : UNLIMITED);
     if (isDryRun) return { marks: first.marks, subscriptions: await ports.subscriptions() };
     return await withMovedSubscriptions(run, async (subscriptions) => {
+      await run.checkInventory();
       run.report('comparing the latest messages');
       let marks = await catchUp(run, first.marks);
       // The backlog has grown since the consumers stopped, and may have reached a quota.
@@ -61,6 +64,7 @@ async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined):
       marks = await drain(run, marks);
       const late = (await ports.subscriptions()).find(({ name }) => subscriptions.every((one) => one.name !== name));
       if (late !== undefined) throw new Error(`the subscription ${late.name} was created during the cut-over`);
+      await run.checkInventory();
       await ports.enter({ stage: 'done', marks });
       return { marks, subscriptions, fencedMs: clock.now() - fencedAtMs };
     });

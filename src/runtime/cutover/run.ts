@@ -1,6 +1,7 @@
 /** The state that the steps of one cut-over share. */
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
 import { IsthmusError } from '../../core/errors.js';
+import { type InventoryItem, whyStopped } from '../../core/inventory/index.js';
 import type { Clock, CutoverPorts, VerifyMarks } from '../../ports/index.js';
 import { verifyAfter } from '../audit/index.js';
 import type { CutoverOptions } from './types.js';
@@ -12,6 +13,7 @@ export class CutoverRun {
   /** The number of messages that were compared so far. */
   compared = 0;
   readonly overridden: string[] = [];
+  leftBehind: readonly InventoryItem[] | undefined;
   private step = '';
 
   constructor(
@@ -29,6 +31,13 @@ export class CutoverRun {
     if (this.options.isForced !== true)
       throw new IsthmusError('invalidOperation', `${reason}. To go on anyway, force the cut-over`);
     this.overridden.push(reason);
+  }
+
+  /** Throws if something is left behind that can lose a message. Only accepting it by its kind overrides that. */
+  async checkInventory(): Promise<void> {
+    this.leftBehind = await this.ports.leftBehind?.({ carries: this.options.isDryRun !== true });
+    const reason = whyStopped(this.leftBehind ?? []);
+    if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
   }
 
   /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for a move that makes progress. */

@@ -1,4 +1,5 @@
 import type { Codecs } from '../../core/entry/index.js';
+import type { InventoryItem } from '../../core/inventory/index.js';
 import type { Clock, CutoverStage, MovedSubscription } from '../../ports/index.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
 
@@ -34,6 +35,8 @@ export interface CutoverResult {
   readonly subscriptions: readonly (MovedSubscription & { readonly transfer?: Omit<PlannedTransfer, 'apply'> })[];
   /** How long the producers were stopped until the destination could be used, in milliseconds. Absent if this call has not stopped them. */
   readonly fencedMs?: number;
+  /** What the source has and the destination lacks. Absent if the ports do not tell. */
+  readonly leftBehind?: readonly InventoryItem[];
   /** The reasons to stop that `isForced` has overridden. */
   readonly overridden: readonly string[];
 }

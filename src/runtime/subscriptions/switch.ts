@@ -79,6 +79,7 @@ async function attempt(
         to,
         codecs,
         signal,
+        storedRanges: await destination.storedRanges?.(),
         arrived: (cluster) => waitForArrivals(cluster, options),
         mayHaveDeletedUnread: async () =>
           mayHaveDeletedUnread(await layoutOf(source), await source.observe(subscription)),

@@ -22,6 +22,8 @@ export interface TransferOptions {
   readonly mayHaveDeletedUnread?: () => Promise<boolean>;
   /** True if `to` is the destination of a move from `from`. */
   readonly isMove?: boolean;
+  /** See `SubscriptionCluster.storedRanges`, for the cluster of `to`. Default: no limit. */
+  readonly storedRanges?: number | undefined;
   /** Called before the backlog on a cluster is read. */
   readonly onReading?: (cluster: string) => void;
   /** Ends a read of a backlog. */
@@ -49,6 +51,8 @@ export interface SubscriptionTransfer {
 export interface PlannedTransfer extends SubscriptionTransfer {
   /** Number of the remaining messages that stay for lack of evidence. Consumers may have processed them already. */
   readonly unproven: number;
+  /** Number of ranges of acknowledgements that exceed `storedRanges` in one segment. Absent if there are none. */
+  readonly unstoredRanges?: number;
 }
 
 /** Plans a subscription transfer without applying it. Rejects with `invalidOperation` if `from` does not replicate to `to`. */
@@ -78,7 +82,13 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
     },
     { signal },
   );
-  return { ...plan.counts, notDelivered: unacknowledged.notFound, apply: () => applyPlan(to, plan) };
+  const unstoredRanges = plan.mostRanges - (options.storedRanges ?? plan.mostRanges);
+  const counts = {
+    ...plan.counts,
+    notDelivered: unacknowledged.notFound,
+    ...(unstoredRanges > 0 && { unstoredRanges }),
+  };
+  return { ...counts, apply: () => applyPlan(to, plan) };
 }
 
 /** Sends the acknowledgements of all segments. No call is in flight when it rejects. */

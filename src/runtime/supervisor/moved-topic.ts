@@ -1,7 +1,7 @@
 /** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
 import type { Condition } from '../../core/health/index.js';
 import { detourOf, partitionCountOf } from '../../core/routing/index.js';
-import type { Move, TopicSettings } from '../../core/selection/index.js';
+import type { Move, Moves, TopicSettings } from '../../core/selection/index.js';
 import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import { Direction } from './direction.js';
@@ -24,6 +24,7 @@ export interface MoveOwner {
   leadership(cluster: string): Leadership | undefined;
   /** The settings that apply to the name of the source. A move uses those of the audit. */
   settings(): TopicSettings;
+  moves(): Moves;
   /** The faults that the settings have for this move. */
   conflicts(): readonly Finding[];
   /** The move was stopped, and nothing of it runs any more. */
@@ -102,6 +103,7 @@ export class MovedTopic implements RunningTopic {
     const opened = await source.openMove(current, destination, {
       signal,
       notify: (message) => context.emit({ type: 'notice', place, message }),
+      moves: owner.moves,
       isLeader: () => owner.leadership(place.from)?.holds() === true,
       onChanged: () => {
         if (!signal.aborted) this.restart();

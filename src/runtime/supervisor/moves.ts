@@ -1,4 +1,4 @@
-/** Keeps the set of moved topics: those that the settings name, and those that a pattern finds on the cluster of its source. */
+/** Keeps the set of moved topics: those that the settings name, those that a pattern finds, and the retry topics of both. */
 import {
   isPattern,
   type Move,
@@ -8,6 +8,7 @@ import {
   REPLICATED_SOURCE,
   type Selection,
   settingsFor,
+  sourceNamespaces,
 } from '../../core/selection/index.js';
 import { sleepOrAbort, withSignals } from '../../platform/index.js';
 import type { Finding, SupervisedCluster } from '../../ports/index.js';
@@ -31,7 +32,7 @@ interface Listing {
   readonly cluster: string;
   readonly step: Step;
   readonly ending: AbortController;
-  topics: readonly string[];
+  topics: ReadonlySet<string>;
 }
 
 export class MovedTopics {
@@ -82,9 +83,10 @@ export class MovedTopics {
   private wanted(): ReadonlyMap<string, Move> {
     const { moves } = this;
     const named = [...moves.keys()].filter((entry) => !isPattern(entry)).flatMap((name) => moveOf(moves, name) ?? []);
-    const listed = [...this.listings.values()].flatMap(({ cluster, topics }) =>
-      topics.flatMap((name) => moveOf(moves, name) ?? []).filter(({ from }) => from === cluster),
-    );
+    const listed = [...this.listings.values()].flatMap(({ cluster, topics }) => {
+      const exists = (name: string) => topics.has(name) || moves.has(name);
+      return [...topics].flatMap((name) => moveOf(moves, name, exists) ?? []).filter(({ from }) => from === cluster);
+    });
     return new Map([...named, ...listed].map((move) => [move.topic, move]));
   }
 
@@ -94,6 +96,7 @@ export class MovedTopics {
       ready: this.owner.ready,
       leadership: this.owner.leadership,
       settings: () => settingsFor(this.owner.selection(), name),
+      moves: () => this.moves,
       conflicts: () => this.conflicts(move),
       onIdle: () => {
         for (const known of [this.byName, this.stopping, this.replicated]) known.delete(name);
@@ -119,12 +122,12 @@ export class MovedTopics {
   private refreshListings(): void {
     const wanted = new Set<string>();
     for (const cluster of this.owner.ready.values()) {
-      for (const namespace of movedNamespaces(this.moves, cluster.name)) {
+      for (const namespace of sourceNamespaces(this.moves, cluster.name)) {
         const key = JSON.stringify([cluster.name, namespace]);
         wanted.add(key);
         if (this.listings.has(key)) continue;
         const step = new Step(this.context, 'watchTopics', { cluster: cluster.name, namespace });
-        const listing = { cluster: cluster.name, step, ending: new AbortController(), topics: [] };
+        const listing = { cluster: cluster.name, step, ending: new AbortController(), topics: new Set<string>() };
         this.listings.set(key, listing);
         void withSignals([listing.ending.signal, this.context.stopping], (signal) =>
           this.list(cluster, namespace, listing, signal),
@@ -145,7 +148,12 @@ export class MovedTopics {
     signal: AbortSignal,
   ): Promise<void> {
     const attempt = async () => {
-      listing.topics = (await cluster.listTopics?.(namespace)) ?? [];
+      try {
+        listing.topics = new Set(await cluster.listTopics?.(namespace));
+      } catch (error) {
+        // A named topic needs the list only for its retry topics, and its inventory names those that are not moved.
+        if (movedNamespaces(this.moves, cluster.name).includes(namespace)) throw error;
+      }
       return [];
     };
     while (await listing.step.repeat(attempt, signal)) {

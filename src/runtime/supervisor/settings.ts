@@ -5,13 +5,13 @@ import { PARTITION_HASHES } from '../../core/ring/index.js';
 import {
   defaultSettings,
   type GivenSettings,
+  INVENTORY_KINDS,
   isPattern,
   MAX_MOVE_SEGMENTS,
   type Moves,
   moveConflict,
   type Rate,
   type Selection,
-  SOURCE_FLAWS,
 } from '../../core/selection/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { SupervisorSettings } from './types.js';
@@ -55,7 +55,8 @@ function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters):
   const moves = new Map(Object.entries(given));
   for (const [entry, settings] of moves) {
     if (!isRecord(settings)) refuse(`the move of ${entry} is ${show(settings)}: must be an object`);
-    const { from, to, as = entry, partitions = 0, segments = 1, hash, accept = [], rate = {}, ...others } = settings;
+    const { from, to, as = entry, partitions = 0, segments = 1, hash, ...more } = settings;
+    const { accept = [], copyAttributes = false, rate = {}, ...others } = more;
     for (const name of Object.keys(others)) refuse(`${entry}: a move has no setting ${show(name)}`);
     const source = checkCluster(entry, from, clusters);
     checkCluster(entry, to, clusters);
@@ -67,8 +68,11 @@ function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters):
     if (hash !== undefined && !PARTITION_HASHES.includes(hash)) {
       refuse(`${entry}: hash is ${show(hash)}: must be ${PARTITION_HASHES.join(' or ')}`);
     }
-    if (!Array.isArray(accept) || !accept.every((flaw) => SOURCE_FLAWS.includes(flaw))) {
-      refuse(`${entry}: accept is ${show(accept)}: must be a list of ${SOURCE_FLAWS.join(' and ')}`);
+    if (!Array.isArray(accept) || !accept.every((kind) => INVENTORY_KINDS.includes(kind))) {
+      refuse(`${entry}: accept is ${show(accept)}: must be a list of ${INVENTORY_KINDS.join(', ')}`);
+    }
+    if (typeof copyAttributes !== 'boolean') {
+      refuse(`${entry}: copyAttributes is ${show(copyAttributes)}: must be true or false`);
     }
     checkRate(rate);
   }

@@ -34,6 +34,28 @@ describe('schemaTranslator', () => {
     expect(await translate(version(0))).toEqual({ type: 'translated', version: version(8) });
   });
 
+  it.each([
+    ['all of them', [1, 2, 3, 4], [], [1, 2, 3, 4]],
+    ['only those after a deletion', [1, 0, 3, 4], [], [3, 4]],
+    ['only those after the last one that the destination has', [1, 2, 3, 4], [2], [2, 3, 4]],
+  ])('of the versions before that of a message, it registers %s', async (_, ofSource, ofDestination, wanted) => {
+    const clientOf = (types: number[]) => ({
+      ...new MemoryBroker().client(),
+      async getSchema(_: string, at: Uint8Array = version(types.length - 1)) {
+        const type = types[Number(at[7])];
+        return type === undefined ? refused(11) : { ...FOUND, schema: { ...SCHEMA, type }, version: at };
+      },
+      getOrCreateSchema: async (_: string, { type }: { type: number }) => registered(types.push(type) - 1),
+    });
+    const { translate } = schemaTranslator(
+      { client: clientOf(ofSource), topic: 'topic://public/default/x' },
+      { client: clientOf(ofDestination), topic: async () => 'segment://public/default/x/0000-ffff-0' },
+    );
+
+    expect(await translate(version(3))).toEqual({ type: 'translated', version: version(wanted.length - 1) });
+    expect(ofDestination).toEqual(wanted);
+  });
+
   it('a version whose schema the source has deleted keeps its last translation', async () => {
     const { translate } = translator([FOUND, refused(11)], [registered(7)]);
     await translate(version(0));

@@ -228,6 +228,17 @@ describe('a move with a pattern', () => {
     ]);
   });
 
+  it('a named topic takes its retry topic along, and needs no right to list its namespace', async () => {
+    const adapter = new Adapter();
+    adapter.a.create(OLD, `${OLD}-app-RETRY`, 't/n/other');
+    const { advance, obstacles } = adapter.start(MOVES);
+    await advance();
+    adapter.listFailure = 'no right';
+    await advance(60_000);
+    expect(adapter.calls.sort()).toEqual([`open ${OLD} b ${NEW}`, `open ${OLD}-app-RETRY b ${NEW}-app-RETRY`]);
+    expect(obstacles()).toEqual([]);
+  });
+
   it('a list that cannot be read is an obstacle, and the known moves go on', async () => {
     const adapter = new Adapter();
     adapter.a.create('t/n/x');
@@ -257,7 +268,7 @@ describe('invalid moves', () => {
     [{ [OLD]: { ...FORTH, partitions: 1.5 } }, 'partitions'],
     [{ [OLD]: { ...FORTH, segments: 0 } }, 'segments'],
     [{ [OLD]: { ...FORTH, hash: 'boost' } }, 'must be java or go or murmur3'],
-    [{ [OLD]: { ...FORTH, accept: 'grown' } }, 'must be a list of compacted and grown'],
+    [{ [OLD]: { ...FORTH, accept: 'grown' } }, 'must be a list of compacted, grown, retention'],
   ])('the moves %j are refused', (moves, text) => {
     const error = { code: 'invalidArgument', message: expect.stringContaining(text) };
     expect(() => new Adapter().start(moves as Moves)).toThrow(expect.objectContaining(error));

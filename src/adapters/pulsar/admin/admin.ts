@@ -51,9 +51,11 @@ export class PulsarAdmin {
   // Admin REST requests for scalable topics. Topic names are `tenant/namespace/name`, with or without `topic://`.
 
   /** Creates a topic with 1..1,024 segments of equal width. The broker has no limit, and a large number would harm it. */
-  async createScalable(topic: string, segments: number): AdminReply<void> {
+  async createScalable(topic: string, segments: number, properties: object = {}): AdminReply<void> {
     checkInteger('segments', segments, 1, 1_024);
-    return this.done('PUT', `scalable/${topicPath(plain(topic), topic)}?numInitialSegments=${segments}`, { body: {} });
+    return this.done('PUT', `scalable/${topicPath(plain(topic), topic)}?numInitialSegments=${segments}`, {
+      body: properties,
+    });
   }
 
   async scalableLayout(topic: string, signal?: AbortSignal): AdminReply<Layout> {

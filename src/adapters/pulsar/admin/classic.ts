@@ -24,12 +24,17 @@ export interface ClassicStatistics {
 const STATISTICS = 'getPreciseBacklog=true&subscriptionBacklogSize=false';
 const EARLIEST = { ledgerId: -1, entryId: -1, partitionIndex: -1 };
 
+/** Brokers decode the name of a subscription of a classic topic twice. The names `.` and `..` would change the path. */
+export function subscriptionInPath(subscription: string): string {
+  return encodeURIComponent(encodeURIComponent(subscription).replace(/^\.\.?$/, (dots) => '%2E'.repeat(dots.length)));
+}
+
 export function isClassic(topic: string): boolean {
   return topic.startsWith('persistent://');
 }
 
 export class ClassicAdmin {
-  constructor(private readonly requests: ClassicRequests) {}
+  constructor(readonly requests: ClassicRequests) {}
 
   /**
    * Each partition is a legacy segment, and the number of partitions is the epoch. All segments have the creation time of the first
@@ -123,9 +128,9 @@ export class ClassicAdmin {
   }
 
   /** Subscribes at the first entry of one partition. The broker creates a missing topic, so the caller must know that it exists. */
-  subscribe(partition: string, subscription: string): Reply<void> {
-    const path = `${persistentPath(partition)}/subscription/${encodeURIComponent(subscription)}`;
-    return this.requests.change({ method: 'PUT', path, body: EARLIEST, as: 'data' });
+  subscribe(partition: string, subscription: string, properties?: Statistics): Reply<void> {
+    const path = `${persistentPath(partition)}/subscription/${subscriptionInPath(subscription)}`;
+    return this.requests.change({ method: 'PUT', path, body: { ...EARLIEST, properties }, as: 'data' });
   }
 
   /** Starts a compaction, and does not wait for it. */

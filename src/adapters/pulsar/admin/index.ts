@@ -3,7 +3,7 @@ export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
 export { objectOf } from './answers.js';
 export { isClassic } from './classic.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
-export { type BacklogQuota, type Known, type NamespaceLimits, namespaceLimits } from './limits.js';
+export { type BacklogQuota, type Known, type NamespaceLimits, namespaceLimits, RANGES_SETTING } from './limits.js';
 export { nameObstacle, twinFilter } from './paths.js';
 export { restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules } from './rules.js';

@@ -125,6 +125,13 @@ function publishRateOf(own: Values | undefined, defaults: Values | undefined): N
   };
 }
 
+export const RANGES_SETTING = 'managedLedgerMaxUnackedRangesToPersist';
+
+/** How many ranges of acknowledgements a broker stores for a subscription. Without its settings, the default of Pulsar 4.0. */
+export function storedRanges(settings: Values | undefined): number {
+  return Number(settings?.[RANGES_SETTING] ?? 10_000);
+}
+
 /** Converts a number or a string, because broker configurations contain numbers as strings. */
 export function limitOf(value: unknown, name: string): number {
   const number = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;

@@ -3,11 +3,11 @@ import { randomUUID } from 'node:crypto';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
 import { isClassic } from '../admin/index.js';
 import { plainName } from '../admin/paths.js';
+import { appliedRetention } from '../admin/topic-policies.js';
 import { storeOf } from '../direction-names.js';
 import { reasonOf } from '../protocol/index.js';
 import { addEntry } from '../remote/index.js';
@@ -94,11 +94,11 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
   };
 }
 
-/** How long the namespace keeps every entry, in milliseconds. 0 if it limits their size, or if its policy cannot be read. */
+/** How long a topic keeps every entry, in milliseconds. 0 if it limits their size, or if its policy cannot be read. */
 async function retentionOf({ admin }: AuditedCluster, topic: string): Promise<number> {
-  const policy = await admin.namespacePolicy(namespaceOf(topic), 'retention');
-  if (policy.type !== 'ok' || !isRecord(policy.value)) return 0;
-  const { retentionSizeInMB: megabytes, retentionTimeInMinutes: minutes } = policy.value;
+  const policy = await appliedRetention(admin, topic);
+  if (!isRecord(policy)) return 0;
+  const { retentionSizeInMB: megabytes, retentionTimeInMinutes: minutes } = policy;
   if (megabytes !== -1 || typeof minutes !== 'number') return 0;
   return minutes < 0 ? Number.POSITIVE_INFINITY : minutes * 60_000;
 }

@@ -1,7 +1,7 @@
 /** What the state topic of a cluster shows to be wrong. */
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
-import { matches, moveOf, type Selection } from '../../../core/selection/index.js';
+import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';
 import { directionOf, type NamedDirection } from '../direction-names.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 
@@ -38,7 +38,6 @@ function isNamedOrMatched({ topics }: Selection, topic: string): boolean {
 }
 
 /** True if the settings have a move with this source and this destination. */
-export function isConfiguredMove({ moves = new Map() }: Selection, { topic, from, to, as }: NamedDirection): boolean {
-  const move = moveOf(moves, topic);
-  return move?.from === from && move.to === to && move.as === as;
+export function isConfiguredMove({ moves = new Map() }: Selection, direction: NamedDirection): boolean {
+  return configuredMove(moves, direction) !== undefined;
 }

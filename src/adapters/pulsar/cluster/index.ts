@@ -2,7 +2,7 @@
 
 export type { PoliciesRead } from '../../../ports/index.js';
 export { directionOf, storeOf, subscriptionsOf } from '../direction-names.js';
-export { describeTopic, inspectMove, listTopics, moveAdvice, movePorts } from '../move/index.js';
+export { describeTopic, listTopics, movePorts } from '../move/index.js';
 export { auditPorts } from './audited.js';
 export { checkAccess, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
 export { isConfiguredMove } from './conditions.js';

@@ -1,7 +1,6 @@
 /** Subscribes on a source topic before its replication starts, and explains what may have deleted entries there. */
 import { isLegacy, type Layout } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { subscriptionsOf } from '../direction-names.js';
 import { PulsarLayouts } from '../layout/index.js';
@@ -44,12 +43,12 @@ async function lacksSegment(admin: PulsarAdmin, topic: string, { active }: Layou
   return (await Promise.all(asked)).some(({ type }) => type === 'notFound');
 }
 
-/** Returns the rules of the topic's namespace, and one more if `retain` had to create the subscription. */
+/** Returns the rules that apply to the topic, and one more if `retain` had to create the subscription. */
 export async function discardRules(
   cluster: PulsarConnection,
   name: string,
   subscription: string,
 ): Promise<readonly DiscardRule[]> {
-  const rules = await discardRulesOf(cluster.admin, namespaceOf(name), Date.now());
+  const rules = await discardRulesOf(cluster.admin, name, Date.now());
   return [...missingRule(subscription, cluster.missingAtMs.get(`${name} ${subscription}`)), ...rules];
 }

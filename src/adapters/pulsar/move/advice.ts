@@ -1,9 +1,11 @@
-/** Finds the policies of the two namespaces that can stop a move, or make consumers miss or repeat messages after it. */
-import { type Move, namespaceOf } from '../../../core/selection/index.js';
+/** Finds the policies of the two topics that can stop a move, or make consumers miss or repeat messages after it. */
+import { namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { type NamespaceRules, namespaceRules } from '../admin/index.js';
-import type { PulsarConnection } from '../cluster/connection.js';
+import { policyNamed } from '../admin/policy-table.js';
+import { type NamespaceRules, rulesOf } from '../admin/rules.js';
+import { appliedPolicies } from '../admin/topic-policies.js';
 import { policyFindings } from '../cluster/policy-findings.js';
+import { type Attributes, type Facts, idleSeconds, levelsOf } from './inventory/index.js';
 
 type Note = Omit<Finding, 'where'>;
 
@@ -17,32 +19,43 @@ const JUDGED_HERE = {
   subscriptionExpirationMinutes: 0,
 };
 
-/** The result is the same for all moves between two namespaces. */
-export async function moveAdvice(
-  { topic, as }: Move,
-  from: PulsarConnection,
-  to: PulsarConnection,
-): Promise<readonly Finding[]> {
-  const [source, destination] = await Promise.all([rulesOf(from, topic), rulesOf(to, as)]);
-  const at = ({ name }: PulsarConnection, of: string, notes: readonly Note[]) =>
-    notes.map((note) => ({ ...note, where: `namespace ${namespaceOf(of)} on cluster ${name}` }));
-  const unread = [risk('its policies were not checked', 'name a layoutToken of a tenant admin, who may read them')];
+/** Leaves out the policies that cannot be read, because the inventory names them. */
+export function moveAdvice({ move, ...facts }: Facts): readonly Finding[] {
+  const [source, destination] = [facts.source, facts.destination].map(appliedRules);
+  const at = (cluster: string, { name, policies }: Attributes, notes: readonly Note[]) => {
+    const owner = policies !== 'unreadable' && policies.size > 0 ? `topic ${name}` : `namespace ${namespaceOf(name)}`;
+    return notes.map((note) => ({ ...note, where: `${owner} on cluster ${cluster}` }));
+  };
   const use = (destinations: number, sources: number) => [{ destinations, sources, subscriptions: 1 }];
-  const ofSource = source === undefined ? unread : policyFindings(source, { topics: use(1, 0), sources: [] });
+  const ofSource = source === undefined ? [] : policyFindings(source, { topics: use(1, 0), sources: [] });
   const ofDestination =
     destination === undefined
-      ? unread
+      ? []
       : [
           ...policyFindings({ ...destination, ...JUDGED_HERE }, { topics: use(0, 1), sources: [source] }),
           ...risksOf(destination),
         ];
-  const ofBrokers = await Promise.all([...new Set([from, to])].map(batchAcknowledgements));
-  return [...at(from, topic, ofSource), ...at(to, as, ofDestination), ...ofBrokers.flat()];
+  return [
+    ...at(move.from, facts.source, [...ofSource, ...idleRisk(facts.source, 'source')]),
+    ...at(move.to, facts.destination, [...ofDestination, ...idleRisk(facts.destination, 'destination')]),
+    ...batchAcknowledgements(move.from, facts.source),
+    ...batchAcknowledgements(move.to, facts.destination),
+    ...seekRisk(move.to, facts.destination),
+  ];
 }
 
-async function rulesOf({ admin }: PulsarConnection, topic: string): Promise<NamespaceRules | undefined> {
-  const read = await namespaceRules(admin, namespaceOf(topic));
-  return read.type === 'ok' ? read.value : undefined;
+function appliedRules({ namespace, policies, broker }: Attributes): NamespaceRules | undefined {
+  if (typeof namespace === 'string') return undefined;
+  return rulesOf(appliedPolicies(namespace, policies === 'unreadable' ? new Map() : policies), broker);
+}
+
+function* idleRisk(attributes: Attributes, end: string): Iterable<Note> {
+  const seconds = idleSeconds(levelsOf(policyNamed('inactiveTopicPolicies'), attributes).applied);
+  if (!Number.isFinite(seconds)) return;
+  yield risk(
+    `the brokers delete the ${end} when it has had no producer and no backlog for ${seconds} s (delete_when_subscriptions_caught_up), and the move cannot end then`,
+    'set inactiveTopicPolicies to delete_when_no_subscriptions until the move has ended',
+  );
 }
 
 /** Until the cut-over, all messages on the destination are the backlog of a subscription without consumers. */
@@ -70,11 +83,18 @@ function* risksOf({
   }
 }
 
-async function batchAcknowledgements({ name, admin }: PulsarConnection): Promise<readonly Finding[]> {
+function batchAcknowledgements(cluster: string, { broker }: Attributes): readonly Finding[] {
   const setting = 'acknowledgmentAtBatchIndexLevelEnabled';
-  const settings = await admin.brokerConfiguration();
-  if (settings.type === 'ok' && settings.value[setting] !== 'false') return [];
-  const state = settings.type === 'ok' ? 'is off' : 'cannot be read, and is off by default on Pulsar 4.0';
+  if (broker !== undefined && broker[setting] !== 'false') return [];
+  const state = broker === undefined ? 'cannot be read, and is off by default on Pulsar 4.0' : 'is off';
   const note = risk(`${setting} ${state}`, 'if it is off, consumers get a partly acknowledged batch again as a whole');
-  return [{ ...note, where: `cluster ${name}` }];
+  return [{ ...note, where: `cluster ${cluster}` }];
+}
+
+/** A broker narrows a search for a time by when it has closed each ledger. For copies, that is the time of the move. */
+function seekRisk(cluster: string, { broker }: Attributes): readonly Finding[] {
+  const setting = 'managedLedgerCursorResetLedgerCloseTimestampMaxClockSkewMillis';
+  if (!(Number(broker?.[setting]) >= 0)) return [];
+  const what = 'a seek to a time before the move can deliver older messages too, if the copies fill several ledgers';
+  return [{ ...risk(what, `if applications seek by time, set ${setting} to -1`), where: `cluster ${cluster}` }];
 }

@@ -1,11 +1,14 @@
-/** Checks the moves of a selection as the running processes do, and says what each will do. */
+/** Checks the moves of the settings as the running processes do, and says what each will carry and leave behind. */
 import { messageOf } from '../../../core/errors.js';
+import { describeItem, type InventoryItem, stopsCutover } from '../../../core/inventory/index.js';
 import {
   isPattern,
   type Move,
+  type Moves,
   matches,
   moveOf,
   namespaceOf,
+  possibleOwners,
   REPLICATED_SOURCE,
   type Selection,
   settingsFor,
@@ -16,7 +19,8 @@ import { placed } from '../check/findings.js';
 import type { PulsarConnection } from '../cluster/connection.js';
 import { moveAdvice } from './advice.js';
 import { inspectMove } from './inspect.js';
-import { describeTopic, listTopics } from './topics.js';
+import { itemOf, Survey, takeInventory } from './inventory/index.js';
+import { describeTopic, listTopics, partitionsOf } from './topics.js';
 
 export interface MoveCheck {
   readonly findings: readonly PlacedFinding[];
@@ -24,77 +28,99 @@ export interface MoveCheck {
   readonly moves: readonly PlannedMove[];
 }
 
+type Clusters = ReadonlyMap<string, PulsarConnection>;
+
 const AT_ONCE = 8;
 const RIGHTS = 'check that the brokers answer, and that the role may produce and consume in both namespaces';
 
 /** Leaves out the moves of clusters that cannot be used. */
-export async function checkMoves(
-  selection: Selection,
-  clusters: ReadonlyMap<string, PulsarConnection>,
-): Promise<MoveCheck> {
-  const { wanted, findings, patterns } = await selectMoves(selection, clusters);
-  const advice = new Map<string, Promise<readonly Finding[]>>();
+export async function checkMoves(selection: Selection, clusters: Clusters): Promise<MoveCheck> {
+  const { moves = new Map() } = selection;
+  const { wanted, findings, patterns } = await selectMoves(moves, clusters);
   const turns = new ConcurrencyLimit(AT_ONCE);
   const checks = wanted.map((move) =>
     turns.run(async () => {
-      const { topic, as } = move;
       const [from, to] = [clusters.get(move.from), clusters.get(move.to)];
       if (from === undefined || to === undefined) return [];
-      const place = { topic, from: move.from, to: move.to };
-      const fault = { severity: 'fault', where: `topic ${topic} from ${move.from} to ${move.to}` } as const;
-      if (settingsFor(selection, topic).directions.length > 0) {
-        findings.push(...placed('moveRefused', place, [{ ...fault, ...REPLICATED_SOURCE }]));
-        return [];
-      }
-      const { findings: own, plan } = await inspectMove(move, from, to).catch((error: unknown) => ({
-        findings: [{ ...fault, what: messageOf(error), remedy: RIGHTS }],
-        plan: undefined,
-      }));
-      const key = JSON.stringify([move.from, namespaceOf(topic), move.to, namespaceOf(as)]);
-      const policies = plan === undefined ? [] : await getOrCreate(advice, key, () => moveAdvice(move, from, to));
-      findings.push(...placed('moveRefused', place, [...own, ...policies]));
-      if (plan === undefined) return [];
-      const { shape } = plan;
-      const [count, unit] =
-        'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
-      const destination = `${count.toLocaleString('en-US')} ${unit}${count === 1 ? '' : 's'}`;
-      const source = describeTopic(plan.source.layout);
-      return {
-        ...place,
-        as,
-        source,
-        destination,
-        createsDestination: plan.destination === undefined,
-        isVerbatim: plan.isVerbatim,
-      };
+      const place = { topic: move.topic, from: move.from, to: move.to };
+      const fault = { severity: 'fault', where: whereOf(move) } as const;
+      const checked: Checked =
+        settingsFor(selection, move.topic).directions.length > 0
+          ? { findings: [{ ...fault, ...REPLICATED_SOURCE }] }
+          : await checkMove(move, moves, from, to).catch((error: unknown) => ({
+              findings: [{ ...fault, what: messageOf(error), remedy: RIGHTS }],
+            }));
+      findings.push(...placed('moveRefused', place, checked.findings));
+      return checked.planned ?? [];
     }),
   );
   return { moves: (await Promise.all(checks)).flat(), findings, patterns };
 }
 
-async function selectMoves({ moves }: Selection, clusters: ReadonlyMap<string, PulsarConnection>) {
+interface Checked {
+  readonly findings: readonly Finding[];
+  readonly planned?: PlannedMove;
+}
+
+function whereOf({ topic, from, to }: Move): string {
+  return `topic ${topic} from ${from} to ${to}`;
+}
+
+async function checkMove(move: Move, moves: Moves, from: PulsarConnection, to: PulsarConnection): Promise<Checked> {
+  const { findings, plan } = await inspectMove(move, from, to);
+  if (plan === undefined) return { findings };
+  const { source, destination, shape, isVerbatim } = plan;
+  const partitions = 'partitions' in shape ? shape.partitions : undefined;
+  const topic = `${partitions === undefined ? 'topic' : 'persistent'}://${move.as}`;
+  const facts = await new Survey({
+    ...{ move, moves: () => moves, subscriptionPrefix: from.subscriptionPrefix, hasBegun: plan.begun !== undefined },
+    source: { cluster: from, topic: source.topic, partitions: partitionsOf(source) },
+    destination: { cluster: to, topic, partitions, isMissing: destination === undefined },
+  }).read(0);
+  const inventory = takeInventory(facts).map(itemOf);
+  const [count, unit] =
+    'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
+  return {
+    findings: [...findings, ...moveAdvice(facts), ...inventory.flatMap((item) => leftBehind(move, item))],
+    planned: {
+      ...{ topic: move.topic, from: move.from, to: move.to, as: move.as },
+      source: describeTopic(source.layout),
+      destination: `${count} ${unit}${count === 1 ? '' : 's'}`,
+      createsDestination: destination === undefined,
+      isVerbatim,
+      inventory,
+    },
+  };
+}
+
+/** The move can begin all the same, so it is no fault. */
+function leftBehind(move: Move, item: InventoryItem): readonly Finding[] {
+  if (item.fate !== 'leftBehind' || item.isAccepted) return [];
+  const accept = `${stopsCutover(item) ? 'Otherwise, the cut-over stops until the move has' : 'Or give the move'} accept: [${item.kind}]`;
+  const [what, remedy] = [`it leaves behind ${describeItem(item)}`, `${item.remedy}. ${accept}`];
+  return [{ severity: 'advice', code: 'leftBehind', where: whereOf(move), what, remedy }];
+}
+
+async function selectMoves(moves: Moves, clusters: Clusters) {
   const wanted = new Map<string, Move>();
   const findings: PlacedFinding[] = [];
   const patterns: PatternCount[] = [];
-  for (const [entry, { from }] of moves ?? []) {
+  const lists = new Map<string, Promise<readonly string[] | string>>();
+  for (const [entry, { from }] of moves) {
     const cluster = clusters.get(from);
-    if (moves === undefined || cluster === undefined) continue;
+    if (cluster === undefined) continue;
     const namespace = namespaceOf(entry);
-    const listed = isPattern(entry) ? await listTopics(cluster.admin, namespace).catch(messageOf) : [entry];
-    if (typeof listed === 'string') {
-      const where = `namespace ${namespace} on cluster ${from}`;
-      findings.push({
-        severity: 'fault',
-        code: 'namespaceUnreadable',
-        place: { cluster: from, namespace },
-        where,
-        what: listed,
-        remedy: RIGHTS,
-      });
+    const list = () => listTopics(cluster.admin, namespace).catch(messageOf);
+    const listed = await getOrCreate(lists, JSON.stringify([from, namespace]), list);
+    if (typeof listed === 'string' && isPattern(entry)) {
+      const [place, where] = [{ cluster: from, namespace }, `namespace ${namespace} on cluster ${from}`];
+      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, what: listed, remedy: RIGHTS });
       continue;
     }
-    const found = listed
-      .flatMap((topic) => (matches(entry, topic) && moveOf(moves, topic)) || [])
+    const topics = new Set(typeof listed === 'string' ? [] : listed);
+    const found = [...new Set(isPattern(entry) ? topics : [entry, ...topics])]
+      .filter((topic) => [topic, ...possibleOwners(topic)].some((name) => matches(entry, name)))
+      .flatMap((topic) => moveOf(moves, topic, (name) => topics.has(name)) ?? [])
       .filter((move) => move.from === from);
     for (const move of found) wanted.set(move.topic, move);
     if (isPattern(entry)) patterns.push({ pattern: entry, topics: found.length });

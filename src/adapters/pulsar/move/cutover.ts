@@ -1,7 +1,7 @@
 /** The ports with which a move is compared and cut over. They work from any process that reaches both clusters. */
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
-import type { Move } from '../../../core/selection/index.js';
+import type { Move, Moves } from '../../../core/selection/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
@@ -12,6 +12,7 @@ import { pulsarSubscriptions } from '../subscriptions/cluster.js';
 import { CompactedView } from './compacted.js';
 import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
 import { applicationSubscriptions } from './fence-consumers.js';
+import { keepsPartitions, MoveInventory, withInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords } from './record.js';
 import { producerRights, setProducing } from './rights.js';
 import { findTopic, partitionsOf } from './topics.js';
@@ -19,11 +20,13 @@ import { findTopic, partitionsOf } from './topics.js';
 /** How long an undo waits for the running process to lift the fence, in milliseconds. */
 const LIFT_MS = 30_000;
 
-type Direction = Pick<Move, 'topic' | 'from' | 'to' | 'as'>;
+type Direction = Pick<Move, 'topic' | 'from' | 'to' | 'as' | 'accept' | 'copyAttributes'>;
 
 /** The two ends of a move that has begun. */
 export interface MoveEnds {
   readonly move: Direction;
+  /** Returns all configured moves. */
+  readonly moves?: (() => Moves) | undefined;
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
   readonly subscriptionPrefix: string;
@@ -77,20 +80,32 @@ function comparedPorts({ move, from, to, subscriptionPrefix }: MoveEnds, begun: 
 }
 
 export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
+  return withInventory(messagePorts(ends, begun), new MoveInventory(ends), begun);
+}
+
+function messagePorts(ends: MoveEnds, begun: Begun): CutoverPorts {
   const { move, from, to, subscriptionPrefix } = ends;
   const [source, destination] = [begun.source.topic, begun.destination.topic];
   const { origin, store } = directionNames(subscriptionPrefix, move);
   const records = new MoveRecords(to.state, store);
   const fenced = { cluster: from, topic: source, subscriptionPrefix };
   const ofApplications = () => applicationSubscriptions(from.admin, source, subscriptionPrefix);
+  const staysPartial = keepsPartitions(begun.source.partitions, begun.destination.partitions);
   return {
-    source: pulsarSubscriptions({ ...clientsOf(from), cluster: origin, topic: source, subscriptionPrefix }),
+    source: pulsarSubscriptions({
+      ...clientsOf(from),
+      cluster: origin,
+      topic: source,
+      subscriptionPrefix,
+      staysPartial,
+    }),
     destination: {
       ...pulsarSubscriptions({
         ...clientsOf(to),
         cluster: labelOf(move.to, move.as),
         topic: destination,
         subscriptionPrefix,
+        staysPartial,
       }),
       cursorsFrom: () => to.state.cursors(store).load(),
       pausedFrom: () => to.state.paused(store),
@@ -103,7 +118,6 @@ export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
         backlog: [...backlogs.values()].reduce((sum, backlog) => sum + backlog, 0),
       })).sort((a, b) => a.name.localeCompare(b.name)),
     async createSubscription(name) {
-      if (isClassic(destination)) return topicRequests(to.admin, destination).ensureSubscription(name);
       const known = required(await to.admin.subscriptions(destination), destination).get(name);
       const { type } = known ?? (await ofApplications()).get(name) ?? {};
       required(await to.admin.putSubscription(destination, name, type), `subscription ${name}`);

@@ -2,6 +2,7 @@
  * Keeps consumers away from a source after its cut-over, because they would get messages that the destination delivers too. The
  * lock is an exclusive consumer on each subscription and segment. It asks for no message, so the subscription does not change.
  */
+import { isApplicationSubscription } from '../../../core/inventory/index.js';
 import { systemClock } from '../../../platform/index.js';
 import { durableOnly } from '../admin/durable.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
@@ -25,7 +26,7 @@ export async function applicationSubscriptions(
   const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
   const [unavailable] = [...all.values()].flatMap((one) => one.unavailable);
   if (unavailable !== undefined) throw new Error(`the brokers do not report segment ${unavailable} of ${topic} now`);
-  const foreign = new Map([...all].filter(([name]) => !name.startsWith(`${prefix}.`) && !name.startsWith('__')));
+  const foreign = new Map([...all].filter(([name]) => isApplicationSubscription(name, prefix)));
   if (isClassic(topic)) return foreign;
   return durableOnly(foreign, async (segmentId) =>
     required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic),

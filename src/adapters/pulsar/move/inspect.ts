@@ -1,6 +1,6 @@
 /** Decides whether a move can begin or go on. Changes nothing, so `check` and the running processes come to the same result. */
 import { needsHash } from '../../../core/routing/index.js';
-import { type Move, namespaceOf, type SourceFlaw } from '../../../core/selection/index.js';
+import { type Move, namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { isClassic, nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../cluster/connection.js';
@@ -45,16 +45,22 @@ function refuse(what: string, remedy: string): never {
 const BEGIN_AGAIN =
   'to begin again, remove the move from the configuration, run isthmus end, and add it with an empty destination';
 
-const FLAWS: Readonly<Record<SourceFlaw, Note>> = {
-  compacted: {
-    what: 'the source is compacted, and a move does not copy the keys that exist only in its compacted view',
-    remedy: 'let the applications send each key again after the move has begun, and set accept: [compacted]',
-  },
-  grown: {
-    what: 'the source has messages from before partitions were added, so newer messages of a key could overtake them',
-    remedy: 'wait until those messages are deleted. If the order of keys does not matter, set accept: [grown]',
-  },
+const GROWN: Note = {
+  what: 'the source has messages from before partitions were added, so newer messages of a key could overtake them',
+  remedy: 'wait until those messages are deleted. If the order of keys does not matter, set accept: [grown]',
 };
+
+const ENCRYPTED: Note = {
+  what: 'the source has encrypted batches. This destination needs them divided by key, and only the consumers can decrypt them',
+  remedy: 'give the destination as many partitions as the source has, or a number that divides it',
+};
+
+function unreadPolicies({ from }: Move): Note {
+  return {
+    what: 'the move has copyAttributes, but the credentials may not read the policies of the source',
+    remedy: `give the cluster ${from} the layoutToken of a tenant admin`,
+  };
+}
 
 /** Rejects if a cluster does not answer, or refuses the credentials. */
 export async function inspectMove(move: Move, from: PulsarConnection, to: PulsarConnection): Promise<MoveInspection> {
@@ -104,7 +110,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   // The subscription shows that a move has passed these checks before, even if the state topic was lost since.
   const hasPassed = subscriptions.type === 'ok' && subscriptions.value.has(subscription);
   const survey = isClassic(source.topic) && !hasPassed ? await surveySource(from, source, readerName) : undefined;
-  const faults = survey?.flaws.filter((flaw) => !move.accept?.includes(flaw)).map((flaw) => FLAWS[flaw]) ?? [];
+  const faults = survey?.flaws.includes('grown') && !move.accept?.includes('grown') ? [GROWN] : [];
   if (!hasPassed) faults.push(...(await sourceFaults(from, source, readerName)));
   if (destination !== undefined && !hasPassed) {
     for await (const _ of firstPages(to, destination, readerName)) {
@@ -116,6 +122,11 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
     }
   }
   if (lacksHash(move, source, shape)) faults.push(missingHash(source, shape, survey));
+  if (survey?.hasEncryptedBatches && dividesBatches(source, shape, destination)) faults.push(ENCRYPTED);
+  if (move.copyAttributes === true) {
+    const policies = await from.admin.namespacePolicies(namespaceOf(move.topic));
+    if (policies.type === 'unauthorized') faults.push(unreadPolicies(move));
+  }
   if (faults.length > 0) throw new Refusal(faults);
   const partitioner = partitionerFor(move, source, shape);
   return { source, destination, shape, partitioner, begun: undefined, advice: [...contradiction(move, survey)] };
@@ -176,12 +187,19 @@ function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destina
   return count === undefined ? { segments: model.layout.active.length } : { partitions: count };
 }
 
-async function checkCreation({ as }: Move, { admin, client, name }: PulsarConnection, shape: Shape): Promise<void> {
+async function checkCreation(
+  { as, copyAttributes }: Move,
+  { admin, client, name }: PulsarConnection,
+  shape: Shape,
+): Promise<void> {
   const namespace = namespaceOf(as);
   const topics = await admin.persistentTopics(namespace);
-  if (topics.type === 'notFound')
-    refuse(`the namespace ${namespace} does not exist on ${name}`, 'create it, or correct as');
-  required(topics, `the topics of ${namespace}`);
+  if (topics.type !== 'notFound') required(topics, `the topics of ${namespace}`);
+  else if (copyAttributes !== true)
+    refuse(
+      `the namespace ${namespace} does not exist on ${name}`,
+      'create it, set copyAttributes: true, or correct as',
+    );
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
   if (badName) throw new Refusal([badName]);
   if ('partitions' in shape) return;
@@ -205,6 +223,16 @@ function isHashed(source: FoundTopic, shape: Shape): boolean {
   const count = partitionsOf(source);
   return (
     'partitions' in shape && needsHash(count === undefined ? count : Math.max(1, count), Math.max(1, shape.partitions))
+  );
+}
+
+/** A scalable topic is created with several buckets, and a batch must be in one. */
+function dividesBatches(source: FoundTopic, shape: Shape, destination: FoundTopic | undefined): boolean {
+  if ('partitions' in shape) return isHashed(source, shape);
+  return (
+    destination === undefined ||
+    shape.segments > 1 ||
+    destination.layout.active.some(({ entryBucketSplits }) => entryBucketSplits.length > 0)
   );
 }
 

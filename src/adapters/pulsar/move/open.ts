@@ -11,6 +11,7 @@ import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
+import { MoveInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords, markOf } from './record.js';
 import { describeTopic, type FoundTopic, findTopic } from './topics.js';
 
@@ -29,13 +30,19 @@ export async function openMove(
   if (plan === undefined) return findings;
   context.signal.throwIfAborted();
   for (const { what } of findings) context.notify(what);
+  const ends = { move, moves: context.moves, from, to, subscriptionPrefix };
+  const inventory = new MoveInventory(ends);
   const isNew = plan.begun === undefined;
+  for (const what of isNew ? await inventory.createNamespace() : []) context.notify(`created ${what}`);
   const source = isNew ? await restored(from.admin, plan.source) : plan.source;
-  const found = plan.destination ?? (await create(to.admin, move.as, plan.shape, context));
-  const destination = isNew ? await restored(to.admin, found) : found;
+  const properties = () => inventory.firstProperties(source.topic);
+  const found = plan.destination ?? (await create(to.admin, move.as, plan.shape, properties, context));
+  if (isNew) await restored(to.admin, found);
   if (((await records.cutover())?.stage ?? 'fencing') === 'fencing') {
-    await topicRequests(to.admin, destination.topic).ensureSubscription(keeperOf(subscriptionPrefix, move));
+    await topicRequests(to.admin, found.topic).ensureSubscription(keeperOf(subscriptionPrefix, move));
   }
+  // Until it has that subscription, a broker can delete the idle destination, and create it again.
+  const destination = isNew ? await existing(to.admin, found.topic) : found;
   if (isNew) await subscribe(from, source, names.subscription);
   const view = new CompactedView(
     { cluster: from, topic: source.topic },
@@ -49,10 +56,12 @@ export async function openMove(
     partitioner: plan.partitioner,
   };
   if (JSON.stringify(begun) !== JSON.stringify(plan.begun)) await records.begin(begun);
+  await inventory.carryFirst(begun);
 
   const [origin, target] = [watched(from, source, context), watched(to, destination, context)];
   const fence = earlyFence ?? new Fence(origin, move, records, context.isLeader);
-  const cutover = cutoverPorts({ move, from, to, subscriptionPrefix }, begun);
+  const cutover = cutoverPorts(ends, begun);
+  const watch = inventory.watch(begun, context.isLeader);
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>
@@ -65,8 +74,9 @@ export async function openMove(
     get stage() {
       return fence.stage;
     },
-    conditions: () => fence.conditions(),
+    conditions: () => [...fence.conditions(), ...watch.conditions()],
     async close() {
+      watch.close();
       await fence.close();
       await Promise.all([origin.layouts.close(), target.layouts.close()]);
     },
@@ -121,11 +131,17 @@ function statusOf({ layouts }: WatchedTopic): SupervisedTopic {
   };
 }
 
-async function create(admin: PulsarAdmin, name: string, shape: Shape, { notify }: MoveContext): Promise<FoundTopic> {
+async function create(
+  admin: PulsarAdmin,
+  name: string,
+  shape: Shape,
+  properties: () => Promise<object>,
+  { notify }: MoveContext,
+): Promise<FoundTopic> {
   const topic = `${'partitions' in shape ? 'persistent' : 'topic'}://${name}`;
   const created = await ('partitions' in shape
     ? admin.classic.create(topic, shape.partitions)
-    : admin.createScalable(topic, shape.segments));
+    : admin.createScalable(topic, shape.segments, await properties()));
   // After a conflict, the next attempt checks the topic that another process has created.
   required(created, `creating ${topic}`);
   const found = await existing(admin, topic);

@@ -94,7 +94,8 @@ export class MoveRecords {
   }
 
   async remove(): Promise<void> {
-    for (const kind of ['cutover', 'compacted', 'begun']) await this.state.writeMove(this.store, kind, undefined);
+    for (const kind of ['carried', 'cutover', 'compacted', 'begun'])
+      await this.state.writeMove(this.store, kind, undefined);
   }
 
   /** The returned function removes the listener. */

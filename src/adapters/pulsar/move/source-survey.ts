@@ -11,6 +11,7 @@ export interface SourceSurvey {
   readonly flaws: readonly SourceFlaw[];
   /** Undefined if the source has one partition, or too few keys for a result. */
   readonly hashes: Pick<HashSurvey, 'keys' | 'fitting'> | undefined;
+  readonly hasEncryptedBatches: boolean;
 }
 
 /** The partitions of a new topic are created within this time, in milliseconds. */
@@ -29,18 +30,22 @@ export async function surveySource(
   const { active } = layout;
   const flaws: SourceFlaw[] = [];
   const [first, last] = [active[0], active.at(-1)];
-  if (first === undefined || last?.legacyTopicName === undefined || first === last) return { flaws, hashes: undefined };
+  let hasEncryptedBatches = false;
+  if (first === undefined || last?.legacyTopicName === undefined)
+    return { flaws, hashes: undefined, hasEncryptedBatches };
   const hashes = new HashSurvey(active.length, await defaultCodecs());
   let oldestMs = Number.POSITIVE_INFINITY;
   for await (const [{ segmentId }, page] of firstPages(cluster, source, readerName)) {
     for (const { bytes } of page) {
       const entry = surveyed(hashes, segmentId, bytes);
       oldestMs = Math.min(oldestMs, entry?.publishedAtMs ?? oldestMs);
+      hasEncryptedBatches ||= entry?.metadata.encrypted === true && entry.metadata.numMessagesInBatch !== undefined;
     }
   }
+  if (first === last) return { flaws, hashes: undefined, hasEncryptedBatches };
   const grownAtMs = required(await cluster.admin.classic.createdAtMs(last.legacyTopicName), topic);
   if (hashes.keys > 0 && hasOlderHistory(first.createdAtMs, grownAtMs, oldestMs)) flaws.push('grown');
-  return { flaws, hashes: hashes.keys >= ENOUGH_KEYS ? hashes : undefined };
+  return { flaws, hashes: hashes.keys >= ENOUGH_KEYS ? hashes : undefined, hasEncryptedBatches };
 }
 
 /** Leaves out a damaged entry. The move holds it, and reports it. */

@@ -1,15 +1,30 @@
 /** Finds the policies with which brokers acknowledge entries that the replicator has not read. */
 import type { DiscardRule } from '../../../core/replication/index.js';
-import { namespaceLimits, type PulsarAdmin } from '../admin/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
+import type { PulsarAdmin } from '../admin/index.js';
+import { limitsOf, readNamespace } from '../admin/limits.js';
+import { policyNamed } from '../admin/policy-table.js';
+import { appliedPolicies, topicPolicies } from '../admin/topic-policies.js';
 
-/** Returns the rules of a namespace, without those that the credentials cannot read. Rejects if the brokers do not answer. */
-export async function discardRulesOf(admin: PulsarAdmin, namespace: string, nowMs: number): Promise<DiscardRule[]> {
-  const limits = await namespaceLimits(admin, namespace);
-  if (limits.type !== 'ok') throw new Error(`the limits of ${namespace}: ${limits.reason}`);
+const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subscriptionExpirationTime'];
+
+/**
+ * Returns the rules that apply to a topic, `tenant/namespace/name`, without those that the credentials cannot read. Rejects if the
+ * brokers do not answer.
+ */
+export async function discardRulesOf(admin: PulsarAdmin, topic: string, nowMs: number): Promise<DiscardRule[]> {
+  const read = await topicPolicies(admin, topic, DISCARDING.map(policyNamed));
+  if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
+  const own = read.type === 'ok' ? read.value : new Map();
+  const limits = await readNamespace(admin, namespaceOf(topic), (namespace, defaults) =>
+    limitsOf(namespace && appliedPolicies(namespace, own), defaults),
+  );
+  if (limits.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${limits.reason}`);
   const { messageTtlSeconds: ttl, backlogQuota: quota, subscriptionExpirationMinutes: expiry } = limits.value;
   const rules: DiscardRule[] = [];
+  const owner = own.size > 0 ? 'topic' : 'namespace';
   const add = (policy: string, seconds: number) =>
-    rules.push({ cause: `the namespace ${policy}`, beforeMs: nowMs - seconds * 1_000 });
+    rules.push({ cause: `the ${owner} ${policy}`, beforeMs: nowMs - seconds * 1_000 });
   if (ttl !== 'unknown' && ttl > 0) add(`has a time to live of ${ttl} s`, ttl);
   if (quota !== 'unknown' && quota?.policy === 'consumer_backlog_eviction' && quota.bytes + quota.seconds > 0) {
     add('has a backlog quota that evicts entries', quota.bytes > 0 ? 0 : quota.seconds);

@@ -1,6 +1,7 @@
 /** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
 import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
 import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
+import { storedRanges } from '../admin/limits.js';
 import { storeOf } from '../direction-names.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
 import { lockSubscription } from './locked.js';
@@ -40,6 +41,10 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
     lock: (subscription) => lockSubscription({ ...options, subscription }),
     cursorsFrom: (source) => state.cursors(storeOf(topic, source, cluster)).load(),
     pausedFrom: (source) => state.paused(storeOf(topic, source, cluster)),
+    async storedRanges() {
+      const settings = await admin.brokerConfiguration();
+      return storedRanges(settings.type === 'ok' ? settings.value : undefined);
+    },
     failoversFrom: (source) => failoverStore(state, storeOf(topic, source, cluster)),
   };
 }

@@ -202,7 +202,7 @@ class Locked implements LockedSubscription {
         if (locked !== undefined || unavailable.includes(segmentId)) {
           throw new Error(`${this.place(segmentId)}: the broker does not report its backlog now`);
         }
-        this.uncovered.set(segmentId, topic);
+        if (this.options.staysPartial !== true) this.uncovered.set(segmentId, topic);
       } else if (locked === undefined) await this.subscribe(segmentId, topic, backlog);
       else locked.backlog = backlog;
     }

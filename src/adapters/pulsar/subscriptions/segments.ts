@@ -13,6 +13,8 @@ export interface PulsarTopicOptions {
   readonly admin: PulsarAdmin;
   /** The name of the topic, `tenant/namespace/name`. A classic topic has `persistent://` before it. */
   readonly topic: string;
+  /** If true, a lock leaves out the segments that lack the subscription. Otherwise, all their entries count as its backlog. */
+  readonly staysPartial?: boolean;
 }
 
 /** Returns for each segment the name of the Pulsar topic that stores it. */

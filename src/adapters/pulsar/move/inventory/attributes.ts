@@ -1,0 +1,179 @@
+/** The fates of the rights and properties of a source, and of the members of its namespace that are no policies. */
+import { show } from '../../../../core/errors.js';
+import { namespaceOf } from '../../../../core/selection/index.js';
+import { type Values, valuesOf } from '../../admin/limits.js';
+import { namespacePath, persistentPath } from '../../admin/paths.js';
+import { isEmpty, POLICIES, type PolicyCall } from '../../admin/policy-table.js';
+import { labelOf } from '../../direction-names.js';
+import { type Attributes, COPY, CREATED_FROM, type Entry, type Facts, left } from './facts.js';
+
+/**
+ * True if the move may change the destination's namespace, because it creates or has created it. Any other namespace can have
+ * topics of other applications, so its attributes are given to the destination topic alone.
+ */
+export function ownsNamespace({ move, destination }: Facts): boolean {
+  const mark = valuesOf(valuesOf(destination.namespace).properties)[CREATED_FROM];
+  const isOwn = destination.namespace === 'missing' || mark === labelOf(move.from, namespaceOf(move.topic));
+  return move.copyAttributes === true && isOwn;
+}
+
+export function pathsOf({ name }: Attributes): { readonly topic: string; readonly namespace: string } {
+  return { topic: persistentPath(name), namespace: `namespaces/${namespacePath(namespaceOf(name))}` };
+}
+
+export const ONLY_NAMESPACE = 'only a namespace can have it, and the move changes no namespace that it has not created';
+export const NOT_COPIED = 'the destination lacks it';
+
+/** An item that `call` carries at the start. `obstacle` says why no call can. */
+function copied(
+  { move }: Facts,
+  item: Pick<Entry, 'kind' | 'what'>,
+  isThere: boolean,
+  call: PolicyCall,
+  obstacle?: string,
+): Entry {
+  if (isThere) return { ...item, fate: 'carried' };
+  if (obstacle !== undefined) return left(item.kind, item.what, obstacle, 'set it on the destination');
+  if (move.copyAttributes !== true) return left(item.kind, item.what, NOT_COPIED, COPY);
+  return { ...item, fate: 'carried', due: 'start', calls: [call] };
+}
+
+function namespaceObstacle(facts: Facts): string | undefined {
+  const isOpen = facts.move.copyAttributes !== true || ownsNamespace(facts);
+  return isOpen ? undefined : ONLY_NAMESPACE;
+}
+
+const listOf = (value: unknown): readonly string[] => (Array.isArray(value) ? value.map(String).sort() : []);
+const union = (...lists: readonly (readonly string[])[]) => [...new Set(lists.flat())].sort();
+const lacks = (list: readonly string[], wanted: readonly string[]) => wanted.some((one) => !list.includes(one));
+
+/** The actions by role. Older brokers store the rights on a partitioned topic for each partition too. */
+function rightsOf({ name, namespace }: Attributes) {
+  const { namespace_auth, destination_auth, subscription_auth_roles } = valuesOf(valuesOf(namespace).auth_policies);
+  const byKey = (value: unknown) => new Map(Object.entries(valuesOf(value)).map(([key, list]) => [key, listOf(list)]));
+  const onTopic = new Map<string, readonly string[]>();
+  for (const [topic, roles] of Object.entries(valuesOf(destination_auth))) {
+    if (topic.replace(/^\w+:\/\//, '').replace(/-partition-\d+$/, '') !== name) continue;
+    for (const [role, actions] of byKey(roles)) onTopic.set(role, union(onTopic.get(role) ?? [], actions));
+  }
+  return { onTopic, onNamespace: byKey(namespace_auth), onSubscriptions: byKey(subscription_auth_roles) };
+}
+
+/** Rights are only added, so the destination keeps those that it has. */
+export function* rightEntries(facts: Facts): Iterable<Entry> {
+  const { source, destination } = facts;
+  const [wanted, has, paths] = [rightsOf(source), rightsOf(destination), pathsOf(destination)];
+  for (const level of ['onNamespace', 'onTopic'] as const) {
+    const isShared = level === 'onNamespace' && ownsNamespace(facts);
+    for (const [role, actions] of wanted[level]) {
+      const [onNamespace = [], onTopic = []] = [has.onNamespace.get(role), has.onTopic.get(role)];
+      const what = `the rights of ${role} on the ${level === 'onTopic' ? 'topic' : 'namespace'} (${actions.join(', ')})`;
+      const path = `${isShared ? paths.namespace : paths.topic}/permissions/${encodeURIComponent(role)}`;
+      const call = { method: 'POST', path, body: union(isShared ? onNamespace : onTopic, actions) } as const;
+      const isThere = !lacks(isShared ? onNamespace : union(onNamespace, onTopic), actions);
+      const isScalable = !isShared && destination.partitions === undefined;
+      const obstacle = isScalable ? 'a scalable topic has only the rights of its namespace' : undefined;
+      yield copied(facts, { kind: 'rights', what }, isThere, call, obstacle);
+    }
+  }
+  for (const [name, roles] of wanted.onSubscriptions) {
+    if (!ownsNamespace(facts) && source.subscriptions.every((one) => one.name !== name)) continue;
+    const present = has.onSubscriptions.get(name) ?? [];
+    const what = `the limit of the subscription ${name} to ${roles.join(', ')}`;
+    const path = `${paths.namespace}/permissions/subscription/${encodeURIComponent(name)}`;
+    const call = { method: 'POST', path, body: union(present, roles) } as const;
+    const entry = copied(facts, { kind: 'rights', what }, !lacks(present, roles), call, namespaceObstacle(facts));
+    // The limit would keep the cut-over itself from the subscription.
+    yield entry.due === undefined ? entry : { ...entry, due: 'cutover', isShared: true };
+  }
+  const admins = listOf(valuesOf(source.tenant).adminRoles);
+  if (admins.length === 0 || destination.tenant === 'unreadable') return;
+  const what = `the admin roles of the tenant (${admins.join(', ')})`;
+  if (destination.tenant === 'missing') yield { kind: 'rights', what, fate: 'carried', due: 'start' };
+  else if (!lacks(listOf(destination.tenant.adminRoles), admins)) yield { kind: 'rights', what, fate: 'carried' };
+  else yield left('rights', what, 'the move changes no tenant that exists', 'add them on the destination');
+}
+
+/** Brokers and isthmus keep their own state in these properties. */
+const IS_INTERNAL = /^(pulsar\.topic\.epoch$|PULSAR\.SHADOW_SOURCE$|isthmus\.)/;
+
+export function withoutInternal(properties: Values): Values {
+  return Object.fromEntries(Object.entries(properties).filter(([name]) => !IS_INTERNAL.test(name)));
+}
+
+export function* propertyEntries(facts: Facts): Iterable<Entry> {
+  const { source, destination } = facts;
+  const paths = pathsOf(destination);
+  const ofNamespace = ({ namespace }: Attributes) => valuesOf(valuesOf(namespace).properties);
+  const isFixed = destination.partitions === undefined && destination.isMissing !== true;
+  const immutable = isFixed ? 'a scalable topic gets its properties only when it is created' : undefined;
+  for (const [level, all, has, obstacle] of [
+    ['namespace', ofNamespace(source), ofNamespace(destination), namespaceObstacle(facts)],
+    ['topic', source.properties, destination.properties, immutable],
+  ] as const) {
+    const wanted = Object.entries(withoutInternal(all));
+    if (wanted.length === 0) continue;
+    const what = `the properties of the ${level} (${wanted.map(([name]) => name).join(', ')})`;
+    const call = { method: 'PUT', path: `${paths[level]}/properties`, body: Object.fromEntries(wanted) } as const;
+    const isThere = wanted.every(([name, value]) => has[name] === value);
+    yield copied(facts, { kind: 'properties', what }, isThere, call, obstacle);
+  }
+}
+
+/** These members of a namespace say how one cluster balances, stores, measures or replicates it. No client sees them. */
+const OF_ONE_CLUSTER = [
+  ...['bundles', 'allowed_clusters', 'deleted', 'migrated', 'clusterThatCanDeleteNamespace', 'antiAffinityGroup'],
+  ...['offload_threshold', 'offload_threshold_in_seconds', 'offload_deletion_lag_ms', 'latency_stats_sample_rate'],
+  ...[
+    'deduplicationSnapshotIntervalSeconds',
+    'allowed_topic_property_keys_for_metrics',
+    'scalableTopicAutoScalePolicy',
+  ],
+  ...['clusterDispatchRate', 'replicatorDispatchRate', 'is_allow_auto_update_schema_with_replicator'],
+];
+const KNOWN = new Set([...OF_ONE_CLUSTER, 'auth_policies', 'properties', ...POLICIES.map(({ key }) => key)]);
+
+/** Names what cannot be read or understood. It may be anything, so it counts as something that can lose a message. */
+export function* unknownEntries({ move, source, destination }: Facts): Iterable<Entry> {
+  for (const [{ namespace, policies }, end] of [
+    [source, 'source'],
+    [destination, 'destination'],
+  ] as const) {
+    if (namespace !== 'unreadable' && policies !== 'unreadable') continue;
+    const remedy = `give the cluster ${end === 'source' ? move.from : move.to} the layoutToken of a tenant admin`;
+    yield left('unknown', `the policies and rights of the ${end}`, 'the credentials may not read them', remedy, true);
+  }
+  if (move.from !== move.to && (source.broker === undefined || destination.broker === undefined)) {
+    const why = "only a super-user may read them, so Pulsar's defaults were compared";
+    yield left('policies', 'the default policies of the brokers', why, 'compare their retention and time to live');
+  }
+  if (typeof source.namespace === 'string') return;
+  const why = 'no client sees how a cluster balances, stores and measures it';
+  yield { kind: 'policies', what: 'the bundles, offloading and metrics of the namespace', fate: 'harmless', why };
+  for (const [key, value] of Object.entries(source.namespace)) {
+    if (KNOWN.has(key) || isEmpty(value) || value === false || value === '') continue;
+    const what = `the policy ${key} of the namespace (${describeValue(value)})`;
+    if (contains(valuesOf(destination.namespace)[key], value)) yield { kind: 'unknown', what, fate: 'carried' };
+    else yield left('unknown', what, 'this version of isthmus does not know it', 'set it on the destination', true);
+  }
+}
+
+/** True if `has` equals `wanted`. It may have more members, because newer brokers add some. Lists are sets. */
+export function contains(has: unknown, wanted: unknown): boolean {
+  if (Array.isArray(wanted)) return Array.isArray(has) && sorted(has) === sorted(wanted);
+  if (typeof wanted !== 'object' || wanted === null) return has === wanted;
+  const members: Values = valuesOf(has);
+  return has !== undefined && Object.entries(wanted).every(([name, one]) => contains(members[name] ?? null, one));
+}
+
+function sorted(list: readonly unknown[]): string {
+  return String(list.map((one) => JSON.stringify(one)).sort());
+}
+
+const MAX_VALUE_LENGTH = 160;
+
+export function describeValue(value: unknown): string {
+  const text = typeof value === 'object' ? JSON.stringify(value).replace(/^[{[]|[\]}]$|"/g, '') : show(value);
+  const spaced = text.replace(/[:,]/g, '$& ').replaceAll('"', '');
+  return spaced.length > MAX_VALUE_LENGTH ? `${spaced.slice(0, MAX_VALUE_LENGTH)}...` : spaced;
+}

@@ -1,0 +1,89 @@
+/** What the brokers report about the two ends of a move, and the form in which the inventory gives each thing a fate. */
+import type { InventoryItem } from '../../../../core/inventory/index.js';
+import type { InventoryKind, Move } from '../../../../core/selection/index.js';
+import type { Values } from '../../admin/limits.js';
+import type { Policy, PolicyCall } from '../../admin/policy-table.js';
+import type { TopicPolicies } from '../../admin/topic-policies.js';
+import type { TopicSchema } from '../../protocol/index.js';
+
+/** The attributes of one end. A destination that does not exist yet has those of its namespace only. */
+export interface Attributes {
+  /** `tenant/namespace/name` */
+  readonly name: string;
+  /** 0 if the topic is not partitioned, and undefined if it is scalable. */
+  readonly partitions: number | undefined;
+  /** True if the topic has yet to be created. */
+  readonly isMissing?: boolean;
+  /** The settings of a broker. Undefined if the credentials may not read them. */
+  readonly broker: Values | undefined;
+  readonly tenant: Values | 'missing' | 'unreadable';
+  readonly namespace: Values | 'missing' | 'unreadable';
+  readonly policies: TopicPolicies | 'unreadable';
+  readonly properties: Values;
+  readonly schemas: readonly TopicSchema[];
+}
+
+export interface SubscriptionFacts {
+  readonly name: string;
+  /** False for a reader, which keeps its position itself. */
+  readonly isDurable: boolean;
+  readonly type: string;
+  readonly properties: Values;
+  /** For each partition that has the subscription: the number of ranges that are acknowledged after an unacknowledged entry. */
+  readonly ranges: ReadonlyMap<number, number>;
+}
+
+/** The clients of one end. */
+export interface Clients {
+  /** Those of applications. */
+  readonly subscriptions: readonly SubscriptionFacts[];
+  readonly accessModes: readonly string[];
+  /** The clusters from which or to which Pulsar replicates the topic. */
+  readonly replicators: readonly string[];
+  readonly openTransactions: number;
+  readonly isCompacted: boolean;
+  /** The partitions that deduplicate. */
+  readonly deduplicating: readonly number[];
+}
+
+/** A retry or dead-letter topic that the clients of the source use. */
+export interface RetryTopic {
+  readonly topic: string;
+  /** The name that the clients of the destination derive. */
+  readonly as: string;
+  readonly state: 'moved' | 'notBegun' | 'notMoved';
+}
+
+export interface Facts {
+  readonly move: Pick<Move, 'topic' | 'from' | 'to' | 'as' | 'accept' | 'copyAttributes'>;
+  readonly source: Attributes & Clients;
+  readonly destination: Attributes & Clients;
+  readonly retryTopics: readonly RetryTopic[];
+  /** The last sequence id of each producer, if the source deduplicates. */
+  readonly sequenceIds: ReadonlyMap<string, bigint>;
+  /** True if the move has begun without the compacted view of its source. */
+  readonly skipsCompactedView?: boolean;
+  /** Why the destination has not taken an item, by `InventoryItem.what`. */
+  readonly refusals: ReadonlyMap<string, string>;
+}
+
+/** An item, and how it is carried. While it is carried, `canLose` says what it would mean to leave it behind. */
+export interface Entry extends InventoryItem {
+  readonly calls?: readonly PolicyCall[];
+  /** Take back what `calls` have done, if a cut-over is undone. */
+  readonly undoCalls?: readonly PolicyCall[];
+  /** The policy of the topic that `calls` change. */
+  readonly policy?: Policy;
+  readonly schemas?: readonly TopicSchema[];
+  /** True if the calls change all topics of the destination's namespace. */
+  readonly isShared?: boolean;
+}
+
+/** This property marks a namespace that a move has created. Its value is `labelOf` the source's namespace. */
+export const CREATED_FROM = 'isthmus.createdFrom';
+
+export const COPY = 'set copyAttributes: true, or set it on the destination';
+
+export function left(kind: InventoryKind, what: string, why: string, remedy: string, canLose = false): Entry {
+  return { kind, what, fate: 'leftBehind', why, remedy, canLose };
+}

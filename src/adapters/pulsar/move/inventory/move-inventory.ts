@@ -1,0 +1,236 @@
+/** The inventory of a move that has begun: carries what is due, reads it back, and tells what is left behind. */
+import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
+import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
+import { sharedAbortController, systemClock } from '../../../../platform/index.js';
+import { subscriptionInPath } from '../../admin/classic.js';
+import { type Values, valuesOf } from '../../admin/limits.js';
+import { persistentPath, plainName } from '../../admin/paths.js';
+import type { AuditedCluster } from '../../cluster/audited.js';
+import { directionOf, storeOf } from '../../direction-names.js';
+import { segmentTopic } from '../../remote/segment-topics.js';
+import { required } from '../../requests.js';
+import { type Begun, MoveRecords, type TakenRight } from '../record.js';
+import { ownsNamespace, withoutInternal } from './attributes.js';
+import { APPLY_MS, carrySchemas, createNamespace, registerSchemas, send } from './carry.js';
+import { keepsPartitions } from './clients.js';
+import type { Entry, Facts } from './facts.js';
+import { itemOf, takeInventory } from './fates.js';
+import { readClients, readProperties } from './read.js';
+import { Survey } from './survey.js';
+import { InventoryWatch } from './watch.js';
+
+export interface InventoryEnds {
+  readonly move: Facts['move'];
+  /** Returns all configured moves, which include those of retry topics. */
+  readonly moves?: (() => Moves) | undefined;
+  readonly from: AuditedCluster;
+  readonly to: AuditedCluster;
+  readonly subscriptionPrefix: string;
+}
+
+/** How old the attributes may be in a cut-over, and in the status. In milliseconds. */
+const FRESH_MS = 30_000;
+const STATUS_MS = 300_000;
+/** The delays before a change is read back. A change that is not there then is sent again. */
+const READ_BACK_MS = [50, 250, 1_000, APPLY_MS];
+
+/** The record that says that a cut-over has set the last policies. After that, they belong to the operator of the destination. */
+const CARRIED = 'carried';
+
+export class MoveInventory {
+  private readonly records: MoveRecords;
+  private known: Survey | undefined;
+
+  constructor(private readonly ends: InventoryEnds) {
+    this.records = new MoveRecords(ends.to.state, this.storeOf(ends.move));
+  }
+
+  /** Returns what it has created, such as `the namespace shop/eu`. Does nothing without `copyAttributes`. */
+  async createNamespace(): Promise<readonly string[]> {
+    const { move, from, to } = this.ends;
+    return move.copyAttributes === true ? createNamespace(move, from.admin, to.admin) : [];
+  }
+
+  /** The properties with which a scalable destination is created, because they cannot be set later. */
+  async firstProperties(source: string): Promise<Values> {
+    const { move, from } = this.ends;
+    return move.copyAttributes === true ? withoutInternal(await readProperties(from.admin, source)) : {};
+  }
+
+  /** Carries what must be there before the first copy. The inventory names what the destination refuses. */
+  async carryFirst(begun: Begun): Promise<void> {
+    if ((await this.records.cutover()) !== undefined) return;
+    const survey = this.surveyOf(begun);
+    if (this.ends.move.copyAttributes === true) {
+      await this.carry(survey, await survey.read(0), ({ due }) => due === 'start');
+      return;
+    }
+    // The copies do not depend on this, and the cut-over tries again.
+    await carrySchemas(survey.of.source, survey.of.destination).catch(() => undefined);
+  }
+
+  /** With `carries`, it first carries what the source has got since the start. That ends when the cut-over is done. */
+  async leftBehind(begun: Begun, { carries }: { readonly carries: boolean }): Promise<readonly InventoryItem[]> {
+    const record = await this.records.cutover();
+    const survey = this.surveyOf(begun);
+    // The producers wait while the fence is set, so no attribute is read again then.
+    let facts = await survey.read(record?.stage === 'fencing' ? Number.POSITIVE_INFINITY : FRESH_MS, 0);
+    if ((record?.stage ?? 'fencing') === 'fencing') {
+      if (carries) facts = await this.carry(survey, facts, ({ due }) => due === 'start');
+      facts = await this.withBegunRetryTopics(facts);
+    }
+    const entries = takeInventory(withTakenRights(facts, record?.rights ?? []));
+    return entries.filter(({ fate }) => fate === 'leftBehind').map(itemOf);
+  }
+
+  /**
+   * Sets the policies that could have deleted or refused copies. Call it when the cut-over is done, and the destination no longer
+   * keeps all messages. Those of a namespace wait for the last move into it. Rejects if one is refused; a repeated call tries again.
+   */
+  async carryLast(begun: Begun): Promise<void> {
+    const { move, to } = this.ends;
+    if (move.copyAttributes !== true) return;
+    const store = this.storeOf(move);
+    const hasTopic = (await to.state.loadMove(store, CARRIED)) === undefined;
+    const hasNamespace = await this.isNamespaceDue();
+    if (!hasTopic && !hasNamespace) return;
+    const isDue = ({ due, calls, isShared }: Entry) =>
+      due === 'cutover' && calls !== undefined && (isShared ? hasNamespace : hasTopic);
+    const survey = this.surveyOf(begun);
+    const facts = await this.carry(survey, await survey.read(Number.POSITIVE_INFINITY), isDue);
+    const missing = takeInventory(facts).filter((entry) => isDue(entry) && !entry.isAccepted);
+    if (missing.length > 0) {
+      const texts = missing.map((entry) => describeItem(itemOf(entry))).join('; ');
+      throw new Error(`the cut-over is done, but it has not set ${texts}. Set that by hand, or repeat the cut-over`);
+    }
+    await to.state.writeMove(store, CARRIED, { hasNamespace: hasNamespace && ownsNamespace(facts) });
+  }
+
+  /** Removes the policies that `carryLast` has given the destination topic, because it keeps all messages again after an undo. */
+  async takeBackLast(begun: Begun): Promise<void> {
+    const { move, to } = this.ends;
+    const store = this.storeOf(move);
+    if ((await to.state.loadMove(store, CARRIED)) === undefined) return;
+    const entries = takeInventory(await this.surveyOf(begun).read(0));
+    const refusal = await send(
+      to.admin,
+      entries.flatMap(({ undoCalls = [] }) => undoCalls),
+    );
+    if (refusal !== undefined) throw new Error(`a policy that the cut-over has set cannot be removed, ${refusal}`);
+    await to.state.writeMove(store, CARRIED, undefined);
+  }
+
+  /** See `CutoverPorts.createSubscription`. Only for a classic destination. */
+  async createSubscription(begun: Begun, name: string): Promise<void> {
+    const { source, destination, subscriptionPrefix } = this.surveyOf(begun).of;
+    const { admin } = destination.cluster;
+    const [wanted, has] = (
+      await Promise.all([readClients(source, subscriptionPrefix), readClients(destination, subscriptionPrefix)])
+    ).map(({ subscriptions }) => subscriptions.find((one) => one.name === name));
+    const { properties = {}, ranges } = wanted ?? {};
+    const isLimited = keepsPartitions(source.partitions, destination.partitions);
+    for (const segment of required(await admin.layout(destination.topic), destination.topic).active) {
+      if (isLimited && ranges?.has(segment.segmentId) === false) continue;
+      const partition = segmentTopic(plainName(destination.topic), segment);
+      if (!has?.ranges.has(segment.segmentId)) {
+        const result = await admin.classic.subscribe(partition, name, properties);
+        if (result.type !== 'conflict') required(result, `subscription ${name}`);
+      } else if (Object.entries(properties).some(([key, value]) => has.properties[key] !== value)) {
+        const path = `${persistentPath(partition)}/subscription/${subscriptionInPath(name)}/properties`;
+        const call = { method: 'PUT', path, body: { ...has.properties, ...properties }, as: 'data' } as const;
+        required(await admin.classic.requests.change(call), `the properties of the subscription ${name}`);
+      }
+    }
+  }
+
+  /** Only the leader asks the brokers. */
+  watch(begun: Begun, isLeader: () => boolean): InventoryWatch {
+    const take = async () => {
+      const facts = await this.surveyOf(begun).read(STATUS_MS);
+      return takeInventory(withTakenRights(facts, (await this.records.cutover())?.rights ?? [])).map(itemOf);
+    };
+    return new InventoryWatch(this.ends.move, take, isLeader);
+  }
+
+  /** Carries the entries that `isDue` selects, until the destination shows them. Notes why it does not. */
+  private async carry(survey: Survey, given: Facts, isDue: (entry: Entry) => boolean): Promise<Facts> {
+    const { ends } = this;
+    let facts = given;
+    const dueNow = () => takeInventory({ ...facts, refusals: new Map() }).filter(isDue);
+    const reasons = new Map<string, string | undefined>();
+    for (const delayMs of READ_BACK_MS) {
+      const due = dueNow();
+      for (const { what, calls = [], schemas } of due) {
+        const mayLoosen = ends.move.copyAttributes === true;
+        const carrying = schemas
+          ? registerSchemas(survey.of.destination, schemas, mayLoosen)
+          : send(ends.to.admin, calls);
+        reasons.set(what, await carrying);
+      }
+      if (due.length === 0) break;
+      await systemClock.sleep(delayMs, sharedAbortController().signal);
+      facts = await survey.readBack(
+        facts,
+        due.flatMap(({ policy }) => policy ?? []),
+      );
+      // Several moves change one namespace, so a first refusal can be a conflict between them.
+      if (delayMs !== READ_BACK_MS[0] && due.every(({ what }) => reasons.get(what) !== undefined)) break;
+    }
+    for (const { what } of dueNow()) survey.refusals.set(what, reasons.get(what) ?? 'the destination does not show it');
+    return facts;
+  }
+
+  /** True if all moves into the destination's namespace are cut over, and none of them has set its last policies. */
+  private async isNamespaceDue(): Promise<boolean> {
+    const { move, to } = this.ends;
+    for (const store of await to.state.storeNames()) {
+      const { as } = directionOf(store, move.to);
+      if (as === undefined || namespaceOf(as) !== namespaceOf(move.as)) continue;
+      const records = new MoveRecords(to.state, store);
+      const [begun, cutover, carried] = await Promise.all([
+        records.begun(),
+        records.cutover(),
+        to.state.loadMove(store, CARRIED),
+      ]);
+      if (valuesOf(carried).hasNamespace === true) return false;
+      if (begun !== undefined && (cutover?.stage ?? 'fencing') === 'fencing') return false;
+    }
+    return true;
+  }
+
+  private async withBegunRetryTopics(facts: Facts): Promise<Facts> {
+    const { move, to } = this.ends;
+    const retryTopics = facts.retryTopics.map(async (one) => {
+      const records = new MoveRecords(to.state, this.storeOf({ ...move, ...one }));
+      return one.state === 'moved' && (await records.begun()) === undefined
+        ? ({ ...one, state: 'notBegun' } as const)
+        : one;
+    });
+    return { ...facts, retryTopics: await Promise.all(retryTopics) };
+  }
+
+  private surveyOf({ source, destination }: Begun): Survey {
+    const { move, moves = () => new Map(), from, to, subscriptionPrefix } = this.ends;
+    this.known ??= new Survey({
+      ...{ move, moves, subscriptionPrefix, hasBegun: true },
+      source: { cluster: from, topic: source.topic, partitions: source.partitions },
+      destination: { cluster: to, topic: destination.topic, partitions: destination.partitions },
+    });
+    return this.known;
+  }
+
+  private storeOf({ topic, from, to, as }: Facts['move']) {
+    return storeOf(topic, from, to, as);
+  }
+}
+
+/** The fence takes the right to produce from the roles of the source. They need it on the destination all the same. */
+function withTakenRights(facts: Facts, taken: readonly TakenRight[]): Facts {
+  const { namespace } = facts.source;
+  if (typeof namespace === 'string') return facts;
+  const rights = valuesOf(namespace.auth_policies);
+  const byTopic = { ...valuesOf(rights.destination_auth) };
+  for (const { topic, role, actions } of taken) byTopic[topic] = { ...valuesOf(byTopic[topic]), [role]: actions };
+  const auth_policies = { ...rights, destination_auth: byTopic };
+  return { ...facts, source: { ...facts.source, namespace: { ...namespace, auth_policies } } };
+}

@@ -1,0 +1,20 @@
+/** Adds the inventory to the ports of a cut-over. */
+import type { CutoverPorts } from '../../../../ports/index.js';
+import type { Begun } from '../record.js';
+import type { MoveInventory } from './move-inventory.js';
+
+export function withInventory(ports: CutoverPorts, inventory: MoveInventory, begun: Begun): CutoverPorts {
+  return {
+    ...ports,
+    leftBehind: (options) => inventory.leftBehind(begun, options),
+    createSubscription: (name) =>
+      begun.destination.partitions === undefined
+        ? ports.createSubscription(name)
+        : inventory.createSubscription(begun, name),
+    async enter(record) {
+      await ports.enter(record);
+      if (record === undefined) await inventory.takeBackLast(begun);
+      else if (record.stage !== 'fencing') await inventory.carryLast(begun);
+    },
+  };
+}

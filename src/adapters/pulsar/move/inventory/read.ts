@@ -1,0 +1,161 @@
+/** Asks the brokers for the facts of an inventory. Changes nothing, and rejects if a cluster does not answer. */
+import { parseEntry } from '../../../../core/entry/index.js';
+import { isApplicationSubscription } from '../../../../core/inventory/index.js';
+import { namespaceOf } from '../../../../core/selection/index.js';
+import { COMPACTION, durableOnly } from '../../admin/durable.js';
+import { type AdminResult, isClassic, objectOf, type PulsarAdmin } from '../../admin/index.js';
+import { type Values, valuesOf } from '../../admin/limits.js';
+import { persistentPath, plainName } from '../../admin/paths.js';
+import type { Policy } from '../../admin/policy-table.js';
+import { topicPolicies } from '../../admin/topic-policies.js';
+import { type AuditedCluster, auditedTopic } from '../../cluster/audited.js';
+import { CLIENT_VERSION } from '../../protocol/index.js';
+import { segmentTopic } from '../../remote/segment-topics.js';
+import { required } from '../../requests.js';
+import { schemaHistory } from '../../schema.js';
+import { boundAt, isAfter } from '../../source/positions.js';
+import type { Attributes, Clients, SubscriptionFacts } from './facts.js';
+
+export interface End {
+  readonly cluster: AuditedCluster;
+  /** The name with `topic://` or `persistent://`. */
+  readonly topic: string;
+  /** Undefined for a scalable topic. */
+  readonly partitions: number | undefined;
+  /** True if the topic has yet to be created. */
+  readonly isMissing?: boolean;
+}
+
+export async function readAttributes(end: End, wanted: readonly Policy[]): Promise<Attributes> {
+  const { cluster, topic, partitions, isMissing } = end;
+  const { admin } = cluster;
+  const name = plainName(topic);
+  const [broker, tenant, namespace] = await Promise.all([
+    admin.brokerConfiguration().then((result) => known(result, `the settings of ${cluster.name}`)),
+    readTenant(admin, name),
+    admin.namespacePolicies(namespaceOf(name)).then((result) => known(result, `the namespace of ${name}`)),
+  ]);
+  const around = { name, partitions, broker: typeof broker === 'string' ? undefined : broker, tenant, namespace };
+  if (isMissing) return { ...around, isMissing, policies: new Map(), properties: {}, schemas: [] };
+  const isScalable = partitions === undefined;
+  const [policies, properties, schemas] = await Promise.all([
+    isScalable ? undefined : topicPolicies(admin, topic, wanted),
+    readProperties(admin, topic),
+    schemaHistory({ client: cluster.client, topic }),
+  ]);
+  return {
+    ...around,
+    policies: policies?.type === 'unauthorized' ? 'unreadable' : policies ? required(policies, name) : new Map(),
+    properties,
+    schemas,
+  };
+}
+
+export async function readProperties(admin: PulsarAdmin, topic: string): Promise<Values> {
+  const read = await (isClassic(topic)
+    ? admin.read(`${persistentPath(topic)}/properties`, (value) => value)
+    : admin.readTopic(topic, '', (value) => objectOf(value).properties));
+  return valuesOf(known(read, `the properties of ${topic}`));
+}
+
+export async function readTenant(admin: PulsarAdmin, topic: string): Promise<Attributes['tenant']> {
+  return known(await admin.read(tenantPath(topic), objectOf, undefined, 'layout'), `the tenant of ${topic}`);
+}
+
+export function tenantPath(topic: string): string {
+  return `tenants/${encodeURIComponent(topic.slice(0, topic.indexOf('/')))}`;
+}
+
+function known<T>(result: AdminResult<T>, what: string): T | 'missing' | 'unreadable' {
+  return result.type === 'notFound'
+    ? 'missing'
+    : result.type === 'unauthorized'
+      ? 'unreadable'
+      : required(result, what);
+}
+
+const listed = (value: unknown): readonly Values[] => (Array.isArray(value) ? value.map(valuesOf) : []);
+
+export async function readClients({ cluster, topic, partitions, isMissing }: End, prefix: string): Promise<Clients> {
+  const { admin } = cluster;
+  if (isMissing) return clientsIn(new Map(), prefix);
+  if (partitions !== undefined) {
+    const statistics = known(await admin.classic.statistics(topic), `the statistics of ${topic}`);
+    if (statistics === 'unreadable') throw new Error(`the credentials may not read the statistics of ${topic}`);
+    return clientsIn(statistics === 'missing' ? new Map() : statistics.partitions, prefix);
+  }
+  const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
+  const foreign = new Map([...all].filter(([name]) => isApplicationSubscription(name, prefix)));
+  const durable = await durableOnly(foreign, async (segmentId) =>
+    required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic),
+  );
+  const subscriptions = Array.from(foreign, ([name, { type }]) => ({
+    ...{ name, type, isDurable: durable.has(name), properties: {}, ranges: new Map() },
+  }));
+  return { ...clientsIn(new Map(), prefix), subscriptions, isCompacted: all.has(COMPACTION) };
+}
+
+/** Reads the statistics of the partitions of a classic topic. */
+export function clientsIn(partitions: ReadonlyMap<number, Values>, prefix: string): Clients {
+  const subscriptions = new Map<string, SubscriptionFacts>();
+  for (const [partition, statistics] of [...partitions].sort(([a], [b]) => a - b)) {
+    for (const [name, value] of Object.entries(valuesOf(statistics.subscriptions))) {
+      const { isDurable, type, subscriptionProperties, nonContiguousDeletedMessagesRanges, consumers } =
+        valuesOf(value);
+      const isOwnReader = isDurable === false && listed(consumers).every((one) => one.clientVersion === CLIENT_VERSION);
+      if (isOwnReader || !isApplicationSubscription(name, prefix)) continue;
+      const before = subscriptions.get(name);
+      subscriptions.set(name, {
+        ...{ name, isDurable: isDurable !== false, type: String(type ?? 'None') },
+        properties: { ...valuesOf(subscriptionProperties), ...before?.properties },
+        ranges: new Map(before?.ranges).set(partition, Number(nonContiguousDeletedMessagesRanges ?? 0)),
+      });
+    }
+  }
+  const all = [...partitions.values()];
+  const modes = all.flatMap(({ publishers }) =>
+    listed(publishers).map(({ accessMode }) => String(accessMode ?? 'Shared')),
+  );
+  return {
+    subscriptions: [...subscriptions.values()].sort((a, b) => a.name.localeCompare(b.name)),
+    accessModes: [...new Set(modes)],
+    replicators: [...new Set(all.flatMap(({ replication }) => Object.keys(valuesOf(replication))))],
+    openTransactions: Math.max(0, ...all.map(({ ongoingTxnCount }) => Number(ongoingTxnCount ?? 0))),
+    isCompacted: all.some((one) => COMPACTION in valuesOf(one.subscriptions)),
+    deduplicating: [...partitions].flatMap(([index, one]) => (one.deduplicationStatus === 'Enabled' ? index : [])),
+  };
+}
+
+const READ_MS = 60_000;
+
+/** Returns the table with which the brokers deduplicate: their last snapshot of it, and the entries after that. */
+export async function readSequenceIds(
+  { cluster, topic }: End,
+  { deduplicating }: Clients,
+  prefix: string,
+): Promise<ReadonlyMap<string, bigint>> {
+  const ids = new Map<string, bigint>();
+  if (deduplicating.length === 0) return ids;
+  const note = (name: string, id: bigint) => {
+    const isApplication = !name.startsWith(`${prefix}.`) && !name.startsWith('pulsar.repl.');
+    if (isApplication && id > (ids.get(name) ?? -1n)) ids.set(name, id);
+  };
+  const audited = auditedTopic(cluster, { topic, name: `${prefix}.check` });
+  for (const segment of (await audited.layout()).active.filter(({ segmentId }) => deduplicating.includes(segmentId))) {
+    const path = `${persistentPath(segmentTopic(plainName(topic), segment))}/internalStats`;
+    const { cursors } = required(await cluster.admin.read(path, objectOf), path);
+    const { properties, markDeletePosition } = valuesOf(valuesOf(cursors)['pulsar.dedup']);
+    for (const [name, id] of Object.entries(valuesOf(properties))) note(name, BigInt(Number(id)));
+    const [, ledger = '0', entry = '-1'] = /^(\d+):(-?\d+)$/.exec(String(markDeletePosition)) ?? [];
+    const after = boundAt({ ledgerId: BigInt(ledger), entryId: BigInt(entry) });
+    const through = await audited.end(segment);
+    if (through === undefined || !isAfter(through, after)) continue;
+    for await (const page of audited.read(segment, { after, through }, AbortSignal.timeout(READ_MS))) {
+      for (const { bytes } of page) {
+        const { producerName, sequenceId, highestSequenceId = 0n, markerType } = parseEntry(bytes).metadata;
+        if (markerType === undefined) for (const id of [sequenceId, highestSequenceId]) note(producerName, id);
+      }
+    }
+  }
+  return ids;
+}

@@ -1,0 +1,100 @@
+/** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
+import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
+import { systemClock } from '../../../../platform/index.js';
+import type { PulsarAdmin } from '../../admin/index.js';
+import type { Policy } from '../../admin/policy-table.js';
+import { storeOf } from '../../direction-names.js';
+import { RequestError } from '../../requests.js';
+import { listTopics } from '../topics.js';
+import type { Facts } from './facts.js';
+import { policiesOf } from './policies.js';
+import { type End, readAttributes, readClients, readSequenceIds } from './read.js';
+import { retryTopicsOf } from './retry-topics.js';
+
+export interface Surveyed {
+  readonly move: Facts['move'];
+  readonly moves: () => Moves;
+  readonly source: End;
+  readonly destination: End;
+  readonly subscriptionPrefix: string;
+  readonly hasBegun: boolean;
+}
+
+const LIST_MS = 15_000;
+
+export class Survey {
+  readonly refusals = new Map<string, string>();
+  private last: Facts | undefined;
+  private readAtMs = 0;
+
+  constructor(readonly of: Surveyed) {}
+
+  /** `listAgeMs` is how old the list of the source's namespace may be. */
+  async read(maxAgeMs: number, listAgeMs = LIST_MS): Promise<Facts> {
+    const { move, moves, source, destination, subscriptionPrefix: prefix } = this.of;
+    const nowMs = systemClock.now();
+    const kept = nowMs - this.readAtMs < maxAgeMs ? this.last : undefined;
+    const [ofSource, ofDestination] = await Promise.all([
+      readClients(source, prefix),
+      readClients(destination, prefix),
+    ]);
+    const policies = policiesOf(ofSource.subscriptions);
+    const [from, to, sequenceIds, topics] = await Promise.all([
+      kept?.source ?? readAttributes(source, policies),
+      kept?.destination ?? readAttributes(destination, policies),
+      kept?.sequenceIds ?? readSequenceIds(source, ofSource, prefix),
+      topicsOf(source.cluster.admin, namespaceOf(move.topic), listAgeMs),
+    ]);
+    if (kept === undefined) this.readAtMs = nowMs;
+    this.last = {
+      ...{ move, sequenceIds, refusals: this.refusals },
+      skipsCompactedView: ofSource.isCompacted && (await this.skipsCompactedView()),
+      source: { ...from, ...ofSource },
+      destination: { ...to, ...ofDestination },
+      retryTopics: retryTopicsOf(move, moves(), ofSource.subscriptions, topics),
+    };
+    return this.last;
+  }
+
+  /** Earlier releases moved a compacted source only if that was accepted, and stored no record of its view. */
+  private async skipsCompactedView(): Promise<boolean> {
+    const { move, destination, hasBegun } = this.of;
+    if (!hasBegun || !move.accept?.includes('compacted')) return false;
+    const store = storeOf(move.topic, move.from, move.to, move.as);
+    return (await destination.cluster.state.loadMove(store, 'compacted')) === undefined;
+  }
+
+  /** Reads the destination again after it was changed. Of the policies of its topic, only the given ones can be different. */
+  async readBack(facts: Facts, changed: readonly Policy[]): Promise<Facts> {
+    const before = facts.destination.policies;
+    const now = await readAttributes(this.of.destination, changed);
+    const unchanged =
+      before === 'unreadable' ? [] : [...before].filter(([name]) => changed.every((one) => one.name !== name));
+    const policies = now.policies === 'unreadable' ? now.policies : new Map([...unchanged, ...now.policies]);
+    this.last = { ...facts, destination: { ...facts.destination, ...now, policies } };
+    return this.last;
+  }
+}
+
+type Listed = { readonly atMs: number; readonly topics: Promise<ReadonlySet<string>> };
+
+/** The moves of a namespace share its list. Otherwise, the traffic would grow with the square of their number. */
+const LISTS = new WeakMap<PulsarAdmin, Map<string, Listed>>();
+
+function topicsOf(admin: PulsarAdmin, namespace: string, maxAgeMs: number): Listed['topics'] {
+  const lists = LISTS.get(admin) ?? new Map<string, Listed>();
+  const [known, atMs] = [lists.get(namespace), systemClock.now()];
+  if (known !== undefined && atMs - known.atMs < maxAgeMs) return known.topics;
+  const topics = listTopics(admin, namespace)
+    .catch(unlessForbidden)
+    .then((names) => new Set(names));
+  LISTS.set(admin, lists.set(namespace, { atMs, topics }));
+  topics.catch(() => lists.delete(namespace));
+  return topics;
+}
+
+/** Credentials that may not list a namespace may not read its policies either, and the inventory names that. */
+function unlessForbidden(error: unknown): readonly string[] {
+  if (error instanceof RequestError && error.type === 'unauthorized') return [];
+  throw error;
+}

@@ -1,0 +1,2 @@
+/** The inventory of a move: each thing that its source has, and whether the destination has it too. */
+export * from './items.js';
