@@ -3,6 +3,7 @@
  * and `--faults crash,cut` are the options of `simulate`. If a simulation breaks an invariant, prints a short schedule of events
  * that breaks it too. `--trace` prints each step of each simulation, after its virtual time in milliseconds.
  * `--scenario move` moves a topic instead of replicating it, and `--scenario cutover` also cuts the move over.
+ * `--scenario restore` lets the source and the remote go back in time.
  * `--supervisor` simulates two supervisors with several topics instead; it takes `--seeds`, `--first`, `--steps` and `--trace`.
  * `--health` takes the same options, and checks that the status and the list of problems tell the truth.
  */

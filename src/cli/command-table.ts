@@ -159,6 +159,14 @@ const TABLE = {
     summary: 'continue after a pause',
     examples: ["resume 'shop/*/*'"],
   },
+  'accept-loss': {
+    group: 'Intervene',
+    takes: ['TOPIC'],
+    options: ['cluster', 'from', 'to', 'dry-run'],
+    summary: 'close the reports of lost messages and of restored clusters',
+    details: 'It changes no message. A later loss is reported again.',
+    examples: ['accept-loss shop/eu/orders --dry-run', 'accept-loss --all --to west'],
+  },
   merge: {
     group: 'Intervene',
     takes: ['TOPIC', 'SEGMENT', 'SEGMENT'],

@@ -26,6 +26,7 @@ const HANDLERS: Record<CommandName, (invocation: Invocation) => number | Promise
   skip: onClusters(operate),
   pause: onClusters(operate),
   resume: onClusters(operate),
+  'accept-loss': onClusters(operate),
   merge: onClusters(operate),
   reset: onClusters(operate),
   end: onClusters(operate),

@@ -1,6 +1,6 @@
 /** Turns the events of the supervisor into lines of the log. */
 import { messageOf } from '../core/errors.js';
-import { type ProblemPlace, problemPlaceText } from '../core/health/index.js';
+import { type ProblemPlace, problemPlaceText, stepBackText } from '../core/health/index.js';
 import type { DirectionPlace, ReplicatorEvent, SupervisorEvent } from '../runtime/index.js';
 import type { CommandNotice } from './operator-requests.js';
 import type { LogFields } from './output.js';
@@ -78,9 +78,11 @@ function replicatorLine(event: ReplicatorEvent, direction: DirectionPlace): LogL
     case 'possiblyLostAtSource': {
       const deleted = `the source has deleted ${event.to === undefined ? 'the segment' : 'a ledger'} that was not read to its end`;
       return event.cause === undefined
-        ? line('info', `${deleted}; no known limit explains that, so probably nothing is lost`)
+        ? line('warning', `${deleted}, and keeps no record of its contents: cannot tell whether entries are lost`)
         : line('warning', `${deleted}, so entries may be lost: ${event.cause}`);
     }
+    case 'wentBack':
+      return line('warning', stepBackText(direction, event));
     case 'keyOutsideRange':
       return line(
         'warning',

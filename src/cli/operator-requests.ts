@@ -30,7 +30,7 @@ export interface DirectionRequest {
 
 /** What an operator has done to a direction. */
 export interface CommandNotice {
-  readonly command: 'skip' | 'pause' | 'resume' | 'reset' | 'end' | 'cutover' | 'cutover --undo';
+  readonly command: 'skip' | 'pause' | 'resume' | 'accept-loss' | 'reset' | 'end' | 'cutover' | 'cutover --undo';
   readonly topic: string;
   readonly from: string;
   readonly to: string;

@@ -123,9 +123,10 @@ export interface EntrySource {
   ): Promise<EntryRead>;
   /**
    * Allows the source to delete all entries up to `position`. A crash of the source may undo this. Rejects if the topic was
-   * recreated, because an old position could acknowledge entries of the new topic.
+   * recreated, because an old position could acknowledge entries of the new topic. A source with `holds` gets the `evidence`
+   * that it has just confirmed. It should reject if that no longer holds, because the source has gone back between the two calls.
    */
-  acknowledge(segmentId: number, position: SourcePosition): Promise<void>;
+  acknowledge(segmentId: number, position: SourcePosition, evidence?: Evidence): Promise<void>;
   /** Removes the subscription, because the topic is not replicated to this remote any more. */
   release(): Promise<void>;
 }

@@ -3,7 +3,7 @@
  * After each claim, the process reads the stored cursor again, because another process may have moved it.
  */
 import type { Segment } from '../core/layout/index.js';
-import { recordAfter, recordOf } from '../core/replication/index.js';
+import { hasReached, recordAfter, recordOf, resetSessionOf } from '../core/replication/index.js';
 import { Backoff, orAborted, withSignals } from '../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../ports/index.js';
 import type { SegmentDriver } from './segment.js';
@@ -133,5 +133,11 @@ async function firstRecord(
   const whole = recordAfter(segment, undefined);
   const { firstNewSegmentId = Number.POSITIVE_INFINITY } = host.resume(segment, whole, records, false);
   if (createdAtEpoch > 0 && segmentId >= firstNewSegmentId) return whole;
-  return recordAfter(segment, await host.source.acknowledged(segmentId, { isStart: host.startsAtEnd }));
+  const { source, startsAtEnd } = host;
+  const acknowledged = await source.acknowledged(segmentId, { isStart: startsAtEnd });
+  // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
+  const mayHaveGoneBack = acknowledged !== undefined && !startsAtEnd && resetSessionOf(records) === 0;
+  const isKept =
+    mayHaveGoneBack && source.deletedUpTo && !hasReached(await source.deletedUpTo(segmentId), acknowledged);
+  return isKept ? whole : recordAfter(segment, acknowledged);
 }

@@ -15,7 +15,7 @@ import {
   type LaneStop,
   readCopy,
 } from '../core/replication/index.js';
-import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic } from '../ports/index.js';
+import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic, StoredEntry } from '../ports/index.js';
 
 export interface ReadBackPorts {
   readonly source: Pick<EntrySource, 'cluster' | 'lastPosition'>;
@@ -42,6 +42,8 @@ export interface ReadBackRequest {
   readonly signal: AbortSignal;
   /** Is called after each piece with its copies, the end of the source segment, and the number of entries read so far. */
   onPiece(copies: readonly FoundCopy[], lastPosition: SourcePosition, entries: number): void;
+  /** Is called with the last entry of each piece. */
+  onRead?(entry: StoredEntry): void;
 }
 
 export type ReadBackResult =
@@ -82,7 +84,9 @@ export async function readBackSegment(ports: ReadBackPorts, request: ReadBackReq
   let last = 'failure' in begin ? checkpoint : begin.after;
   for await (const stored of remote.readBack(segment.segmentId, { after: last, through: barrier ?? 'end' }, signal)) {
     const copies = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, ports.decoding) ?? []);
-    last = stored.at(-1)?.position ?? last;
+    const newest = stored.at(-1);
+    if (newest !== undefined) request.onRead?.(newest);
+    last = newest?.position ?? last;
     entries += stored.length;
     request.onPiece(copies.filter(isWanted), lastPosition, entries);
   }

@@ -1,8 +1,7 @@
 import { comparePositions, isSameEntry } from '../core/dedup/index.js';
 import { parseEntry, type SourcePosition } from '../core/entry/index.js';
+import { LAST_ENTRY_ID } from '../core/replication/index.js';
 import type { CursorRecord, EntrySource, StoredEntry } from '../ports/index.js';
-
-const LAST_ENTRY_ID = 2n ** 63n - 1n;
 
 /**
  * True if a partition of a classic topic was deleted and created again since its cursor was stored. Classic topics have no

@@ -7,21 +7,21 @@ import type { SourcePosition } from '../core/entry/index.js';
 import { IsthmusError, messageOf, show } from '../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../core/layout/index.js';
 import {
+  ACCEPTED_ID,
   areParentsDrained,
   copyOfCounters,
   countLoss,
   FirstNewSegment,
   hasOmissions,
-  isAlarming,
   isDeleted,
+  isEarlierLayout,
   isReplaced,
-  newCounters,
   recordOf,
   resumedRecord,
   type SourceLoss,
 } from '../core/replication/index.js';
 import { PARTITION_HASHES } from '../core/ring/index.js';
-import { EventStream, systemClock, systemRandom, Tasks, withSignals } from '../platform/index.js';
+import { orUndefined, systemClock, systemRandom, Tasks, withSignals } from '../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../ports/index.js';
 import { BacklogPolls } from './replicator/backlog-polls.js';
 import { closeVanished } from './replicator/losses.js';
@@ -29,19 +29,19 @@ import { MoveRouting } from './replicator/move-routing.js';
 import type { Ownership, OwnershipHost } from './replicator/ownership.js';
 import { Pacing } from './replicator/pacing.js';
 import { keepPin } from './replicator/pins.js';
+import { hasOpenReports, stepBacksOf } from './replicator/reports.js';
+import { RestartingReplicator, type Run, type RunHost } from './replicator/restarts.js';
 import { SharedOwnership } from './replicator/shared-ownership.js';
 import { SoleOwnership } from './replicator/sole-ownership.js';
-import type {
-  Replicator,
-  ReplicatorEvent,
-  ReplicatorOptions,
-  ReplicatorPorts,
-  ReplicatorStatus,
-} from './replicator/types.js';
+import type { Rewinds } from './replicator/step-back-check.js';
+import { POLL_MS } from './replicator/step-back-guard.js';
+import type { Replicator, ReplicatorOptions, ReplicatorPorts, ReplicatorStatus } from './replicator/types.js';
 import { untilReplicated } from './replicator/until-replicated.js';
+import { WatchedCursors } from './replicator/watched-cursors.js';
 import { type SegmentContext, SegmentDriver, type SegmentStatus } from './segment.js';
 import { claimIdOf, laterSessionOf } from './session.js';
 
+export { acceptLosses } from './replicator/reports.js';
 export type * from './replicator/types.js';
 
 /**
@@ -72,25 +72,31 @@ export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOpti
       `source and remote are both cluster ${show(cluster)}: they must be two clusters`,
     );
   }
-  return new TopicReplicator(ports, options);
+  // A later run must not skip to the end, even if the cursors are gone. Shared segments start where the subscription is.
+  const later = ports.source.claim === undefined ? { ...options, startAt: 'earliest' as const } : options;
+  return new RestartingReplicator(
+    ports.clock ?? systemClock,
+    (host) => new TopicReplicator(ports, host.isFirst ? options : later, host),
+  );
 }
 
 const RETRY_MS = 1_000;
 
-class TopicReplicator implements Replicator {
+const IDLE_POLL_FACTOR = 6;
+const ACCEPTANCE_POLL_MS = 10_000;
+/** The other segments get this time to finish their checks, so that one new run heals them all. In milliseconds. */
+const OTHER_CHECKS_MS = 500;
+
+class TopicReplicator implements Run {
   /** The segments that this process replicates. None of them is among the unclaimed ones of `ownership`. */
   private readonly segments = new Map<number, SegmentDriver>();
   /** Segments that have a driver, which cannot start until their parent segments are drained. */
   private readonly waiting = new Map<number, Segment>();
   /** The latest known cursors, by source segment. */
   private readonly records = new Map<number, CursorRecord>();
-  /** The losses of segments that the source has deleted. */
-  private readonly prunedLosses = new Map<number, readonly SourceLoss[]>();
   private sourceLayout: Layout | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
-  private readonly events = new EventStream<ReplicatorEvent>();
   private readonly tasks: Tasks;
-  private readonly counters = newCounters();
   private readonly clock: Clock;
   private readonly context: SegmentContext;
   private readonly pacing: Pacing;
@@ -100,8 +106,7 @@ class TopicReplicator implements Replicator {
   private readonly firstNew = new FirstNewSegment();
   private readonly routing: MoveRouting | undefined;
   private isStarted = false;
-  /** The ids of the paused segments. Contains undefined while the whole topic is paused. */
-  private readonly paused = new Set<number | undefined>();
+  private awaitsAcceptance = false;
   /** The latest error message of each call that is being retried. */
   private readonly failures = new Map<string, string>();
   private refusal: string | undefined;
@@ -110,6 +115,7 @@ class TopicReplicator implements Replicator {
   constructor(
     private readonly ports: ReplicatorPorts,
     private readonly options: ReplicatorOptions,
+    private readonly shared: RunHost,
   ) {
     const { source, remote, schemas, slowPath, rate, clock = systemClock } = ports;
     this.clock = clock;
@@ -135,10 +141,12 @@ class TopicReplicator implements Replicator {
       retry: (what, signal, work) => this.retry(what, signal, work),
       run: (segmentId, task) => this.run(segmentId, task),
     };
+    const exists = (id: number) => this.sourceLayout?.segments.has(id) === true;
+    const cursors = new WatchedCursors(ports.cursors, exists, () => this.restart());
     this.ownership =
       source.claim === undefined
-        ? new SoleOwnership(this.host, ports.cursors)
-        : new SharedOwnership(this.host, ports.cursors, options.drainDelayMs ?? 1_000);
+        ? new SoleOwnership(this.host, cursors)
+        : new SharedOwnership(this.host, cursors, options.drainDelayMs ?? 1_000);
     this.backlogs = new BacklogPolls(this.host, () =>
       [...this.ownership.unclaimed].filter((id) => !this.hasDrained(id)),
     );
@@ -151,15 +159,21 @@ class TopicReplicator implements Replicator {
       rate,
       clock,
       options,
-      counters: this.counters,
+      counters: this.shared.counters,
       chunkTurns: new Map(),
       trace: options.trace,
       happened: () => this.pacing.wake(),
-      laterSession: (segmentId, session) => laterSessionOf(ports.cursors, segmentId, session),
+      laterSession: (segmentId, session) => laterSessionOf(cursors, segmentId, session),
       remoteLayout: () => this.remoteLayout,
-      notice: (segmentId, notice) => this.events.emit({ segmentId, ...notice }),
-      failed: (segmentId, error) => this.events.emit({ type: 'failed', segmentId, error, willRetry: true }),
-      written: (segmentId, record) => this.records.set(segmentId, record),
+      sourceLayout: () => this.sourceLayout,
+      records: this.records,
+      wentBack: (segmentId, rewinds) => this.run(segmentId, this.rewind(segmentId, rewinds)),
+      notice: (segmentId, notice) => this.shared.emit({ segmentId, ...notice }),
+      failed: (segmentId, error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: true }),
+      written: (segmentId, record) => {
+        this.records.set(segmentId, record);
+        if ((record.losses ?? record.stepBack) !== undefined) this.run(undefined, this.awaitAcceptance());
+      },
     };
   }
 
@@ -170,6 +184,7 @@ class TopicReplicator implements Replicator {
     this.run(undefined, this.followRemote(signal));
     this.run(undefined, this.followSource(signal));
     this.run(undefined, this.backlogs.run(this.options.backlogDelayMs ?? 5_000, signal));
+    if (this.ports.remote.supports.dedup === 'window') this.run(undefined, this.pollWindows(signal));
     if (this.ownership.followOthers) this.run(undefined, this.ownership.followOthers(signal));
     const { pin } = this.ports.remote;
     const { cursors, remote, remoteLayout } = this.context;
@@ -193,25 +208,48 @@ class TopicReplicator implements Replicator {
     );
     await Promise.race([ended, limit]);
     stopped.abort();
-    this.events.close();
+  }
+
+  /** Ends this run at once, because its positions and layouts may be from before a step back in time. */
+  private restart(): void {
+    for (const driver of this.segments.values()) driver.abandon();
+    if (!this.tasks.signal.aborted) this.shared.restart();
+  }
+
+  private async rewind(finderId: number, rewinds: Rewinds): Promise<void> {
+    const { signal } = this.tasks;
+    const least = this.segments.get(finderId)?.latestRecord.session ?? 0;
+    const records = new Map<number, CursorRecord>();
+    this.segments.get(finderId)?.abandon();
+    for (const [segmentId, record] of rewinds) {
+      // The higher session number fences the writes of the abandoned segment that are still on their way.
+      const next = { ...record, session: Math.max(least, record.session) + 1 };
+      const { stepBack } = record;
+      const isNew = stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
+      if (isNew) this.shared.emit({ type: 'wentBack', segmentId, ...stepBack });
+      records.set(segmentId, next);
+      this.records.set(segmentId, next);
+    }
+    await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
+    await this.clock.sleep(OTHER_CHECKS_MS, signal);
+    this.restart();
   }
 
   pause(segmentId?: number): void {
-    this.paused.add(segmentId);
+    this.shared.paused.add(segmentId);
     for (const [id, driver] of this.segments) if (this.isPaused(id)) driver.dispatch({ type: 'pause' });
   }
 
   resume(segmentId?: number): void {
-    this.paused.delete(segmentId);
+    this.shared.paused.delete(segmentId);
     for (const [id, driver] of this.segments) if (!this.isPaused(id)) driver.dispatch({ type: 'resume' });
   }
 
   private isPaused(segmentId?: number): boolean {
-    return this.paused.has(undefined) || this.paused.has(segmentId);
+    return this.shared.paused.has(undefined) || this.shared.paused.has(segmentId);
   }
 
   async leave(): Promise<void> {
-    await this.stop();
     const { source, remote } = this.ports;
     const all = [() => source.release(), () => remote.pin?.remove(), () => this.removeCursors()];
     const removals = await Promise.allSettled(all.map(async (remove) => remove()));
@@ -256,8 +294,9 @@ class TopicReplicator implements Replicator {
       ...(failure === undefined ? {} : { failure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       segments,
-      counters: copyOfCounters(this.counters),
+      counters: copyOfCounters(this.shared.counters),
       ...(losses.length === 0 ? {} : { losses }),
+      ...stepBacksOf(this.records),
       pinnedSegments: own
         .filter(
           ({ segmentId }) => this.hasDrained(segmentId) !== true && layout?.segments.get(segmentId)?.state === 'sealed',
@@ -267,7 +306,7 @@ class TopicReplicator implements Replicator {
   }
 
   private losses(own: readonly SegmentStatus[]): NonNullable<ReplicatorStatus['losses']> {
-    const bySegment = new Map(this.prunedLosses);
+    const bySegment = new Map<number, readonly SourceLoss[]>();
     for (const [segmentId, { losses }] of this.records) if (losses !== undefined) bySegment.set(segmentId, losses);
     for (const { segmentId, losses } of own) if (losses !== undefined) bySegment.set(segmentId, losses);
     return [...bySegment]
@@ -287,13 +326,30 @@ class TopicReplicator implements Replicator {
   hasDrained(segmentId: number): boolean | undefined {
     if (this.sourceLayout === undefined) return undefined;
     const segment = this.sourceLayout.segments.get(segmentId);
+    if (this.segments.get(segmentId)?.isUnchecked) return false;
     const record = segment === undefined ? this.records.get(segmentId) : recordOf(segment, this.records);
     // Trust a stored cursor marked as drained, even if this process failed on the segment: another process may have finished it.
     return record?.drained || (this.segments.get(segmentId)?.isDrained ?? record?.drained);
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<ReplicatorEvent> {
-    return this.events.read();
+  /** A source that knows itself to be idle suspends the polls of the backlog, but the remote can go back in time meanwhile. */
+  private async pollWindows(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.pacing.interval(POLL_MS.window, signal, undefined, IDLE_POLL_FACTOR);
+      for (const driver of this.segments.values()) driver.guard.poll(false);
+    }
+  }
+
+  /** Loads the cursors regularly while a report is open. Processes that share the segments load them anyway. */
+  private async awaitAcceptance(): Promise<void> {
+    if (this.awaitsAcceptance || this.ownership.followOthers !== undefined) return;
+    this.awaitsAcceptance = true;
+    while (hasOpenReports(this.records)) {
+      await this.clock.sleep(ACCEPTANCE_POLL_MS, this.tasks.signal);
+      const accepted = (await orUndefined(() => this.ports.cursors.load()))?.get(ACCEPTED_ID);
+      if (accepted !== undefined) this.records.set(ACCEPTED_ID, accepted);
+    }
+    this.awaitsAcceptance = false;
   }
 
   private async followRemote(signal: AbortSignal): Promise<void> {
@@ -309,6 +365,7 @@ class TopicReplicator implements Replicator {
     await this.retry('the remote layout', signal, async () => {
       for await (const layout of this.ports.remote.layouts(signal)) {
         if (this.stopIfRecreated(this.ports.remote.cluster, this.remoteLayout, layout)) return;
+        if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();
         this.failures.delete('the remote layout');
         if (this.routing === undefined) this.useRemote(layout);
         else if (!this.route(this.routing.see({ remote: layout }))) return;
@@ -332,7 +389,7 @@ class TopicReplicator implements Replicator {
   /** Stops the replicator for good, and shows the reason in the status. */
   private refuse(reason: string): void {
     this.refusal = reason;
-    void this.stop();
+    this.shared.stop();
   }
 
   /**
@@ -364,6 +421,7 @@ class TopicReplicator implements Replicator {
     await this.retry('the source layout', signal, async () => {
       for await (const layout of source.layouts(signal)) {
         if (this.stopIfRecreated(source.cluster, this.sourceLayout, layout)) return;
+        if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();
         this.failures.delete('the source layout');
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
@@ -374,6 +432,7 @@ class TopicReplicator implements Replicator {
         }
         await this.closeVanished(layout);
         this.startReady();
+        this.run(undefined, this.awaitAcceptance());
         await this.forgetPruned(layout);
       }
     });
@@ -413,10 +472,10 @@ class TopicReplicator implements Replicator {
   private async reportEnd(segmentId: number, driver: SegmentDriver): Promise<void> {
     const end = await driver.ended;
     if (end === 'failed')
-      this.events.emit({ type: 'failed', segmentId, error: driver.status().error, willRetry: false });
+      this.shared.emit({ type: 'failed', segmentId, error: driver.status().error, willRetry: false });
     if (end !== 'drained') return;
     this.waiting.delete(segmentId);
-    this.events.emit({ type: 'drained', segmentId });
+    this.shared.emit({ type: 'drained', segmentId });
     this.startReady();
   }
 
@@ -425,9 +484,9 @@ class TopicReplicator implements Replicator {
     const layout = this.sourceLayout;
     if (layout === undefined || this.tasks.signal.aborted) return;
     for (const [segmentId, segment] of this.waiting) {
-      if (!areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;
-      this.waiting.delete(segmentId);
       const driver = this.segments.get(segmentId);
+      if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;
+      this.waiting.delete(segmentId);
       if (driver === undefined) continue;
       this.run(
         segmentId,
@@ -440,15 +499,16 @@ class TopicReplicator implements Replicator {
   private async closeVanished({ segments, nextSegmentId }: Layout): Promise<void> {
     const { source, cursors } = this.ports;
     for (const segmentId of new Set([...this.records.keys(), ...this.segments.keys()])) {
-      if (segments.has(segmentId) || segmentId >= nextSegmentId || this.hasDrained(segmentId)) continue;
+      if (segments.has(segmentId) || segmentId >= nextSegmentId || this.records.get(segmentId)?.drained) continue;
       const driver = this.segments.get(segmentId);
-      const own = driver && { record: driver.latestRecord, lastRead: driver.lastUnsettled };
+      if (driver?.isDrained) continue;
+      const own = driver && { record: driver.latestRecord, lastRead: driver.lastUnsettled, wasIdle: driver.isIdle };
       driver?.abandon();
       this.waiting.delete(segmentId);
       const { record, loss } = await closeVanished({ source, cursors, clock: this.clock }, segmentId, own);
       if (record === undefined) this.records.delete(segmentId);
       else this.records.set(segmentId, record);
-      if (loss !== undefined) this.context.notice(segmentId, countLoss(this.counters, loss));
+      if (loss !== undefined) this.context.notice(segmentId, countLoss(this.shared.counters, loss));
     }
   }
 
@@ -466,11 +526,16 @@ class TopicReplicator implements Replicator {
     const removed = gone.filter((id) => id !== kept);
     const claims = gone.map(claimIdOf).filter((id) => this.records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
-    const complete = removed.filter((id) => !hasOmissions(this.records.get(id)) && !lossesOf(id).some(isAlarming));
-    for (const id of gone) if (lossesOf(id).some(isAlarming)) this.prunedLosses.set(id, lossesOf(id));
+    const hasForgotten = (id: number) => this.records.get(id)?.stepBack?.side === 'source';
+    const complete = removed.filter(
+      (id) => !hasOmissions(this.records.get(id)) && !hasForgotten(id) && lossesOf(id).length === 0,
+    );
     await this.ownership.cursors.write(new Map([...complete, ...claims].map((id) => [id, undefined])));
-    for (const id of removed) this.records.delete(id);
-    for (const id of gone) this.segments.delete(id);
+    for (const id of removed) if (lossesOf(id).length === 0) this.records.delete(id);
+    for (const id of gone) {
+      if (this.segments.get(id)?.isUnchecked) this.segments.get(id)?.abandon();
+      this.segments.delete(id);
+    }
     this.ownership.giveUp?.((id) => gone.includes(id));
   }
 
@@ -489,6 +554,7 @@ class TopicReplicator implements Replicator {
   private async retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const failed = (error: unknown) => {
       if (!this.failures.has(what)) this.context.failed(undefined, error);
+      for (const driver of this.segments.values()) driver.guard.doubt();
       this.failures.set(what, `${what}: ${messageOf(error)}`);
     };
     const result = await this.tasks.retry(work, RETRY_MS, failed, signal);
@@ -497,7 +563,7 @@ class TopicReplicator implements Replicator {
   }
 
   private run(segmentId: number | undefined, task: Promise<void>): void {
-    this.tasks.run(task, (error) => this.events.emit({ type: 'failed', segmentId, error, willRetry: false }));
+    this.tasks.run(task, (error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: false }));
   }
 }
 

@@ -2,8 +2,8 @@
 import { comparePositions } from '../core/dedup/index.js';
 import { parseEntry, type SourcePosition } from '../core/entry/index.js';
 import { messageOf } from '../core/errors.js';
-import { BacklogAge } from '../core/health/index.js';
-import type { SegmentReport } from '../core/replication/index.js';
+import { BacklogAge, BEHIND_MS } from '../core/health/index.js';
+import { type Evidence, hasReached, type SegmentReport } from '../core/replication/index.js';
 import { after, orAborted, orUndefined, timeOfDay, withSignals } from '../platform/index.js';
 import type { Clock, EntrySource, StoredEntry } from '../ports/index.js';
 
@@ -26,6 +26,8 @@ export interface BacklogStatus {
 
 /** After a backlog has not moved for this time, the watch checks whether it exists, in milliseconds. */
 const DOUBT_MS = 10_000;
+/** Stands for a number of waiting entries that is not known. */
+const UNKNOWN_ENTRIES = 2 ** 40;
 /** How long the watch waits for the entry whose age it needs, in milliseconds. */
 const PEEK_MS = 2_000;
 
@@ -39,6 +41,8 @@ export interface WatchedSegment {
   passedEntries(): number;
   /** True if everything that was read is settled, and the segment waits for new entries. */
   isIdle(): boolean;
+  /** Returns the last entry read. Rejects if the source has lost it, because a position could then acknowledge an unread entry. */
+  checkSource(): Promise<Evidence | undefined>;
   /** Is called after each acknowledgement: with its error, or without one. */
   onAcknowledged(failure?: { readonly error: unknown }): void;
   /** Is called when something else has moved the subscription to `position`. */
@@ -56,9 +60,13 @@ export class BacklogWatch {
   /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
   private settledBefore: SourcePosition | undefined;
   private failure: string | undefined;
-  /** True if the last backlog had no entry that the remote lacks, although it was not 0. */
-  private wasWrong = false;
-  private readonly age = new BacklogAge();
+  /** Since when the backlog has had no entry that the remote lacks, although it was not 0. */
+  private wrongSinceMs: number | undefined;
+  /** The position of the subscription at the start, if acknowledged entries had to be sent again. */
+  private resendsUpTo: SourcePosition | undefined;
+  /** True until those entries are replicated. The backlog does not count them. */
+  private isResending = false;
+  private age = new BacklogAge();
   /** The publish time of the entry that was read last. It is kept only until the backlog from before the start is replicated. */
   private readPublishedAtMs: number | undefined;
 
@@ -67,6 +75,13 @@ export class BacklogWatch {
     private readonly clock: Clock,
     private readonly segment: WatchedSegment,
   ) {}
+
+  resend(upTo: SourcePosition): void {
+    [this.resendsUpTo, this.isResending] = [upTo, true];
+    this.query++;
+    this.age = new BacklogAge();
+    this.entries = 1;
+  }
 
   /** True if all entries are settled and acknowledged, and none was settled since the previous poll. */
   get isQuiet(): boolean {
@@ -80,6 +95,9 @@ export class BacklogWatch {
   status(publishedAtMs: number | undefined): BacklogStatus {
     const { entries: backlog, failure } = this;
     const known = backlog === undefined ? (failure ? { backlogFailure: failure } : {}) : { backlog };
+    if (backlog && this.clock.now() - (this.wrongSinceMs ?? Number.POSITIVE_INFINITY) > BEHIND_MS) {
+      return { backlog, backlogFailure: `the backlog stays at ${backlog}, although all entries seem to be replicated` };
+    }
     if (this.segment.report().state === 'drained') return { ...known };
     const { waitedMs, stillMs, completeAgoMs } = this.figures();
     const nowMs = timeOfDay(this.clock);
@@ -115,7 +133,8 @@ export class BacklogWatch {
     const { segment } = this;
     this.unacknowledged = position;
     try {
-      await this.source.acknowledge(segment.segmentId, position);
+      if (this.source.holds === undefined) await this.source.acknowledge(segment.segmentId, position);
+      else await this.source.acknowledge(segment.segmentId, position, await segment.checkSource());
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
     } catch (error) {
@@ -144,11 +163,18 @@ export class BacklogWatch {
     const askedAtMs = this.clock.now();
     try {
       const reported = await this.source.backlog(this.segment.segmentId);
-      const mayBeWrong = this.wasWrong || this.unacknowledged !== undefined || this.figures().stillMs >= DOUBT_MS;
+      if (query === this.query && this.isStillResending()) {
+        [this.entries, this.failure] = [reported + Math.max(1, this.segment.report().unsettledEntries), undefined];
+        return this.age.measured(UNKNOWN_ENTRIES, this.segment.passedEntries(), askedAtMs, this.clock.now());
+      }
+      const mayBeWrong =
+        this.wrongSinceMs !== undefined || this.unacknowledged !== undefined || this.figures().stillMs >= DOUBT_MS;
       const isDoubted = reported > 0 && this.segment.isIdle() && mayBeWrong;
-      const waiting = isDoubted && (await this.isAtLastPosition()) ? 0 : reported;
+      const isDrained = this.segment.report().state === 'drained';
+      const waiting = isDrained || (isDoubted && (await this.isAtLastPosition())) ? 0 : reported;
       if (query !== this.query) return;
-      [this.entries, this.failure, this.wasWrong] = [reported, undefined, waiting !== reported];
+      [this.entries, this.failure] = [reported, undefined];
+      this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
       this.age.measured(
         waiting === 0 ? 0 : waiting + this.mayBeDeleted(waiting),
         this.segment.passedEntries(),
@@ -158,6 +184,14 @@ export class BacklogWatch {
     } catch (error) {
       if (query === this.query) [this.entries, this.failure] = [undefined, messageOf(error)];
     }
+  }
+
+  /** The subscription may stand on a marker that the cursor never reaches. So a long wait for entries ends the resending too. */
+  private isStillResending(): boolean {
+    const { state, settled } = this.segment.report();
+    const isOver = state === 'drained' || (this.segment.isIdle() && this.figures().stillMs >= DOUBT_MS);
+    this.isResending &&= !isOver && !hasReached(settled, this.resendsUpTo);
+    return this.isResending;
   }
 
   /**
@@ -205,7 +239,7 @@ export class BacklogWatch {
     this.settledBefore = settled;
     if (!(isBlocked || segment.isIdle()) || segment.ending.aborted) return;
     const position = await orUndefined(() => this.source.acknowledged(segment.segmentId));
-    const isNew = position !== undefined && (settled === undefined || comparePositions(position, settled) > 0);
+    const isNew = position !== undefined && !hasReached(settled, position) && !hasReached(this.resendsUpTo, position);
     const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle();
     if (isNew && isStill) segment.onMoved(position);
   }

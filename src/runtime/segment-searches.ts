@@ -20,9 +20,11 @@ import type {
   RemoteProducer,
   RemoteTopic,
   RemoteTopicLayout,
+  StoredEntry,
 } from '../ports/index.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './read-back.js';
 import { EarlySearches } from './replicator/early-searches.js';
+import type { StepBackGuard } from './replicator/step-back-guard.js';
 
 export interface SearchContext {
   readonly source: EntrySource;
@@ -44,6 +46,7 @@ export interface SearchOwner {
   readonly mayRest: boolean;
   /** Aborts when replication of the segment has ended. */
   readonly ending: AbortSignal;
+  readonly guard: StepBackGuard;
   dispatch(event: SegmentEvent): void;
 }
 
@@ -137,9 +140,10 @@ export class SegmentSearches {
     const sourceSegmentId = this.owner.identity.segmentId;
     const laterSession = () => this.context.laterSession(sourceSegmentId, session);
     const { settled } = this.owner.machine.report();
+    const onRead = (entry: StoredEntry) => this.owner.guard.evidence.readBack(segmentId, entry);
     return readBackSegment(
       { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
-      { ...request, segment, settled, signal: this.owner.ending },
+      { ...request, segment, settled, signal: this.owner.ending, onRead },
     );
   }
 
@@ -149,9 +153,11 @@ export class SegmentSearches {
     try {
       if (remote.supports.dedup === 'window') {
         const known = await remote.watermark(this.owner.identity, segmentId);
+        await this.owner.guard.checkBoth();
         if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
+      await this.owner.guard.checkBoth();
       const chunks: FoundCopy[] = [];
       const found = await this.readBack(effect, undefined, chunks);
       if (found === undefined) return { type: 'pruned' };

@@ -8,7 +8,6 @@ import { countMessages, type SourcePosition } from '../core/entry/index.js';
 import { messageOf } from '../core/errors.js';
 import {
   type Amount,
-  hasReached,
   type ReplicatorCounters,
   type SegmentEffect,
   type SegmentEvent,
@@ -17,29 +16,32 @@ import {
   type SegmentReplicatorStart,
   type SegmentReport,
   SegmentTrace,
+  type StepBack,
+  stepBack,
 } from '../core/replication/index.js';
 import type { SourceSegment } from '../core/routing/index.js';
-import { after, callHost, deferred, sharedAbortController, Timer } from '../platform/index.js';
-import type { Clock, CursorRecord, SchemaTranslator, StoredEntry } from '../ports/index.js';
+import { after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../platform/index.js';
+import type { CursorRecord, RemoteTopic, SchemaTranslator, StoredEntry } from '../ports/index.js';
 import type { ChunkTurns } from './chunk-turns.js';
-import { isRebuilt } from './rebuilt-source.js';
 import { lossIn } from './replicator/losses.js';
+import { segmentStart } from './replicator/segment-start.js';
+import { type GuardContext, StepBackGuard } from './replicator/step-back-guard.js';
+import { witnessedOpen } from './replicator/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './segment-backlog.js';
 import { SegmentProducers } from './segment-producers.js';
 import { type SearchContext, SegmentSearches } from './segment-searches.js';
 import type { SharedLimit } from './shared-limit.js';
 
-export interface SegmentContext extends SearchContext {
+export interface SegmentContext extends SearchContext, Omit<GuardContext, 'options'> {
   readonly schemas: SchemaTranslator | undefined;
   readonly slowPath: SharedLimit | undefined;
   readonly rate: SharedLimit | undefined;
-  readonly clock: Clock;
   readonly counters: ReplicatorCounters;
   readonly chunkTurns: ChunkTurns;
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   happened(): void;
-  notice(segmentId: number, notice: SegmentNotice): void;
+  notice(segmentId: number, notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack)): void;
   /** Is called when a call to an adapter has failed and will be repeated. */
   failed(segmentId: number | undefined, error: unknown): void;
   /** Is called after a cursor was stored. */
@@ -82,6 +84,9 @@ export class SegmentDriver {
   private readonly producers: SegmentProducers;
   readonly backlog: BacklogWatch;
   readonly searches: SegmentSearches;
+  readonly guard: StepBackGuard;
+  /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
+  isUnchecked: boolean;
   private readonly ending = sharedAbortController();
   private readAbort: AbortController | undefined;
   private cancelGrant = () => {};
@@ -108,8 +113,11 @@ export class SegmentDriver {
   ) {
     const { source, remote, options, counters, clock, schemas, slowPath } = context;
     this.latestRecord = record;
-    this.identity = segmentIdentity(segment.segmentId, record.createdAtMs ?? 0);
-    this.producers = new SegmentProducers(remote, this.identity, clock, context.chunkTurns, (laneId, result) =>
+    this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
+    this.isUnchecked = source.holds !== undefined;
+    this.guard = new StepBackGuard(context, segment, () => this.latestRecord, this.ending.signal);
+    const witnessed = { pin: remote.pin, open: witnessedOpen(remote, this.guard.evidence) } as RemoteTopic;
+    this.producers = new SegmentProducers(witnessed, this.identity, clock, context.chunkTurns, (laneId, result) =>
       this.dispatch({ type: 'result', laneId, result }),
     );
     this.backlog = new BacklogWatch(source, clock, {
@@ -118,6 +126,7 @@ export class SegmentDriver {
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       isIdle: () => this.isIdle,
+      checkSource: () => this.guard.checkSource().then(() => this.guard.evidence.lastRead),
       onAcknowledged: (failure) =>
         failure === undefined ? this.failing.delete('acknowledge') : this.failed('acknowledge', failure.error),
       onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
@@ -152,6 +161,7 @@ export class SegmentDriver {
       machine: this.machine,
       mayRest: this.restMs !== undefined,
       ending: this.ending.signal,
+      guard: this.guard,
       dispatch: (event) => this.dispatch(event),
     });
     const { trace } = context;
@@ -160,9 +170,12 @@ export class SegmentDriver {
     }
     // The cursor of a legacy segment never moves onto a marker, so the source has to acknowledge these itself.
     if (!segment.legacy) source.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
-    if (!this.machine.isDrained) return;
-    // Resend the drained segment's final acknowledgement, in case the source never received it.
-    if (record.settled !== undefined) void this.backlog.acknowledge(record.settled);
+    if (this.machine.isDrained && !this.isUnchecked) this.finishDrained();
+  }
+
+  /** Resends the drained segment's final acknowledgement, in case the source never received it. */
+  private finishDrained(): void {
+    if (this.record.settled !== undefined) void this.backlog.acknowledge(this.record.settled);
     this.finish('drained');
   }
 
@@ -180,7 +193,8 @@ export class SegmentDriver {
     if (!hasEntries) this.dispatch({ type: 'acknowledged', position });
   }
 
-  private get isIdle(): boolean {
+  /** True if all entries that were read are settled, and a read waits for new ones. */
+  get isIdle(): boolean {
     const { waitingFor, unsettledEntries } = this.machine.report();
     return waitingFor.for === 'entries' && unsettledEntries === 0 && this.rateLimited === undefined;
   }
@@ -216,16 +230,21 @@ export class SegmentDriver {
 
   /** Starts reading. Call this once all parent segments are drained. Rejects if the source is unreadable, and may be retried. */
   async start(): Promise<void> {
-    const { source } = this.context;
-    const { segmentId, legacy } = this.segment;
+    const { context, segment, record } = this;
     const { signal } = this.ending;
+    if (signal.aborted) return;
     try {
-      const acknowledged = await source.acknowledged(segmentId);
-      const isNew = legacy && (await isRebuilt(source, segmentId, this.record, acknowledged, signal));
-      const from = this.record.emptyUpTo ?? this.record.settled;
-      const hasMoved = !isNew && acknowledged !== undefined && !hasReached(from, acknowledged);
-      const onlyMarkers = hasMoved && (await source.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) === true;
-      this.dispatch({ type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers });
+      if (this.isUnchecked) await this.guard.checkSource();
+      this.isUnchecked = false;
+      if (this.machine.isDrained) return this.finishDrained();
+      const { event, resendsUpTo, isUnexplained } = await segmentStart(context, segment, record, signal);
+      if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
+      if (isUnexplained && !signal.aborted) {
+        const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);
+        this.guard.evidence.stepBack = step;
+        context.notice(segment.segmentId, { type: 'wentBack', ...step });
+      }
+      this.dispatch(event);
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -239,6 +258,7 @@ export class SegmentDriver {
 
   dispatch(event: SegmentEvent): void {
     if (this.ending.signal.aborted) return;
+    if (this.isUnchecked && this.machine.isDrained) return event.type === 'stop' ? this.abandon() : undefined;
     this.events.push(event);
     if (event.type !== 'wake') this.context.happened();
     if (!this.isStepping) this.step();
@@ -315,7 +335,7 @@ export class SegmentDriver {
         this.cancelGrant();
         return context.slowPath?.release(this);
       case 'write':
-        void this.write(effect.record);
+        void this.write(this.guard.evidence.addTo(effect.record));
         return;
       case 'acknowledge':
         void this.backlog.acknowledge(effect.position);
@@ -363,10 +383,12 @@ export class SegmentDriver {
     try {
       const { segmentId } = this.segment;
       const { entries, ended, gap } = await source.read(segmentId, after, limits);
+      if (source.holds !== undefined) await this.guard.checkSource();
       const loss = gap && (await lossIn(this.context, gap, after, { segmentId, record: this.latestRecord }));
       if (signal.aborted) return;
       this.failing.delete('read');
       this.backlog.delivered(entries);
+      this.guard.evidence.read(entries);
       const arrived = () => {
         this.rateLimited = undefined;
         this.readAbort = undefined;
@@ -380,6 +402,7 @@ export class SegmentDriver {
       if (signal.aborted) return;
       this.readAbort = undefined;
       this.failed('read', error);
+      this.guard.poll();
       this.dispatch({ type: 'readFailed', readId, reason: messageOf(error) });
     }
   }
@@ -397,9 +420,11 @@ export class SegmentDriver {
       if (result.type !== 'opened') return this.dispatch({ type: 'openFailed', laneId, failure: result });
       if (remote.supports.dedup === 'window') {
         const lastPosition = await source.lastPosition(this.segment.segmentId);
+        await this.guard.checkBoth();
         this.failing.delete('open');
         return this.dispatch({ type: 'opened', laneId, watermark: result.watermark, lastPosition });
       }
+      await this.guard.checkBoth();
       const found = await this.searches.readBack(effect, result.producer);
       if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
       if ('failure' in found) {
@@ -410,6 +435,7 @@ export class SegmentDriver {
       this.dispatch({ type: 'opened', laneId, ...found });
     } catch (error) {
       this.producers.close(laneId);
+      if (this.ending.signal.aborted) return;
       this.failed('open', error);
       this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
     }
@@ -420,6 +446,8 @@ export class SegmentDriver {
     // A successor that loads such a record ignores its checkpoints, so the next ones are new to it.
     if (record.readBack === 'nothing') this.confirmed.clear();
     try {
+      // No later check covers a drained segment.
+      if (record.drained) await this.guard.checkBoth();
       const result = await this.context.cursors.write(new Map([[segmentId, record]]));
       if (result.type === 'fenced') return this.dispatch({ type: 'writeFenced', session: result.session });
       const later = await this.confirmCheckpoints(record);
@@ -429,6 +457,7 @@ export class SegmentDriver {
       this.context.written(segmentId, record);
       this.dispatch({ type: 'written' });
     } catch (error) {
+      if (this.ending.signal.aborted) return;
       this.failed('write', error);
       this.dispatch({ type: 'writeFailed', reason: messageOf(error) });
     }

@@ -99,6 +99,8 @@ export interface Direction extends ProcessHost, ConnectionHost {
   trace(line: () => string): void;
   /** Called when a replicator has stopped by itself, because a topic was deleted and created again. */
   stopped(process: ReplicatorProcess): void;
+  /** Called when a replicator reports that a cluster has gone back in time. */
+  wentBack(process: ReplicatorProcess, side: string): void;
   /** Reports a broken invariant. The message begins with the name of the invariant and a colon. */
   broken(message: string): void;
 }

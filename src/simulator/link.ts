@@ -176,6 +176,15 @@ export class SimulatedDirection implements Direction {
     this.begin();
   }
 
+  /** Only a topic that was created again can look like one that has gone back: if it is classic, or if its clock is behind. */
+  wentBack(process: ReplicatorProcess, side: string): void {
+    if (this.source.incarnation + this.remote.incarnation === 0) {
+      return this.broken(`reports: ${process.name} reports a step back of the ${side} that did not happen`);
+    }
+    this.checks.resetting(this.source.toward(this.remote.cluster).records);
+    this.losses.wentBack();
+  }
+
   /** Kills replaced processes that still run. */
   endOld(): void {
     if (this.isShared) return;

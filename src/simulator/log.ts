@@ -1,6 +1,7 @@
 /** A simulated segment on its server: the entries, the connected producers, and the readers that wait for new entries. */
 import { comparePositions, type DedupWindow } from '../core/dedup/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
+import { type Evidence, entryChecksum, hasReached } from '../core/replication/index.js';
 import type { HashRange } from '../core/ring/index.js';
 import type { StoredEntry } from '../ports/index.js';
 
@@ -76,6 +77,15 @@ export class SegmentLog {
       else high = middle;
     }
     return low;
+  }
+
+  /** See `EntrySource.holds`. */
+  holds({ position, checksum }: Evidence): boolean {
+    const index = this.indexAfter(position) - 1;
+    const entry = this.entries[index];
+    if (checksum === undefined) return position.ledgerId < this.ledgerId || hasReached(this.lastPosition, position);
+    if (entry === undefined || !hasReached(entry.position, position)) return false;
+    return index < this.trimmed || entryChecksum(entry.bytes) === checksum;
   }
 
   private wake(): void {

@@ -12,6 +12,7 @@ export class LossChecks {
   private readonly reports: LossReport[] = [];
   /** True once the source has discarded anything, even from an empty segment. */
   hasDiscarded = false;
+  private hasGoneBack = false;
 
   constructor(
     private readonly link: Direction,
@@ -36,10 +37,16 @@ export class LossChecks {
     this.due = [];
   }
 
+  /** Called when a replicator has moved its cursor back. It then reports the entries that the source has deleted since. */
+  wentBack(): void {
+    this.hasGoneBack = true;
+  }
+
   reported(process: ReplicatorProcess, report: LossReport): void {
     const { link } = this;
     this.reports.push(report);
-    if (!isAlarming({ ...report, atMs: 0 }) || process.isOutdated || this.mayBeReplaced(process)) return;
+    if (!isAlarming({ ...report, atMs: 0 }) || process.isOutdated || this.hasGoneBack || this.mayBeReplaced(process))
+      return;
     const isTrue =
       report.certainty === 'certain' ? this.discarded.some((entry) => covers(report, entry)) : this.hasDiscarded;
     if (isTrue) return;

@@ -24,6 +24,8 @@ export function remotePort(link: Direction, process: ReplicatorProcess): RemoteT
   const { source, remote, supports } = link;
   const known = new KnownTopic(remote);
   const { pin, hold } = pinPort(link, process, known);
+  const holds: RemoteTopic['holds'] = (segmentId, evidence) =>
+    process.call('holds', () => remote.logs.get(segmentId)?.holds(evidence) ?? true);
   return {
     cluster: remote.cluster,
     maxEntryBytes: link.world.move === undefined ? MAX_ENTRY_BYTES : MOVE_ENTRY_BYTES,
@@ -44,15 +46,16 @@ export function remotePort(link: Direction, process: ReplicatorProcess): RemoteT
         if (link.fails('recoverFails')) return { type: 'unavailable', reason: 'no answer' } as const;
         const log = remote.logs.get(segmentId);
         if (log === undefined) return { type: 'pruned' } as const;
-        const watermark = log.window.handedOn(producerKey(source.cluster, from));
-        return { type: 'known', ...(watermark === undefined ? {} : { watermark }) } as const;
+        const name = producerKey(source.cluster, from);
+        const [watermark, checksum] = [log.window.handedOn(name), log.window.checksum(name)];
+        return { type: 'known', ...(watermark && { watermark }), ...(checksum !== undefined && { checksum }) } as const;
       }),
     readBack: (segmentId, { after, through }, signal) => {
       const log = remote.logs.get(segmentId);
       if (log !== undefined && process.isAlive && !signal.aborted) link.checks.readingBack(process, log, after);
       return readBack(link, process, segmentId, after, through);
     },
-    ...(supports.dedup === 'window' ? {} : { pin }),
+    ...(supports.dedup === 'window' ? {} : { pin, holds }),
   };
 }
 

@@ -51,6 +51,8 @@ export interface SimulationSchedule {
   readonly ttlMs: number;
   /** Present if the topic is moved instead of replicated. */
   readonly move?: SimulatedMove;
+  /** True in the scenario `restore`, which has events of its own. */
+  readonly restores?: boolean;
   readonly happenings: readonly SimulationHappening[];
 }
 

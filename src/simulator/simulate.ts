@@ -105,8 +105,8 @@ function seedsOf({ seeds = 100, firstSeed = 1 }: SimulateOptions): readonly numb
 }
 
 function checkOptions({ clusters = 2, steps = 0, faults = [], scenario = 'replication' }: SimulateOptions): void {
-  if (!['replication', 'move', 'cutover'].includes(scenario))
-    throw new IsthmusError('invalidArgument', `scenario is ${show(scenario)}: replication, move or cutover`);
+  if (!['replication', 'move', 'cutover', 'restore'].includes(scenario))
+    throw new IsthmusError('invalidArgument', `scenario is ${show(scenario)}: replication, move, cutover or restore`);
   checkInteger('clusters', clusters, 2, MAX_CLUSTERS);
   checkInteger('steps', steps, 0, 10_000);
   const unknown = faults.find((fault) => !isFault(fault));

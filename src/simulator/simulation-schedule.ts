@@ -12,6 +12,7 @@ import { HARMLESS, simulateCutover } from './cutover/index.js';
 import { FreeWorld } from './free-world.js';
 import { MoveWorld } from './moves/world.js';
 import { CHANGES, FAULTS, type HappeningType, happen, MOVE_WRITES, WRITES } from './replication-happenings.js';
+import { RESTORE_HAPPENINGS, simulateRestores } from './restores/index.js';
 import type { SimulationHappening, SimulationSchedule, SimulationSettings } from './schedule.js';
 import { checkIdleMove, checkReported, checkVerbatim, collectGarbage } from './settling.js';
 import { simulateSwitches } from './switching/index.js';
@@ -63,13 +64,14 @@ export interface SimulationScheduleOptions {
   /**
    * The task of the clusters; default `replication`. With `move`, the topic of one cluster is moved to another, and at least one of the
    * two is classic. With `cutover`, an operator also cuts that move over. Both ignore `clusters` and `hosts`, and
-   * `cutover` also `remotes`.
+   * `cutover` also `remotes`. With `restore`, two clusters are backed up and restored; it ignores `clusters`, `hosts` and `faults`.
    */
-  readonly scenario?: 'replication' | 'move' | 'cutover';
+  readonly scenario?: 'replication' | 'move' | 'cutover' | 'restore';
 }
 
 /** Generates random schedules. */
 export function arbSimulationSchedule(options: SimulationScheduleOptions = {}): fc.Arbitrary<SimulationSchedule> {
+  if (options.scenario === 'restore') return arbRestoreSchedule(options);
   if (options.scenario === 'move' || options.scenario === 'cutover') return arbMoveSchedule(options);
   const { clusters = 2, steps = 60, faults = SIMULATION_FAULTS, hosts = 'mixed', remotes = 'mixed' } = options;
   const ofEach = <T>(value: fc.Arbitrary<T>) => fc.array(value, { minLength: clusters, maxLength: clusters });
@@ -136,6 +138,17 @@ function arbMoveSchedule(options: SimulationScheduleOptions): fc.Arbitrary<Simul
   );
 }
 
+function arbRestoreSchedule({ steps = 60, remotes = 'mixed' }: SimulationScheduleOptions) {
+  const happenings = fc.array(arbHappening(weightsOf(RESTORE_HAPPENINGS), 2), {
+    minLength: steps >> 1,
+    maxLength: steps,
+    size: 'max',
+  });
+  return fc
+    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings)
+    .map(([base, happenings]): SimulationSchedule => ({ ...base, restores: true, happenings }));
+}
+
 function weightsOf(kinds: Readonly<Record<string, { readonly weight: number }>>): Record<string, number> {
   return Object.fromEntries(Object.entries(kinds).map(([type, { weight }]) => [type, weight]));
 }
@@ -165,6 +178,7 @@ export async function runSimulation(
   schedule: SimulationSchedule,
   settings: SimulationSettings = {},
 ): Promise<SettledWorld> {
+  if (schedule.restores) return simulateRestores(schedule, settings);
   const { hosts, begunMs, happenings, move } = schedule;
   const world = new (move ? MoveWorld : hosts.length === 0 ? FreeWorld : ClusterWorld)(schedule, settings);
   const { timeline } = world;

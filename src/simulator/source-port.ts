@@ -51,6 +51,13 @@ export function sourcePort(link: Direction, process: ReplicatorProcess): EntrySo
     ...(hasLedgers(link.world.schedule) && {
       discardRules: () => process.call('discardRules', () => (link.losses.hasDiscarded ? [DISCARDING] : [])),
     }),
+    holds: (segmentId, evidence) => {
+      const isSameTopic = known.request();
+      return process.call('holds', () => {
+        if (!isSameTopic()) throw new Outage('the topic was deleted');
+        return logOf(segmentId).holds(evidence);
+      });
+    },
     backlog: (segmentId) =>
       process.call('backlog', () => {
         const log = logOf(segmentId);

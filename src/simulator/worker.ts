@@ -83,6 +83,7 @@ export class Worker extends Process implements ReplicatorProcess {
       const { from, ...report } = event;
       link.losses.reported(this, { ...report, ...(from && { from }), certainty: 'certain' });
     } else if (event.type === 'possiblyLostAtSource') link.losses.reported(this, { ...event, certainty: 'possible' });
+    else if (event.type === 'wentBack') link.wentBack(this, event.side);
     else if (event.type === 'chunksGivenUp') link.checks.givenUp(this, event);
   }
 }

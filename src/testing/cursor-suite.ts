@@ -5,7 +5,16 @@
 import { formatSourcePosition, parseSourcePosition } from '../core/entry/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
-import { check, checkEqual, needed, type RegisterTest, rejects, type SuiteSetup, testsOf } from './suite/index.js';
+import {
+  check,
+  checkEqual,
+  needed,
+  type RegisterTest,
+  rejects,
+  type SuiteSetup,
+  skip,
+  testsOf,
+} from './suite/index.js';
 
 /** What `testCursorStore` needs for one test. */
 export interface CursorStoreSetup extends SuiteSetup, StepSetup {
@@ -37,6 +46,12 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
     check((await write(store, RECORDS)).type === 'written', 'a first write is refused');
     await checkStored(store, RECORDS, 'a loaded record differs from the written one');
     await checkStored(await reopen(), RECORDS, 'another process does not load the written records');
+  });
+
+  it('a store keeps the optional fields of a record too', async ({ store, reopen }) => {
+    await write(store, { 1: FULL_RECORD });
+    const leftOut = leftOutIn((await (await reopen()).load()).get(1));
+    if (leftOut.length > 0) skip(`the store leaves out ${leftOut.join(', ')}; see \`CursorRecord\` for the effects`);
   });
 
   it('a write changes only the segments that it names', async ({ store, reopen }) => {
@@ -167,21 +182,44 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
   );
 }
 
+const at = parseSourcePosition;
+
+/** The type makes this record have every field. */
+const FULL_RECORD: Required<CursorRecord> = {
+  session: 2,
+  createdAtMs: 1_700_000_000_000,
+  settled: at('7:12'),
+  settledAtMs: 1_700_000_000_002,
+  drained: true,
+  skipped: [at('7:14'), at('9:0')],
+  incompleteUpTo: at('7:3'),
+  emptyUpTo: at('8:9223372036854775807'),
+  caughtUpAtMs: 1_700_000_000_003,
+  losses: [{ certainty: 'possible', atMs: 1_700_000_000_004, from: at('7:1'), to: at('7:3'), cause: 'a limit' }],
+  checkpoints: new Map([
+    [3, at('31:0')],
+    [12, at('30:99')],
+  ]),
+  searchedTo: new Map([[3, at('31:5')]]),
+  remoteCreatedAtMs: { 3: 0, 12: 1_700_000_000_001 },
+  readBack: 'checkpoints',
+  firstNewSegmentId: 4,
+  lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1 },
+  lastCopies: new Map([[12, { createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }]]),
+  renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
+  stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },
+  acceptedUpToMs: 1_700_000_000_006,
+};
+
+/** A store may leave these fields out. Their comments in `CursorRecord` say what that costs. */
+const OPTIONAL_FIELDS: readonly string[] = [
+  ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId'],
+  ...['lastRead', 'lastCopies', 'renamed', 'stepBack', 'acceptedUpToMs'],
+];
+
 const RECORDS: Changes = {
   0: { session: 1, drained: false, skipped: [], checkpoints: new Map() },
-  1: {
-    session: 2,
-    createdAtMs: 1_700_000_000_000,
-    settled: parseSourcePosition('7:12'),
-    settledAtMs: 1_700_000_000_002,
-    drained: true,
-    skipped: ['7:14', '9:0'].map(parseSourcePosition),
-    checkpoints: new Map([
-      [3, parseSourcePosition('31:0')],
-      [12, parseSourcePosition('30:99')],
-    ]),
-    remoteCreatedAtMs: { 3: 0, 12: 1_700_000_000_001 },
-  },
+  1: FULL_RECORD,
   9007199254740991: {
     session: 9007199254740991,
     settled: parseSourcePosition('9223372036854775807:9223372036854775807'),
@@ -207,28 +245,35 @@ function write(store: CursorStore, changes: Changes): Promise<CursorWrite> {
 
 async function checkStored(store: CursorStore, expected: Changes, rule: string): Promise<void> {
   const loaded = await store.load();
-  const lines = [...loaded].map(([segmentId, stored]) => lineOf(segmentId, stored)).sort();
-  const wanted = Object.entries(expected).flatMap(([segmentId, stored]) => {
-    return stored === undefined ? [] : [lineOf(Number(segmentId), stored)];
+  const lines = [...loaded].flatMap(([segmentId, stored]) => linesOf(segmentId, stored));
+  const wanted = Object.entries(expected).flatMap(([id, written]) => {
+    const leftOut = leftOutIn(loaded.get(Number(id)));
+    return written === undefined ? [] : linesOf(Number(id), written, leftOut);
   });
-  checkEqual(lines, wanted.sort(), rule);
+  const differing = (some: string[], others: string[]) => some.filter((line) => !others.includes(line)).sort();
+  checkEqual(differing(lines, wanted), differing(wanted, lines), rule);
 }
 
-/** Formats a record as one line, so that missing fields and fields of a wrong type are visible. */
-function lineOf(segmentId: number, record: CursorRecord): string {
-  const { session, createdAtMs, settled, settledAtMs, drained, skipped, checkpoints, remoteCreatedAtMs } = record;
-  const places = [...checkpoints].map(([id, position]) => `${JSON.stringify(id)}@${formatSourcePosition(position)}`);
-  return JSON.stringify([
-    segmentId,
-    session,
-    createdAtMs ?? null,
-    settled === undefined ? null : formatSourcePosition(settled),
-    settledAtMs ?? null,
-    drained,
-    skipped.map(formatSourcePosition),
-    places.sort(),
-    Object.entries(remoteCreatedAtMs ?? {}),
-  ]);
+function leftOutIn(stored: CursorRecord | undefined): readonly string[] {
+  const fields = new Map(Object.entries(stored ?? {}));
+  return OPTIONAL_FIELDS.filter((name) => fields.get(name) === undefined);
+}
+
+/** Formats each field of a record as one line, so that missing fields and fields of a wrong type are visible. */
+function linesOf(segmentId: number, record: CursorRecord, leftOut: readonly string[] = []): string[] {
+  const fields = Object.entries(record).filter(([name]) => name in FULL_RECORD && !leftOut.includes(name));
+  return fields.flatMap(([name, value]) =>
+    value === undefined ? [] : `${textOf(segmentId)}.${name}: ${textOf(value)}`,
+  );
+}
+
+function textOf(value: unknown): string {
+  if (typeof value === 'bigint') return `${value}n`;
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(textOf).join(', ')}]`;
+  const members: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value);
+  const texts = members.flatMap(([key, member]) => (member === undefined ? [] : `${textOf(key)}: ${textOf(member)}`));
+  return `{${texts.sort().join(', ')}}`;
 }
 
 function settledOf(stored: CursorRecord | undefined): string | undefined {

@@ -5,35 +5,61 @@ import { formatSourcePosition } from '../core/entry/index.js';
 import type { CursorRecord } from '../ports/index.js';
 import { arbSourcePosition } from './positions.js';
 
+type Fields = Required<CursorRecord>;
+
 /** The cursor of one segment for one remote. Its skipped positions are sorted, and higher than its settled position. */
 export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
   const place = arbSourcePosition({ parts: 'never' });
-  return fc
-    .record({
-      session: fc.oneof(
-        { withCrossShrink: true },
-        fc.integer({ min: 1, max: 5 }),
-        fc.constant(Number.MAX_SAFE_INTEGER),
+  const time = fc.nat();
+  const checksum = fc.integer({ min: 0, max: 2 ** 32 - 1 });
+  const bySegment = <T>(value: fc.Arbitrary<T>) =>
+    fc
+      .uniqueArray(fc.tuple(fc.nat({ max: 9 }), value), { maxLength: 3, selector: ([id]) => id })
+      .map((all) => new Map(all));
+  const plain = { noNullPrototype: true };
+  const certainty = fc.constantFrom('certain' as const, 'possible' as const);
+  const side = fc.constantFrom('source' as const, 'remote' as const, 'cursors' as const);
+  // The type demands a generator for every field.
+  const fields: { readonly [Name in Exclude<keyof Fields, 'remoteCreatedAtMs'>]: fc.Arbitrary<Fields[Name]> } = {
+    session: fc.oneof({ withCrossShrink: true }, fc.integer({ min: 1, max: 5 }), fc.constant(Number.MAX_SAFE_INTEGER)),
+    createdAtMs: time,
+    settled: place,
+    settledAtMs: time,
+    drained: fc.boolean(),
+    skipped: fc.uniqueArray(place, { maxLength: 3, selector: formatSourcePosition }),
+    incompleteUpTo: place,
+    emptyUpTo: place,
+    caughtUpAtMs: time,
+    losses: fc.array(
+      fc.record(
+        { certainty, atMs: time, from: place, to: place, cause: fc.constant('a limit') },
+        { ...plain, requiredKeys: ['certainty', 'atMs'] },
       ),
-      places: fc.uniqueArray(place, { maxLength: 4, selector: formatSourcePosition }),
-      createdAtMs: fc.option(fc.nat(), { nil: undefined }),
-      isSettled: fc.boolean(),
-      drained: fc.boolean(),
-      checkpoints: fc.uniqueArray(fc.tuple(fc.nat({ max: 9 }), place), { maxLength: 3, selector: ([id]) => id }),
-    })
-    .map(({ session, places, createdAtMs, isSettled, drained, checkpoints }): CursorRecord => {
-      const sorted = [...places].sort(comparePositions);
-      const settled = isSettled ? sorted.shift() : undefined;
-      return {
-        session,
-        ...(createdAtMs === undefined ? {} : { createdAtMs }),
-        ...(settled === undefined ? {} : { settled }),
-        drained,
-        skipped: drained ? [] : sorted,
-        checkpoints: new Map(checkpoints),
-        ...(createdAtMs === undefined
-          ? {}
-          : { remoteCreatedAtMs: Object.fromEntries(checkpoints.map(([id]) => [id, createdAtMs])) }),
+      { minLength: 1, maxLength: 2 },
+    ),
+    checkpoints: bySegment(place),
+    searchedTo: bySegment(place),
+    readBack: fc.constantFrom('checkpoints', 'nothing'),
+    firstNewSegmentId: fc.nat({ max: 9 }),
+    lastRead: fc.record({ position: place, checksum }, plain),
+    lastCopies: bySegment(
+      fc.record(
+        { createdAtMs: time, position: place, checksum },
+        { ...plain, requiredKeys: ['createdAtMs', 'position'] },
+      ),
+    ),
+    renamed: fc.record({ atMs: time, after: place }, { ...plain, requiredKeys: ['atMs'] }),
+    stepBack: fc.record({ side, atMs: time, from: place, to: place }, { ...plain, requiredKeys: ['side', 'atMs'] }),
+    acceptedUpToMs: time,
+  };
+  return fc
+    .record(fields, { requiredKeys: ['session', 'drained', 'skipped', 'checkpoints'] })
+    .map((record): CursorRecord => {
+      const { settled, drained, skipped, createdAtMs, checkpoints } = record;
+      const later = skipped.filter((one) => !drained && (settled === undefined || comparePositions(one, settled) > 0));
+      const times = createdAtMs !== undefined && {
+        remoteCreatedAtMs: Object.fromEntries(Array.from(checkpoints.keys(), (id) => [id, createdAtMs])),
       };
+      return { ...record, skipped: later.sort(comparePositions), ...times };
     });
 }

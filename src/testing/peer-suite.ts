@@ -124,7 +124,7 @@ const STATES: readonly PeerState[] = [
     equalWidth: true,
     sentAtMs: 1_700_000_000_000,
     receiverTerm: 0,
-  },
+  } satisfies Required<PeerState>,
   { ...PLAIN, coldMarks: { segments: [], buckets: [] }, equalWidth: false },
 ];
 

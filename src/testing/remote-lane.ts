@@ -43,6 +43,8 @@ export interface RemoteTopicSetup extends SuiteSetup {
   readonly disconnect?: () => Promise<void> | void;
   /** Asks the remote to delete the entries of a segment up to and including a position, if no subscription needs them. */
   readonly trim?: (segmentId: number, upTo: SourcePosition) => Promise<void> | void;
+  /** Copies all that the cluster stores. The returned function puts the copy back, so that the cluster goes back in time. */
+  readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
 }
 
 /** Creates a fresh topic for one test of `testRemoteTopic`. */
@@ -70,6 +72,7 @@ export interface SendOptions {
   readonly lowestHash?: number;
   readonly completeTo?: string | null;
   readonly sourceRange?: HashRange;
+  readonly checksum?: number;
   /** The payload size of the test entry in bytes. By default, the payload is the entry's source position as text. */
   readonly size?: number;
 }
@@ -170,7 +173,7 @@ export class TestedProducer {
 }
 
 /** Creates a send with this position. The entry has the position in its metadata, and also as its body unless `size` is set. */
-export function sendOf(...[text, { after, lowestHash, completeTo, sourceRange, size } = {}]: Step): Send {
+export function sendOf(...[text, { after, lowestHash, completeTo, sourceRange, checksum, size } = {}]: Step): Send {
   const body = size === undefined ? new TextEncoder().encode(text) : new Uint8Array(size);
   const outer = {
     producerName: 'suite',
@@ -184,6 +187,7 @@ export function sendOf(...[text, { after, lowestHash, completeTo, sourceRange, s
     previous: after === undefined ? undefined : parseSourcePosition(after),
     lowestHash,
     sourceRange,
+    checksum,
     ...(completeTo === undefined ? {} : { completeTo: completeTo === null ? null : parseSourcePosition(completeTo) }),
     buffers: encodeMessage(body, { outer }),
   };

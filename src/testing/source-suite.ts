@@ -4,6 +4,7 @@
  */
 import { comparePositions } from '../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
+import { type Evidence, entryChecksum, hasReached } from '../core/replication/index.js';
 import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../ports/index.js';
 import { raceEachStep, type StepSetup } from './steps.js';
 import {
@@ -17,6 +18,7 @@ import {
   type RegisterTest,
   rejects,
   type SuiteSetup,
+  skip,
   testsOf,
   type Watched,
   type Work,
@@ -26,7 +28,7 @@ import {
 /** The source of a fresh topic with at least two active segments, but without entries and acknowledgements. */
 export interface EntrySourceSetup extends SuiteSetup, StepSetup {
   readonly source: EntrySource;
-  /** Stores `count` entries of a few bytes each, one after the other. */
+  /** Stores `count` entries of a few bytes each, one after the other. With `backUp`, each must differ from all earlier ones. */
   append(segmentId: number, count: number): Promise<void> | void;
   /** Splits an active segment into two new ones, which seals the old one. */
   split(segmentId: number): Promise<void> | void;
@@ -34,6 +36,8 @@ export interface EntrySourceSetup extends SuiteSetup, StepSetup {
   readonly reopen?: () => Promise<EntrySource> | EntrySource;
   /** Opens the same topic as the source for another remote cluster. */
   readonly otherRemote?: () => Promise<EntrySource> | EntrySource;
+  /** Copies all that the cluster stores. The returned function puts the copy back, so that the cluster goes back in time. */
+  readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
 }
 
 /** Creates a fresh source for one test. */
@@ -56,6 +60,57 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
       eventually,
     );
     checkEqual(seen.at(-1)?.segments.get(segmentId)?.state, 'sealed', 'a layout lacks the sealed segments');
+  });
+
+  it('`holds` confirms an entry, also an acknowledged one, and denies another entry or a later position', async (made) => {
+    const { source, reader, append, segmentId } = made;
+    const holds =
+      source.holds?.bind(source) ?? skip('the source has no `holds`, so a step back in time goes unnoticed');
+    await append(segmentId, 3);
+    const [first, , last] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
+    const { ledgerId, entryId } = last.position;
+    check(await holds(segmentId, last), 'an entry that the source has is denied');
+    check(await holds(segmentId, { position: last.position }), 'a position that the source has reached is denied');
+    check(
+      !(await holds(segmentId, { ...last, checksum: ((last.checksum ?? 0) ^ 1) >>> 0 })),
+      'another entry at a position is confirmed',
+    );
+    const later = { position: { ledgerId, entryId: entryId + 1n } };
+    check(!(await holds(segmentId, later)), 'a position after the end of the segment is confirmed');
+    await source.acknowledge(segmentId, last.position);
+    check(await holds(segmentId, first), 'an acknowledged entry is denied');
+  });
+
+  it('acknowledged entries after `deletedUpTo` can be read again', async (made) => {
+    const { source, reader, append, segmentId, eventually } = made;
+    const deletedUpTo = source.deletedUpTo?.bind(source) ?? skip('the source has no `deletedUpTo`');
+    await append(segmentId, 3);
+    const all = await reader.upTo(3, segmentId);
+    const { position } = all[1] as StoredEntry;
+    await source.acknowledge(segmentId, position);
+    await checkAcknowledged(source, segmentId, position, eventually);
+    const deleted = await deletedUpTo(segmentId);
+    check(hasReached(position, deleted), 'an entry that is not acknowledged counts as deleted');
+    const kept = all.filter((entry) => !hasReached(deleted, entry.position));
+    const { entries } = await reader.read(segmentId, deleted);
+    checkSame(entries.slice(0, 1), kept.slice(0, 1), 'a read leaves out an entry after `deletedUpTo`');
+  });
+
+  it('after a restore, a lost entry is denied even if the segment has grown past it, and the subscription has gone back', async (made) => {
+    const { source, reader, append, segmentId, eventually } = made;
+    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`');
+    await append(segmentId, 1);
+    const restore = await needed(made.backUp, 'backUp')();
+    await append(segmentId, 2);
+    const [kept, , lost] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
+    await source.acknowledge(segmentId, lost.position);
+    await restore();
+    const isDenied = async () => (await holds(segmentId, lost).catch(() => true)) === false;
+    await eventually(isDenied, 'a lost entry after the end of the segment is confirmed');
+    await append(segmentId, 4);
+    check(await isDenied(), 'a lost entry is confirmed after its position was used again');
+    check(await holds(segmentId, kept), 'an entry of the backup is denied');
+    check(!hasReached(await source.acknowledged(segmentId), lost.position), 'the subscription has not gone back');
   });
 
   it('a read returns all entries after a position in order, and can be repeated', async (made) => {
@@ -327,6 +382,10 @@ async function checkAcknowledged(
     check(order <= 0, 'the acknowledged position is higher than the one that was acknowledged');
     return order === 0;
   }, 'an acknowledgement is never counted');
+}
+
+function evidenceOf({ position, bytes }: StoredEntry): Evidence {
+  return { position, checksum: entryChecksum(bytes) };
 }
 
 function checkOrder(entries: readonly StoredEntry[]): void {

@@ -8,7 +8,7 @@ import {
   SharedLimit,
 } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage } from 'isthmus/core';
+import { encodeMessage, splitSegment } from 'isthmus/core';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { RemoteTopic } from '../../src/ports/index.js';
 import { until } from '../support/until.js';
@@ -122,6 +122,7 @@ it('a process that is stopped while it loads the cursor of a segment acknowledge
 
 it('a process does not claim a segment that is drained and acknowledged, until its cursor moves back', async () => {
   const [a, b] = pair();
+  a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));
   let record = { session: 1, drained: true, skipped: [], checkpoints: new Map() };
   let loads = 0;
   const load = async () => {
@@ -129,8 +130,8 @@ it('a process does not claim a segment that is drained and acknowledged, until i
     return new Map([[0, record]]);
   };
   const claims: AbortSignal[] = [];
-  const claim = (_: number, signal: AbortSignal) => {
-    claims.push(signal);
+  const claim = (segmentId: number, signal: AbortSignal) => {
+    if (segmentId === 0) claims.push(signal);
     return new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   };
   const source = { ...a.source('b'), claim, backlog: async () => 0 };

@@ -141,13 +141,17 @@ it('the lag grows while the source has new entries but does not deliver them', a
   await until(() => lag() === 0);
 });
 
-it('the lag is 0 if all entries are on the remote, even while the source refuses their acknowledgement', async () => {
+it('the lag is unknown while the backlog stays, although all entries seem to be on the remote', async () => {
   const [a, b] = pair();
   produce(a, 3);
   const source = { ...a.source('b'), acknowledge: () => Promise.reject(new Error('refused')) };
   const replicator = replicate(a, b.remote('a'), { source });
   await passMinute();
-  expect(replicator.status().segments[0]).toMatchObject({ backlog: 3, lagMs: 0 });
+  expect(replicator.status().segments[0]).toMatchObject({
+    backlog: 3,
+    backlogFailure: expect.stringContaining('stays at 3'),
+  });
+  expect(replicator.status().segments[0]?.lagMs).toBeUndefined();
 });
 
 it('the status field pinnedSegments, which lists undrained sealed segments, omits segments that the process has not claimed', async () => {

@@ -64,7 +64,7 @@ it("when the host reports activity, the pin moves past the messages of the remot
   const { b, pin, pass } = await idleReplicator({ whileIdle: (signal) => activity.changed(signal) });
   b.append(0, entry);
   activity.wake();
-  expect(await pass(60)).toMatchObject({ backlog: 1 });
+  expect(await pass(60)).toMatchObject({ end: 1 });
   expect(await pin.position(0)).toEqual(await pin.end(0));
 });
 

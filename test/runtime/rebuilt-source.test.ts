@@ -175,14 +175,16 @@ describe('a classic source topic that was created again, with the cursors of the
   });
 
   it.each([300, 800])(
-    'after a classic topic was created again with %i entries, a remote with dedup windows would discard new entries, so replication stops',
+    'after a classic topic was created again with %i entries, a remote with dedup windows would discard new entries, so replication from a source without `holds` stops',
     async (entries) => {
       const remote = remoteTopic();
       const first = sourceOf(1_000, 500, legacyLayout(1, 1_000));
       const cursors = first.cursors('b');
       await replicateAll(first, remote.remote('a'), cursors);
       const second = sourceOf(100_000, entries, legacyLayout(1, 100_000));
-      const replicator = replicate(second, remote.remote('a'), cursors);
+      const { holds: _, ...source } = second.source('b');
+      const replicator = createReplicator({ source, remote: remote.remote('a'), cursors }, { codecs });
+      replicator.start();
       await until(() => replicator.status().segments[0]?.state === 'stopped');
       expect(replicator.status().segments[0]?.waitingFor).toMatchObject({ reason: 'sourceWentBackwards' });
       expect(second.backlog(0, 'b')).toBe(entries);
@@ -196,7 +198,8 @@ it('after a classic remote topic is recreated, a restarted replicator does not d
   const cursors = source.cursors('b');
   const remoteOf = () => new MemoryTopic({ cluster: 'b', layout: legacyLayout(1, 1) });
   const replicate = async (remote: MemoryTopic, store: CursorStore, isDone: () => boolean) => {
-    const ports = { source: source.source('b'), remote: remote.remote('a', { dedup: 'readBack' }), cursors: store };
+    const { holds: _, ...port } = remote.remote('a', { dedup: 'readBack' });
+    const ports = { source: source.source('b'), remote: port, cursors: store };
     const replicator = createReplicator(ports, { codecs, cursorDelayMs: 0, stopTimeoutMs: 10 });
     replicator.start();
     await until(isDone);

@@ -28,12 +28,14 @@ function entry(body: string) {
 }
 
 export function sourceSetup(topic = newTopic()): EntrySourceSetup {
+  let written = 0;
   return {
+    backUp: () => topic.backUp(),
     source: topic.source('b'),
     reopen: () => topic.source('b'),
     otherRemote: () => topic.source('c'),
     append: (segmentId, count) => {
-      for (let i = 0; i < count; i++) topic.append(segmentId, entry(`entry ${i}`));
+      for (let i = 0; i < count; i++) topic.append(segmentId, entry(`entry ${written++}`));
     },
     split: layoutChanges(topic.layoutHost()).split,
     patienceMs,
@@ -77,6 +79,7 @@ export function remoteSetup(options: MemoryRemoteOptions, topic = newTopic()): R
         .filter((bytes) => parseEntry(bytes).metadata.markerType === undefined),
     ...layoutChanges(topic.layoutHost()),
     failNextWrite: (segmentId) => topic.failNextWrite(segmentId),
+    backUp: () => topic.backUp(),
     disconnect: () => topic.disconnect('s'),
     trim: (segmentId, upTo) => {
       topic.trim(segmentId, upTo);

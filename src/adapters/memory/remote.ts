@@ -49,15 +49,18 @@ export function memoryRemote(
       if (dedup !== 'window') return { type: 'unsupported', reason: 'this remote is read back' };
       const log = store.logs.get(segmentId);
       if (log === undefined) return { type: 'pruned' };
-      const known = log.window.handedOn(producerKey(sourceCluster, source));
-      return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
+      const name = producerKey(sourceCluster, source);
+      const [watermark, checksum] = [log.window.handedOn(name), log.window.checksum(name)];
+      return { type: 'known', ...(watermark && { watermark }), ...(checksum !== undefined && { checksum }) };
     },
     async *readBack(segmentId, range, signal) {
       if (dedup !== 'readBack') throw new IsthmusError('invalidOperation', 'this remote keeps dedup windows');
       yield* readBack(store.log(segmentId), range, signal);
     },
   };
-  return dedup === 'readBack' ? { ...remote, pin: pin(store, sourceCluster) } : remote;
+  if (dedup === 'window') return remote;
+  const holds: RemoteTopic['holds'] = async (segmentId, evidence) => store.log(segmentId).holds(evidence);
+  return { ...remote, holds, pin: pin(store, sourceCluster) };
 }
 
 /**
@@ -75,6 +78,7 @@ async function* readBack(
   if (to > log.end) throw new Error('the segment does not reach that far');
   for (let place = Math.max(log.placeAfter(after), log.start); place < to; place += READ_BACK_ENTRIES) {
     signal.throwIfAborted();
+    if (log.isUndone) throw new Error('the topic has gone back in time');
     if (log.pruned || place < log.start) throw new Error('the entries were trimmed before they were read back');
     yield log.slice(place, Math.min(to, place + READ_BACK_ENTRIES));
   }
@@ -91,6 +95,7 @@ function pin(store: TopicStore, sourceCluster: string): RemotePin {
       const log = store.log(segmentId);
       log.acknowledge(name, log.placeAfter(position));
     },
+    retains: async (segmentId, position) => store.log(segmentId).start <= store.log(segmentId).placeAfter(position),
     remove: async () => store.unsubscribe(name),
   };
 }

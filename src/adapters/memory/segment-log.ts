@@ -2,8 +2,9 @@
  * The stored data of one segment: its entries, its dedup state, and the progress of each subscription. In this file, `place` is
  * the zero-based offset of an entry in the segment. Deleting entries does not change offsets.
  */
-import type { DedupWindow } from '../../core/dedup/index.js';
+import { DedupWindow } from '../../core/dedup/index.js';
 import { type EntryBuffers, encodeMessage, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { type Evidence, entryChecksum } from '../../core/replication/index.js';
 import { SegmentProgress } from '../../core/subscriptions/index.js';
 import { getOrCreate, Notifier } from '../../platform/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../ports/index.js';
@@ -27,6 +28,8 @@ export class SegmentLog {
   readonly producers = new Map<string, NameHolder>();
   /** Notifies waiting readers when an entry is stored, and when the segment is sealed. */
   readonly changed = new Notifier();
+  /** True if a backup has replaced this log. */
+  isUndone = false;
   nextWriteFails = false;
   /** Number of entries that were deleted from the start of the segment. */
   start = 0;
@@ -77,6 +80,24 @@ export class SegmentLog {
     return this.append(encodeMessage(new Uint8Array(0), { outer, stamp: false }));
   }
 
+  /** Returns a copy of the stored data, without producers. */
+  copy(): SegmentLog {
+    const copy = new SegmentLog(Number(this.ledgerId), DedupWindow.restore(this.window.snapshot()));
+    for (const entry of this.entries) copy.entries.push(entry);
+    for (const place of this.barriers) copy.barriers.push(place);
+    for (const [name, { place, ackSets }] of this.subscriptions) {
+      copy.subscriptions.set(name, new SegmentProgress(place, new Map(ackSets)));
+    }
+    return Object.assign(copy, { sealed: this.sealed, start: this.start, forcedEnd: this.forcedEnd });
+  }
+
+  /** Fails the producers and the readers of this log, because a backup replaces it. */
+  undo(): void {
+    this.isUndone = true;
+    for (const producer of [...this.producers.values()]) producer.cut();
+    this.changed.wake();
+  }
+
   seal(): void {
     if (this.sealed) return;
     this.sealed = true;
@@ -97,6 +118,15 @@ export class SegmentLog {
   /** Returns the stored entries at the offsets `from` (inclusive) to `to` (exclusive). */
   slice(from: number, to: number): StoredEntry[] {
     return this.entries.slice(Math.max(0, from - this.start), Math.max(0, to - this.start));
+  }
+
+  /** See `EntrySource.holds`. */
+  holds({ position, checksum }: Evidence): boolean {
+    const place = this.placeAfter(position);
+    const [entry] = this.slice(place - 1, place);
+    return (
+      place <= this.end && (entry === undefined || checksum === undefined || entryChecksum(entry.bytes) === checksum)
+    );
   }
 
   progress(subscription: string): SegmentProgress {

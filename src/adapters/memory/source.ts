@@ -17,6 +17,8 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
     layouts: (signal) => store.watch(signal),
     lastPosition: async (segmentId) => store.log(segmentId).last,
     acknowledged: async (segmentId) => store.log(segmentId).acknowledged(name),
+    holds: async (segmentId, evidence) => store.log(segmentId).holds(evidence),
+    deletedUpTo: async (segmentId) => store.log(segmentId).lastDeleted,
     backlog: async (segmentId) => {
       const log = store.log(segmentId);
       return log.end - Math.max(log.start, log.place(name));
@@ -26,15 +28,17 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
       signal.throwIfAborted();
       const next = () => Math.max(log.placeAfter(after), log.start);
       const hasGap = () => reportsGaps === true && log.placeAfter(after) < log.forcedEnd;
-      while (log.end <= next() && !log.sealed && !hasGap()) await log.changed.changed(signal);
+      while (log.end <= next() && !log.sealed && !hasGap() && !log.isUndone) await log.changed.changed(signal);
+      if (log.isUndone) throw new Error('the topic has gone back in time');
       const [from, upTo] = [next(), log.lastDeleted];
       if (hasGap() && upTo !== undefined) return { entries: [], ended: false, gap: { upTo, held: 'entries' } };
       const entries = firstEntries(log.slice(from, from + Math.max(1, limits.maxEntries)), limits);
       return { entries, ended: log.sealed && from + entries.length >= log.end };
     },
-    acknowledge: async (segmentId, position) => {
+    acknowledge: async (segmentId, position, evidence) => {
       // Ignore a late acknowledgement if the segment or the subscription was removed in the meantime.
       const log = store.logs.get(segmentId);
+      if (evidence && log?.holds(evidence) === false) throw new Error('the topic has gone back in time');
       if (store.subscriptions.has(name)) log?.acknowledge(name, log.placeAfter(position));
     },
     release: async () => store.unsubscribe(name),

@@ -60,6 +60,25 @@ export class TopicStore {
     this.changed.wake();
   }
 
+  /** See `MemoryTopic.backUp`. */
+  backUp(): () => void {
+    const { layout } = this;
+    const logs = Array.from(this.logs, ([id, log]) => [id, log.copy()] as const);
+    const cursors = new Map(Array.from(this.cursors, ([remote, records]) => [remote, new Map(records)]));
+    const audits = new Map(this.audits);
+    return () => {
+      for (const log of this.logs.values()) log.undo();
+      refill(
+        this.logs,
+        logs.map(([id, log]) => [id, log.copy()]),
+      );
+      for (const [remote, records] of this.cursors) refill(records, cursors.get(remote) ?? []);
+      refill(this.audits, audits);
+      this.layout = layout;
+      this.changed.wake();
+    };
+  }
+
   /** Yields the layout now, and again after every change, until the signal aborts. */
   async *watch(signal: AbortSignal): AsyncGenerator<Layout, void, undefined> {
     for (let seen: Layout | undefined; !signal.aborted; ) {
@@ -94,4 +113,10 @@ export class TopicStore {
     this.subscriptions.delete(name);
     for (const log of this.logs.values()) log.forget(name);
   }
+}
+
+/** Replaces the contents of a map, because ports keep the map itself. */
+function refill<Key, Value>(map: Map<Key, Value>, contents: Iterable<readonly [Key, Value]>): void {
+  map.clear();
+  for (const [key, value] of contents) map.set(key, value);
 }

@@ -188,6 +188,14 @@ export class MemoryTopic {
     };
   }
 
+  /**
+   * Copies the layout, the entries, the positions of the subscriptions and the cursors. The returned function puts the copy back,
+   * so that the topic goes back in time. Open producers and waiting reads then fail.
+   */
+  backUp(): () => void {
+    return this.store.backUp();
+  }
+
   /** Makes the next write to a segment fail, as a full disk does: `append` throws, and a replicator gets `unavailable`. */
   failNextWrite(segmentId: number): void {
     this.store.log(segmentId).nextWriteFails = true;

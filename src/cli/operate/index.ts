@@ -10,6 +10,7 @@ import type { Invocation } from '../invocation.js';
 import { type Batch, type Job, runJobs } from '../jobs.js';
 import { plural } from '../status/index.js';
 import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.js';
+import { acceptLoss } from './accept-loss.js';
 import { DROPPED } from './backlog.js';
 import { cutover, topicsToCutOver } from './cutover.js';
 import { end } from './end.js';
@@ -48,6 +49,8 @@ function actionOf({ call: { command, start, terminate }, stopped }: Invocation):
     case 'pause':
     case 'resume':
       return { run: setPause };
+    case 'accept-loss':
+      return { run: acceptLoss };
     case 'merge':
       return { run: merge };
     case 'reset':

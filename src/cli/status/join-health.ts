@@ -64,12 +64,14 @@ function joinLag(same: Group<DirectionLag>): DirectionLag {
   };
   const [backlogs, times] = [ofAll('backlog'), ofAll('completeBeforeMs')];
   const lagMs = Math.max(...same.map((one) => one.lagMs ?? 0));
+  const loss = (['certain', 'possible'] as const).find((kind) => same.some((one) => one.loss === kind));
   const isUpToDate = elsewhere.length === 0 && same.every(({ state }) => state === 'upToDate');
   return {
     topic,
     from,
     to,
     state: isUpToDate ? 'upToDate' : same.some(({ state }) => state === 'behind') ? 'behind' : 'unknown',
+    ...(loss && { loss }),
     ...(lagMs > 0 || ofAll('lagMs') ? { lagMs } : {}),
     ...(backlogs && { backlog: Math.max(...backlogs) }),
     ...(times && { completeBeforeMs: Math.min(...times) }),

@@ -78,7 +78,10 @@ function progressText(direction: DirectionLine | undefined, lag: DirectionLag | 
   const behind = `lags ${lag?.state === 'unknown' ? 'at least ' : ''}${duration(lagMs)}`;
   return [
     ...(state === 'running' ? [] : [state]),
-    lag?.state === 'upToDate' ? 'up to date' : lagMs === 0 ? 'lag unknown' : behind,
+    ...(lag?.loss === undefined ? [] : [lag.loss === 'certain' ? 'messages are lost' : 'messages may be lost']),
+    ...(lag?.loss !== undefined && lag.lagMs === 0
+      ? []
+      : [lag?.state === 'upToDate' ? 'up to date' : lagMs === 0 ? 'lag unknown' : behind]),
     backlog === undefined ? 'backlog unknown' : `${plural(backlog, 'entry', 'entries')} left`,
   ].join(', ');
 }

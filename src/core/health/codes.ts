@@ -32,13 +32,14 @@ const EFFECT = { afterMs: 60_000, isEffect: true };
  */
 export const PROBLEM_KINDS = Object.freeze({
   /**
-   * The source has deleted entries before they were replicated. Replication has continued after them. The problem lasts for a
-   * day.
+   * The destination lacks entries that the source has deleted: before they were replicated, or before the destination went back in
+   * time. Replication has continued after them. The problem lasts until an operator accepts it.
    * Do: Raise the time to live, quota or expiry that the cause names, so that the backlog survives the longest outage that you
-   * expect. If the source retains acknowledged messages, `isthmus verify TOPIC --repair` sends them. Applications have to send
-   * the others again.
+   * expect. Applications have to send the missing messages again. Then run `isthmus accept-loss TOPIC`.
    */
-  messagesLost: critical('remove the limit that deletes the backlog, and look for the missing messages'),
+  messagesLost: critical(
+    'remove the limit that deletes the backlog, and look for the missing messages. Then accept the loss',
+  ),
   /**
    * The continuous audit has found messages that are missing, doubled, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones.
@@ -158,11 +159,25 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   lagUnknown: critical('check that the source answers requests for the statistics of the topic', EFFECT),
   /**
-   * The source has deleted entries that isthmus never saw, while a limit or an action could have removed the backlog. The
-   * problem lasts for a day.
-   * Do: As for `messagesLost`.
+   * The source has deleted a ledger or a segment that isthmus had not read to its end, and keeps no record of its contents. So
+   * isthmus cannot tell whether messages are lost. The problem lasts until an operator accepts it.
+   * Do: Find out whether a time to live, a quota or an operator has removed the backlog while isthmus was away. If not, nothing is
+   * lost. Then run `isthmus accept-loss TOPIC`. A retention that is longer than any outage prevents the problem.
    */
-  messagesMaybeLost: warning('remove the limit that deletes the backlog, and look for missing messages'),
+  messagesMaybeLost: warning('find out whether a limit or an operator has removed the backlog. Then accept the report'),
+  /**
+   * A cluster has forgotten entries that it had confirmed, as after a restored backup or a failover to a replica that lags.
+   * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it.
+   * Do: If the source has gone back, the destination keeps messages that the source lacks; isthmus does not send them back. Decide
+   * whether applications need them. Then run `isthmus accept-loss TOPIC`.
+   */
+  clusterWentBack: warning('replication heals this by itself. To close the report, accept it'),
+  /**
+   * Entries were older than `messageTtlSeconds` when their turn came, so isthmus has left them out. The problem lasts for a day
+   * after the last one, or until the process restarts.
+   * Do: Remove the cause of the lag, or raise the time to live.
+   */
+  messagesExpired: warning('remove the cause of the lag, or raise the time to live'),
   /**
    * The source has the topic, but keeps no messages for the destination yet. What its consumers acknowledge now may never be
    * replicated.

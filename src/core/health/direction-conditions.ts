@@ -1,7 +1,8 @@
 /** Finds what is wrong with one direction of a topic. */
 import { messageOf } from '../errors.js';
 import type { DirectionFacts, SegmentFacts } from './facts.js';
-import { commandFor, remedyForStop } from './remedies.js';
+import { lossConditions } from './loss-conditions.js';
+import { remedyForStop } from './remedies.js';
 import type { Condition } from './types.js';
 import { waitText } from './words.js';
 
@@ -11,13 +12,11 @@ const STALLED_MS = 90_000;
 const STALLED_ELSEWHERE_MS = 360_000;
 /** A failure explains a backlog only if nothing was replicated for this time, because a queue keeps its last failure. */
 const FAILING_MS = 5_000;
-/** A loss is a problem for a day, so that an operator sees it even if it happened at night. */
-const LOSS_MS = 24 * 3_600_000;
 
 export function* directionConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
   const { topic, from, to, isPaused, failure, refusal, detour, segments } = direction;
   const place = { topic, from, to };
-  yield* losses(direction, nowMs);
+  yield* lossConditions(direction, nowMs);
   if (isPaused) yield { code: 'paused', place, cause: 'an operator has paused it', ...remedyForStop('paused', place) };
   if (failure !== undefined) yield { code: 'directionBlocked', place, cause: failure };
   if (refusal !== undefined) yield { code: 'sourceUnreadable', place, cause: refusal };
@@ -30,6 +29,9 @@ export function* directionConditions(direction: DirectionFacts, nowMs: number): 
     // Without a backlog, the error of a read or of an acknowledgement can be old, because no later call has had a result.
     const hasWork = segment.backlog !== 0;
     if (hasWork && segment.failure !== undefined) yield { code: 'progressNotStored', place, cause: segment.failure };
+    if (segment.state === 'drained' && segment.backlog && segment.backlogFailure !== undefined) {
+      yield { code: 'progressNotStored', place, cause: `segment ${segmentId}: ${segment.backlogFailure}` };
+    }
     if (error !== undefined) yield { code: 'segmentFailed', place: own, cause: messageOf(error) };
     else if (waitingFor.for === 'operator') {
       const { reason, message } = waitingFor;
@@ -44,24 +46,13 @@ export function* directionConditions(direction: DirectionFacts, nowMs: number): 
   yield* lateness(direction);
 }
 
-function* losses({ topic, from, to, losses = [] }: DirectionFacts, nowMs: number): Iterable<Condition> {
-  const place = { topic, from, to };
-  for (const { segmentId, certainty, atMs, cause } of [...losses].sort((a, b) => b.atMs - a.atMs)) {
-    // Brokers also delete entries in harmless maintenance. So a possible loss counts only if a limit or an action explains it.
-    if (nowMs - atMs > LOSS_MS || (certainty === 'possible' && cause === undefined)) continue;
-    const [code, verb] =
-      certainty === 'certain' ? (['messagesLost', 'has'] as const) : (['messagesMaybeLost', 'may have'] as const);
-    const what = `${from} ${verb} deleted entries of segment ${segmentId} before they were replicated`;
-    yield { code, place, cause: cause ? `${what}: ${cause}` : what, command: commandFor('verify', place) };
-  }
-}
-
 /** These conditions rest on the figures of the source alone. So they also cover causes that no other condition knows. */
 function* lateness({ topic, from, to, lag, segments }: DirectionFacts): Iterable<Condition> {
   const place = { topic, from, to };
   const stalled = segments.find(isStalled);
   if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
-  if (lag?.state === 'unknown') {
+  // A possible loss makes the state unknown too, but has a problem of its own.
+  if (lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined)) {
     const { backlogFailure } = segments.find((segment) => segment.backlogFailure !== undefined) ?? {};
     const general = segments.length === 0 ? 'replication has not started' : `${from} has not reported its backlog`;
     yield { code: 'lagUnknown', place, cause: backlogFailure ?? general };

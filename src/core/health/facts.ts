@@ -1,6 +1,6 @@
 /** What a supervisor knows, without any judgement. */
 import type { ControllerStatus } from '../convergence/index.js';
-import type { SegmentReport } from '../replication/index.js';
+import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ProblemCode } from './codes.js';
 import type { Condition, DirectionAudit, DirectionLag, ProblemPlace } from './types.js';
 
@@ -40,10 +40,14 @@ export interface DirectionFacts {
   readonly detour?: string | undefined;
   /** Empty while no replicator runs. */
   readonly segments: readonly SegmentFacts[];
-  readonly losses?: readonly LossFacts[] | undefined;
+  readonly losses?: readonly SegmentLoss[] | undefined;
+  readonly stepBacks?: readonly StepBackFacts[] | undefined;
+  /** An operator has accepted the losses and steps back up to this time, in milliseconds since the epoch. */
+  readonly acceptedUpToMs?: number | undefined;
 }
 
-export interface SegmentFacts extends Pick<SegmentReport, 'segmentId' | 'state' | 'waitingFor' | 'held' | 'lanes'> {
+export interface SegmentFacts
+  extends Pick<SegmentReport, 'segmentId' | 'state' | 'waitingFor' | 'held' | 'lanes' | 'expiredAtMs'> {
   readonly backlog?: number;
   readonly lagMs?: number;
   readonly stillMs?: number;
@@ -62,6 +66,10 @@ export interface LossFacts {
   readonly atMs: number;
   readonly cause?: string | undefined;
 }
+
+export type SegmentLoss = LossFacts & Pick<SourceLoss, 'from' | 'to'>;
+
+export type StepBackFacts = StepBack & { readonly segmentId: number };
 
 export interface TopicFacts {
   readonly topic: string;

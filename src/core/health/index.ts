@@ -4,6 +4,7 @@ export * from './codes.js';
 export { hasConditions } from './conditions.js';
 export type * from './facts.js';
 export * from './lag.js';
+export { lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
 export * from './problems.js';
 export * from './remedies.js';
 export type * from './types.js';

@@ -13,6 +13,7 @@ export interface SegmentLag {
   readonly waitingFor?: { readonly for: string };
   /** Absent if the source has not answered when it was last asked. */
   readonly backlog?: number | undefined;
+  readonly backlogFailure?: string | undefined;
   readonly lagMs?: number | undefined;
   readonly completeBeforeMs?: number | undefined;
 }
@@ -37,11 +38,13 @@ export function lagOfSegments(
   // Entries of unknown age wait until the first backlog that was measured is replicated.
   const isComplete = Number.isFinite(completeBeforeMs);
   const hasEvidence = own.every((one) => one.backlog === 0 || nowMs - (one.completeBeforeMs ?? 0) <= EVIDENCE_MS);
+  const isStuck = segments.some(({ backlog, backlogFailure }) => backlog && backlogFailure !== undefined);
+  const isProven = isKnown && isComplete && hasEvidence && isCurrent && !isStuck;
   return {
     topic,
     from,
     to,
-    state: lagMs > BEHIND_MS ? 'behind' : isKnown && isComplete && hasEvidence && isCurrent ? 'upToDate' : 'unknown',
+    state: lagMs > BEHIND_MS ? 'behind' : isProven ? 'upToDate' : 'unknown',
     ...(isKnown || lagMs > 0 ? { lagMs } : {}),
     ...(isKnown ? { backlog: own.reduce((sum, { backlog = 0 }) => sum + backlog, 0) } : {}),
     ...(isComplete ? { completeBeforeMs } : {}),

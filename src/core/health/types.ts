@@ -45,8 +45,10 @@ export interface DirectionLag {
   readonly topic: string;
   readonly from: string;
   readonly to: string;
-  /** `upToDate`: the source has answered when it was last asked, and no entry has waited for more than 15 seconds. */
+  /** `upToDate`: the source has answered when it was last asked, no entry has waited for more than 15 seconds, and no loss stands. */
   readonly state: 'upToDate' | 'behind' | 'unknown';
+  /** Present while a loss stands that no operator has accepted. The state is then `behind`, or `unknown` for a possible loss. */
+  readonly loss?: 'certain' | 'possible';
   /** The age of the oldest entry that the destination lacks. In the state `unknown`, it is absent or a lower bound. */
   readonly lagMs?: number;
   /** The number of entries that the source keeps for the destination. Absent if unknown. */

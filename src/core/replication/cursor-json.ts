@@ -1,8 +1,10 @@
 /** The JSON form in which cursor records are stored. */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import type { CursorRecord } from './cursor-record.js';
+import type { CursorRecord, LastCopy } from './cursor-record.js';
+import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
+import type { StepBack } from './step-backs.js';
 
 /** The format version of stored cursor records. Records without a version were written by isthmus 0.1. */
 const VERSION = 1;
@@ -18,6 +20,10 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
     checkpoints,
     searchedTo,
     remoteCreatedAtMs,
+    lastRead,
+    lastCopies,
+    renamed,
+    stepBack,
     ...numbers
   } = record;
   return {
@@ -29,8 +35,14 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
     checkpoints: formatPlaces(checkpoints),
     ...(searchedTo === undefined ? {} : { searchedTo: formatPlaces(searchedTo) }),
     ...(emptyUpTo === undefined ? {} : { emptyUpTo: formatSourcePosition(emptyUpTo) }),
-    ...(losses === undefined ? {} : { losses: losses.map(formatLoss) }),
+    ...(losses === undefined ? {} : { losses: losses.map(formatFields) }),
     ...(remoteCreatedAtMs === undefined ? {} : { remoteCreatedAtMs: { ...remoteCreatedAtMs } }),
+    ...(lastRead && { lastRead: formatFields(lastRead) }),
+    ...(lastCopies && {
+      lastCopies: Object.fromEntries(Array.from(lastCopies, ([id, copy]) => [id, formatFields(copy)])),
+    }),
+    ...(renamed && { renamed: formatFields(renamed) }),
+    ...(stepBack && { stepBack: formatFields(stepBack) }),
   } as { readonly session: number };
 }
 
@@ -63,6 +75,42 @@ export function parseCursor(value: unknown): CursorRecord {
     // An unknown value is dropped, because searching everything is always safe.
     ...(readBack === 'checkpoints' || readBack === 'nothing' ? { readBack } : {}),
     ...(firstNewSegmentId === undefined ? {} : { firstNewSegmentId: integer(firstNewSegmentId, 'firstNewSegmentId') }),
+    ...parseStepBackFields(cursor),
+  };
+}
+
+function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial<CursorRecord> {
+  const { lastRead, lastCopies, renamed, stepBack, acceptedUpToMs } = cursor;
+  const copies = Object.entries(object(lastCopies ?? {}, 'lastCopies')).map(([id, copy]): [number, LastCopy] => [
+    integer(Number(id), 'a segment id'),
+    { createdAtMs: integer(object(copy, 'a last copy').createdAtMs, 'createdAtMs'), ...parseEvidence(copy) },
+  ]);
+  return {
+    ...(lastRead !== undefined && { lastRead: parseEvidence(lastRead) }),
+    ...(lastCopies !== undefined && { lastCopies: new Map(copies) }),
+    ...(renamed !== undefined && { renamed: parseRenamed(renamed) }),
+    ...(stepBack !== undefined && { stepBack: parseStepBack(stepBack) }),
+    ...(acceptedUpToMs !== undefined && { acceptedUpToMs: integer(acceptedUpToMs, 'acceptedUpToMs') }),
+  };
+}
+
+function parseEvidence(value: unknown): Evidence {
+  const { position: at, checksum } = object(value, 'an evidence');
+  return { position: position(at), ...(checksum !== undefined && { checksum: integer(checksum, 'a checksum') }) };
+}
+
+function parseRenamed(value: unknown): NonNullable<CursorRecord['renamed']> {
+  const { atMs, after } = object(value, 'renamed');
+  return { atMs: integer(atMs, 'the time of a new name'), ...(after !== undefined && { after: position(after) }) };
+}
+
+function parseStepBack(value: unknown): StepBack {
+  const { side, atMs, from, to } = object(value, 'stepBack');
+  return {
+    side: side === 'source' || side === 'remote' ? side : 'cursors',
+    atMs: integer(atMs, 'the time of a step back'),
+    ...(from !== undefined && { from: position(from) }),
+    ...(to !== undefined && { to: position(to) }),
   };
 }
 
@@ -75,8 +123,12 @@ function places(value: unknown, name: string): ReadonlyMap<number, SourcePositio
   return new Map(entries.map(([id, place]) => [integer(Number(id), 'a segment id'), position(place)]));
 }
 
-function formatLoss({ from, to, ...rest }: SourceLoss): object {
-  return { ...rest, ...(from && { from: formatSourcePosition(from) }), ...(to && { to: formatSourcePosition(to) }) };
+/** Formats an object whose fields are numbers, texts and positions. */
+function formatFields(fields: object): object {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(
+    given.map(([name, value]) => [name, typeof value === 'object' ? formatSourcePosition(value) : value]),
+  );
 }
 
 function parseLoss(value: unknown): SourceLoss {

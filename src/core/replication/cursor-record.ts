@@ -1,5 +1,16 @@
 import type { SourcePosition } from '../entry/index.js';
+import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
+import type { StepBack } from './step-backs.js';
+
+/**
+ * The last copy that a remote segment has confirmed. For a remote with dedup windows, the position is that of the source entry. For
+ * a remote that is read back, it is that of the copy.
+ */
+export interface LastCopy extends Evidence {
+  /** The creation time of the remote segment; 0 for a partition of a classic topic. */
+  readonly createdAtMs: number;
+}
 
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
@@ -72,6 +83,19 @@ export interface CursorRecord {
    * cursor, none of its entries was ever sent. Only for remotes that are read back. A store may leave the field out.
    */
   readonly firstNewSegmentId?: number;
+  /** The last entry that was read. If a store leaves the field out, a source that goes back in time may go unnoticed. */
+  readonly lastRead?: Evidence;
+  /** By remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
+  readonly lastCopies?: ReadonlyMap<number, LastCopy>;
+  /**
+   * Present if the source has gone back in time, and the remote has dedup windows. The copies of the entries after the position
+   * `after` are sent with `atMs` as the creation time of the segment. A source with `holds` needs a store that keeps this field.
+   */
+  readonly renamed?: { readonly atMs: number; readonly after?: SourcePosition };
+  /** The latest step back of a cluster. If a store leaves the field out, the status forgets it at a restart. */
+  readonly stepBack?: StepBack;
+  /** Only in the record that `acceptLosses` writes: reports up to this time are accepted, in milliseconds since the epoch. */
+  readonly acceptedUpToMs?: number;
 }
 
 /** True if the cursor has passed entries without replicating them. */

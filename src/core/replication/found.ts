@@ -3,7 +3,7 @@
  * from copies found on the remote. Unlike a watermark, a copy does not prove that
  * earlier entries are stored too.
  */
-import { comparePositions } from '../dedup/index.js';
+import { comparePositions, isSameEntry } from '../dedup/index.js';
 import {
   type Entry,
   entryKey,
@@ -81,6 +81,20 @@ export function readCopy(
   } catch {
     return undefined;
   }
+}
+
+/** True if a copy was made from this entry of the source, and not from another one with the same position. */
+export function isCopyOf(copy: FoundCopy, { position, bytes }: StoredEntry, decoding: Decoding): boolean {
+  try {
+    return isSameEntry(copy.position, position) && hasContentOf(copy, parseEntry(bytes), decoding);
+  } catch {
+    return false;
+  }
+}
+
+function hasContentOf({ publishTimeMs, fingerprint, rectangle }: FoundCopy, entry: Entry, decoding: Decoding): boolean {
+  if (publishTimeMs !== entry.metadata.publishTimeMs || fingerprint === undefined) return false;
+  return (rectangle ? messageFingerprints(entry, decoding) : [fingerprintOf(entry)]).includes(fingerprint);
 }
 
 /** Filters the copies found in a sealed remote segment: drops the chunks of incomplete messages. */

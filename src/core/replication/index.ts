@@ -11,6 +11,7 @@ export {
 export {
   type Checkpoints,
   checkpointOf,
+  createdAtMsOf,
   hasReached,
   isDeleted,
   isReplaced,
@@ -25,7 +26,7 @@ export * from './failures.js';
 export { Fifo } from './fifo.js';
 export type { Decoding } from './fingerprint.js';
 export { firstEntries } from './first-entries.js';
-export { type FoundCopy, readCopy, sourceOf } from './found.js';
+export { type FoundCopy, isCopyOf, readCopy, sourceOf } from './found.js';
 export * from './gc-gate.js';
 export * from './losses.js';
 export { areParentsDrained } from './parent-gate.js';
@@ -37,6 +38,7 @@ export * from './reset.js';
 export { FirstNewSegment, resumedRecord } from './resume.js';
 export * from './segment-events.js';
 export * from './segment-replicator.js';
+export * from './step-backs.js';
 export * from './stop-reasons.js';
 export * from './trace.js';
 export type { NameKey, Wording } from './transcript.js';

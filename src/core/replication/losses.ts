@@ -2,6 +2,9 @@
 import type { SourcePosition } from '../entry/index.js';
 import type { ReplicatorCounters } from './counters.js';
 
+/** A position with this entry id stands for the end of its ledger. */
+export const LAST_ENTRY_ID = 2n ** 63n - 1n;
+
 /** A range of positions that a read has passed, because the source has no entries there any more. */
 export interface SourceGap {
   /** The end of the range, which need not be the position of an entry. A read may continue after it. */
@@ -33,7 +36,7 @@ export interface SourceLoss {
   readonly from?: SourcePosition;
   /** The entries came before this position, or at it. Absent if the end of the deleted segment is unknown. */
   readonly to?: SourcePosition;
-  /** Why a possible loss is likely. Without a cause, the deleted part was probably empty. */
+  /** Why a possible loss is likely. Without a cause, nothing shows whether the deleted part had entries. */
   readonly cause?: string;
 }
 
@@ -47,7 +50,7 @@ export type LossNotice =
 /** How many losses a cursor record keeps. */
 const KEPT_LOSSES = 10;
 
-/** True if a loss needs an operator's attention. */
+/** True if a loss is certain, or if a limit of the source explains it. */
 export function isAlarming({ certainty, cause }: SourceLoss): boolean {
   return certainty === 'certain' || cause !== undefined;
 }

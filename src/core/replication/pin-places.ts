@@ -10,7 +10,7 @@ import { checkpointOf, recordOf } from './cursor.js';
 import type { CursorRecord } from './cursor-record.js';
 import { areParentsDrained } from './parent-gate.js';
 import type { RemoteTopicLayout } from './remote-values.js';
-import { TOPIC_ID } from './reset.js';
+import { ACCEPTED_ID, TOPIC_ID } from './reset.js';
 
 /** Maps each remote segment id to the position up to which its pin may advance. The pins of omitted segments must not move. */
 export function pinPlaces(
@@ -77,7 +77,7 @@ function isTerminated({ segments }: Pick<Layout, 'segments'>, records: ReadonlyM
   const ids = [...segments.keys()];
   const nextId = Math.max(...ids) + 1;
   // The ids of claims count down from `TOPIC_ID`.
-  const hasSuccessor = [...records.keys()].some((id) => id >= nextId && id < TOPIC_ID - nextId);
+  const hasSuccessor = [...records.keys()].some((id) => id >= nextId && id < TOPIC_ID - nextId && id !== ACCEPTED_ID);
   return !hasSuccessor && ids.every((id) => records.get(id)?.drained === true);
 }
 

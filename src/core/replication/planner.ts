@@ -5,6 +5,7 @@ import { choosePath, entryKeyHash, type Path, type PathOptions, type Rectangle, 
 import type { Chunking } from './chunking.js';
 import { count, type HoldReason, type PassReason } from './counters.js';
 import type { EntryRecord, LaneSend, MutableSend } from './entry-record.js';
+import { checksumOf } from './evidence.js';
 import type { Lane } from './lane.js';
 import type { Lanes } from './lanes.js';
 import { holdOf, opensPayload, type PlanInput, type PlannedSend, planSends, slowPathCost } from './plan-sends.js';
@@ -205,7 +206,8 @@ export class Planner {
     this.chunking.sending(record, lane.segmentId);
     const { legacy, range } = this.state.start.source;
     const sourceRange = legacy || this.hasStrayKeys ? undefined : range;
-    const send: MutableSend = { position, previous: undefined, lowestHash, sourceRange, buffers };
+    const checksum = this.state.isReadBack ? undefined : record.entry && checksumOf(record.entry);
+    const send: MutableSend = { position, previous: undefined, lowestHash, sourceRange, checksum, buffers };
     const laneSend: LaneSend = { record, rectangle, send };
     if (record.sends === NO_SENDS) record.sends = [laneSend];
     else record.sends.push(laneSend);
@@ -219,7 +221,7 @@ export class Planner {
     if (reason === 'operator') this.state.notice({ type: 'skipped', position, reason });
     this.chunking.passed(record);
     record.needsPlan = false;
-    if (reason === 'expired') this.state.cursor.omit(position);
+    if (reason === 'expired') this.state.expired(position);
     if (reason === 'expired' || reason === 'operator') this.state.passedOver(record);
     // If the skipped entry still has pending sends, it is settled later, when their results arrive.
     if (record.sends.length === 0) this.state.settle(record);

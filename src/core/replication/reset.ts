@@ -7,6 +7,9 @@ import type { CursorRecord } from './cursor-record.js';
 /** A reserved segment id. Its record has the session number of the latest reset, or of the process that owns the whole topic. */
 export const TOPIC_ID = Number.MAX_SAFE_INTEGER;
 
+/** A reserved segment id. Its record says which reported losses an operator has accepted. */
+export const ACCEPTED_ID = TOPIC_ID - 2 ** 40;
+
 /** A new session number exceeds the highest stored one by at most this amount. */
 export const MAX_SESSION_STEP = 2 ** 20;
 

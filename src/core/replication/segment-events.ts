@@ -351,6 +351,8 @@ export interface SegmentReport {
   readonly unsettledSinceMs?: number;
   readonly held?: { readonly position: SourcePosition; readonly reason: HoldReason; readonly message: string };
   readonly lanes: readonly LaneReport[];
+  /** When this process last skipped an entry because of the TTL, in milliseconds since the epoch. */
+  readonly expiredAtMs?: number;
   /** See `CursorRecord.losses`. */
   readonly losses?: readonly SourceLoss[];
 }

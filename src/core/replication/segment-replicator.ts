@@ -118,6 +118,7 @@ export class SegmentReplicator {
         : { held: { position: first.position, reason: hold.reason, message: hold.message } }),
       lanes: Array.from(this.lanes.all(), (lane) => lane.report()),
       ...(cursor.losses === undefined ? {} : { losses: cursor.losses }),
+      ...(this.state.expiredAtMs === undefined ? {} : { expiredAtMs: this.state.expiredAtMs }),
     };
   }
 

@@ -55,6 +55,8 @@ export class SegmentState {
   planFrom = 0;
   /** True if a previous process may still send an entry that this process has skipped. */
   mustFence = false;
+  /** See `SegmentReport.expiredAtMs`. */
+  expiredAtMs: number | undefined;
 
   constructor(readonly start: SegmentReplicatorStart) {
     const given = Object.entries(start.options).filter(([, value]) => value !== undefined);
@@ -98,6 +100,11 @@ export class SegmentState {
   /** Call this when skipping an entry. Requests fencing of old producers if one of them could still deliver the entry. */
   passedOver(record?: EntryRecord): void {
     this.mustFence ||= this.start.record.session > 1 || record?.repeated !== undefined;
+  }
+
+  expired(position: SourcePosition): void {
+    this.cursor.omit(position);
+    this.expiredAtMs = Math.floor(this.timeOfDayMs);
   }
 
   settle(record: EntryRecord): void {

@@ -11,17 +11,22 @@ export interface StandbyPosition {
   readonly createdAtMs: ReadonlyMap<number, number>;
   /** The arrivals on the consumers' cluster. They are stored here, because the cursors are lost with that cluster. */
   readonly arrivals: Arrivals;
+  /** The time of the latest step back that was known then. After a later one, the positions may mean other entries. */
+  readonly stepBackMs?: number;
 }
 
 const VERSION = 1;
 
-export function formatStandbyPosition({ ends, createdAtMs, arrivals }: StandbyPosition): unknown {
+export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs }: StandbyPosition): unknown {
   const formatOmission = (omission: Omission) => ({
     position: formatSourcePosition(omission),
     ...(omission.withEarlierOf === undefined ? {} : { withEarlierOf: omission.withEarlierOf }),
+    ...(omission.forgotten && { beforeMs: omission.forgotten.beforeMs }),
+    ...(omission.forgotten?.after && { after: formatSourcePosition(omission.forgotten.after) }),
   });
   return {
     version: VERSION,
+    ...(stepBackMs !== undefined && { stepBackMs }),
     segments: Array.from(ends, ([segmentId, end]) => ({
       segmentId,
       createdAtMs: createdAtMs.get(segmentId),
@@ -47,11 +52,14 @@ export function parseStandbyPosition(value: unknown): StandbyPosition | undefine
   const arrivals = objects(value.arrivals, 'arrivals').map(
     ({ cluster, omissions }) => [String(cluster), objects(omissions, 'omissions').map(parseOmission)] as const,
   );
-  return { ends, createdAtMs, arrivals: new Map(arrivals) };
+  const stepBack = value.stepBackMs !== undefined && { stepBackMs: integer(value.stepBackMs, 'stepBackMs') };
+  return { ends, createdAtMs, arrivals: new Map(arrivals), ...stepBack };
 }
 
-function parseOmission({ position, withEarlierOf }: Readonly<Record<string, unknown>>): Omission {
-  const parsed = parseSourcePosition(String(position));
+function parseOmission({ position, withEarlierOf, after, beforeMs }: Readonly<Record<string, unknown>>): Omission {
+  const start = after !== undefined && { after: parseSourcePosition(String(after)) };
+  const forgotten = beforeMs !== undefined && { forgotten: { ...start, beforeMs: integer(beforeMs, 'beforeMs') } };
+  const parsed = { ...parseSourcePosition(String(position)), ...forgotten };
   return withEarlierOf === undefined ? parsed : { ...parsed, withEarlierOf: integer(withEarlierOf, 'withEarlierOf') };
 }
 

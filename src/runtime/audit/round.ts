@@ -16,6 +16,7 @@ import {
 } from '../../core/comparison/index.js';
 import { entryKey } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
+import { lastStepBackMs } from '../../core/replication/index.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 
 export interface RoundOptions extends CompareOptions {
@@ -43,6 +44,7 @@ export async function auditRound(
   const { source, comparison, readers } = compare;
   const isValid =
     before !== undefined &&
+    lastStepBackMs(compare.cursors) <= before.sinceMs &&
     belongTo(before.source, source.layout) &&
     belongTo(before.destination, await readers.destination.layout());
   if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
@@ -64,6 +66,8 @@ export async function auditRound(
       first ??= difference;
     },
   });
+  // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
+  if (lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
   const { compared, notCompared, sentAgain: _, ...counts } = summaryOf(comparison);
   const found = { ...counts, extra: counts.extra + marks.lateMessages };
   const inDoubt = notCompared.filter(({ reason }) => reason === 'deleted' || reason === 'unreadable');
@@ -83,13 +87,13 @@ export async function auditRound(
 
 /** The audit begins at the present ends. The destination's are taken first, so that all later entries have their copies after them. */
 async function firstProgress(
-  { readers }: Compare,
+  { readers, cursors }: Compare,
   before: AuditProgress | undefined,
   { clock }: RoundOptions,
 ): Promise<AuditProgress> {
   const destination = await readers.destination.snapshot();
   const source = await readers.source.snapshot();
-  const nowMs = timeOfDay(clock);
+  const nowMs = Math.max(timeOfDay(clock), lastStepBackMs(cursors));
   return {
     source: marksOf(source.layout, (id) => ({ after: source.ends.get(id) })),
     destination: marksOf(destination.layout, (id) => ({

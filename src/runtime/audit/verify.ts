@@ -11,7 +11,7 @@ import {
   type Verdict,
 } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
-import { isAlarming, recordOf } from '../../core/replication/index.js';
+import { ACCEPTED_ID, isAlarming, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, VerifyMarks } from '../../ports/index.js';
 import { Compare, type ComparedPorts, type CompareOptions, type Starts } from './compare.js';
 import { TopicReader } from './reader.js';
@@ -122,7 +122,7 @@ async function doubtAboutLosses(
   for (const [segmentId, record] of cursors) {
     const segment = layout.segments.get(segmentId);
     const loss = (segment === undefined ? record : recordOf(segment, cursors))?.losses?.find(
-      (one) => isAlarming(one) && one.atMs >= sinceMs,
+      (one) => one.atMs >= sinceMs && (isAlarming(one) || one.atMs > (cursors.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1)),
     );
     if (loss === undefined) continue;
     if (segment !== undefined && isAtOrAfter(loss.from, await readers.source.deletedUpTo(segment))) continue;

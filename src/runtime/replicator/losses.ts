@@ -38,7 +38,9 @@ export async function lossIn(
 export async function closeVanished(
   ports: LossPorts & { readonly cursors: CursorStore },
   segmentId: number,
-  own: { readonly record: CursorRecord; readonly lastRead: SourcePosition | undefined } | undefined,
+  own:
+    | { readonly record: CursorRecord; readonly lastRead: SourcePosition | undefined; readonly wasIdle: boolean }
+    | undefined,
 ): Promise<{ readonly loss?: SourceLoss; readonly record: CursorRecord | undefined }> {
   const stored = (await ports.cursors.load()).get(segmentId) ?? own?.record;
   if (stored === undefined || stored.drained) return { record: stored };
@@ -48,16 +50,18 @@ export async function closeVanished(
     ...(from && { from }),
     ...(lastRead && { to: lastRead }),
   };
-  const record = { ...stored, drained: true, losses: withLoss(stored.losses, loss) };
+  // A read that was waiting would have returned any further entry.
+  const isLoss = own?.wasIdle !== true || isAlarming(loss);
+  const record = { ...stored, drained: true, ...(isLoss && { losses: withLoss(stored.losses, loss) }) };
   const { type } = await ports.cursors.write(new Map([[segmentId, record]]));
   if (type === 'fenced') throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
-  return { loss, record };
+  return { ...(isLoss && { loss }), record };
 }
 
 const RULE_TRIES = 3;
 
 /** Returns no rules if the source keeps failing, because that must neither block replication nor raise an alarm of its own. */
-async function rulesOf(source: EntrySource): Promise<readonly DiscardRule[]> {
+export async function rulesOf(source: EntrySource): Promise<readonly DiscardRule[]> {
   for (let tries = 0; tries < RULE_TRIES; tries++) {
     const rules = await orUndefined(async () => (await source.discardRules?.()) ?? []);
     if (rules !== undefined) return rules;

@@ -1,6 +1,6 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
 import type { Segment } from '../../core/layout/index.js';
-import { recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
+import { ACCEPTED_ID, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { type ClaimHost, shareSegment } from '../claims.js';
@@ -39,7 +39,7 @@ export class SharedOwnership implements Ownership {
     const { host } = this;
     this.startsAtEnd = startsAtEnd;
     await this.reload(signal);
-    if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID)) return;
+    if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID && id !== ACCEPTED_ID)) return;
     await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
   }
 
@@ -63,7 +63,8 @@ export class SharedOwnership implements Ownership {
 
   /** True if the cursor is drained, and no later owner can still replace it with an older one. */
   private isDrainedForGood(segment: Segment | undefined): boolean {
-    if (segment === undefined) return false;
+    // An active segment may have been sealed before its source went back in time. Its owner finds that out.
+    if (segment === undefined || (segment.state === 'active' && this.host.source.holds !== undefined)) return false;
     const { records } = this.host;
     const record = recordOf(segment, records);
     return record?.drained === true && (records.get(claimIdOf(segment.segmentId))?.session ?? 0) <= record.session;
@@ -100,11 +101,11 @@ export class SharedOwnership implements Ownership {
     for (const id of candidates) host.run(id, review(id));
   }
 
-  /** Competes again for the segments that this process has drained, if a reset has removed their cursors. */
+  /** Competes again for the segments that this process has drained, if their cursors were removed or have moved back. */
   private reviewReleased(): void {
     const { host } = this;
     for (const id of this.released) {
-      if (host.records.has(id)) continue;
+      if (host.records.get(id)?.drained) continue;
       this.released.delete(id);
       const segment = host.sourceLayout()?.segments.get(id);
       if (segment === undefined) continue;

@@ -1,6 +1,12 @@
 /** The interface of a replicator. */
 import type { SourcePosition } from '../../core/entry/index.js';
-import type { ReplicatorCounters, SegmentNotice, SegmentOptions, SourceLoss } from '../../core/replication/index.js';
+import type {
+  ReplicatorCounters,
+  SegmentNotice,
+  SegmentOptions,
+  SourceLoss,
+  StepBack,
+} from '../../core/replication/index.js';
 import type { Clock, CursorStore, EntrySource, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import type { SegmentStatus } from '../segment.js';
 import type { SharedLimit } from '../shared-limit.js';
@@ -60,6 +66,10 @@ export interface ReplicatorStatus {
   readonly counters: Readonly<ReplicatorCounters>;
   /** The losses that this or another process has reported, oldest first. They are stored with the cursors. Absent if none. */
   readonly losses?: readonly (SourceLoss & { readonly segmentId: number })[];
+  /** The latest step back in time of each segment, oldest first. It is stored with the cursors. Absent if there was none. */
+  readonly stepBacks?: readonly (StepBack & { readonly segmentId: number })[];
+  /** An operator has accepted the losses and steps back that were found up to this time, in milliseconds since the epoch. */
+  readonly acceptedUpToMs?: number;
   /** The sealed segments that this process has not fully replicated yet. The source must not delete them. */
   readonly pinnedSegments: readonly number[];
 }
@@ -68,6 +78,8 @@ export interface ReplicatorStatus {
 export type ReplicatorEvent =
   | { readonly type: 'drained'; readonly segmentId: number }
   | ({ readonly segmentId: number } & SegmentNotice)
+  /** A cluster has gone back in time. The replicator sends the entries after `from` that the remote lacks. */
+  | ({ readonly type: 'wentBack'; readonly segmentId: number } & StepBack)
   /**
    * A call to an adapter has failed. If `willRetry` is true, the call is repeated until it succeeds, and its next failures are
    * not reported. Otherwise the segment has stopped, because of a defect of isthmus or of the adapter.

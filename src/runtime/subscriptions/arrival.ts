@@ -3,9 +3,10 @@ import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
 import { type CursorRecord, hasReached, recordOf } from '../../core/replication/index.js';
-import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
+import { type Arrivals, forgottenIn, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
+import { staleSegment } from './stale-cursors.js';
 
 /** One topic on all its clusters. */
 export interface SubscriptionTopic {
@@ -20,11 +21,16 @@ export interface ArrivalOptions {
   readonly signal: AbortSignal;
   /** True for a move, in which copies from other clusters have to arrive too. */
   readonly isMove?: boolean;
+  /** The cluster whose copies the arrivals will judge. Its cursors show what the other cluster has forgotten. */
+  readonly judged?: string;
+  /** If true, the cursors are not compared with their source. A replicator that runs does that itself. */
+  readonly trustsCursors?: boolean;
   /** Called repeatedly while entries are missing, with a sentence for operators. */
   readonly onWaiting?: (reason: string) => void;
 }
 
 const POLL_MS = 200;
+const STALE_POLL_MS = 2_000;
 
 export function clusterOf(topic: SubscriptionTopic, name: string): SubscriptionCluster {
   const cluster = topic.cluster(name);
@@ -48,7 +54,12 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
       const omissions = await waitFor(clusterOf(topic, from), clusterOf(topic, to), { ...options, signal });
       return omissions === undefined ? [] : [[from, omissions] as const];
     });
-    return new Map((await Promise.all(waits)).flat());
+    const arrivals = new Map((await Promise.all(waits)).flat());
+    const { judged } = options;
+    const isCopied = topic.directions().some(([from, other]) => from === to && other === judged);
+    const forgotten =
+      judged !== undefined && isCopied ? forgottenIn(await clusterOf(topic, judged).cursorsFrom(to)) : [];
+    return forgotten.length === 0 ? arrivals : arrivals.set(to, forgotten);
   });
 }
 
@@ -56,8 +67,14 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
 async function waitFor(
   from: SubscriptionCluster,
   to: SubscriptionCluster,
-  { clock, signal, onWaiting, isMove = false }: ArrivalOptions,
+  { clock, signal, onWaiting, isMove = false, trustsCursors = false }: ArrivalOptions,
 ): Promise<readonly Omission[] | undefined> {
+  while (!trustsCursors) {
+    const stale = await staleSegment(from, to, signal);
+    if (stale === undefined) break;
+    onWaiting?.(`${from.cluster} has gone back in time: waiting until its segment ${stale} is replicated again`);
+    await clock.sleep(STALE_POLL_MS, signal);
+  }
   const layout = await from.layout();
   if (layout === undefined) return undefined;
   const ends = await from.ends();

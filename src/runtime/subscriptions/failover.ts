@@ -1,6 +1,6 @@
 /** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
 import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { hasReached } from '../../core/replication/index.js';
+import { hasReached, lastStepBackMs } from '../../core/replication/index.js';
 import {
   AcknowledgementPlan,
   hasArrived,
@@ -50,7 +50,8 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   } = options;
   const record = (await to.failoversFrom(lost).load()).get(subscription);
   if (record === undefined) return undefined;
-  const standby = parseStandbyPosition(record.evidence);
+  const stored = parseStandbyPosition(record.evidence);
+  const standby = stored === undefined || (await isOutdated(stored, to, lost)) ? undefined : stored;
   const bound = standby && record.repeats;
   // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
   const move = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
@@ -65,6 +66,11 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   );
   const repeats = bound === undefined ? remaining : bound + unproven;
   return { atMs: record.atMs, repeats, hasEvidence: standby !== undefined };
+}
+
+/** True if a cluster has gone back in time since the position was taken. */
+async function isOutdated(standby: StandbyPosition, to: SubscriptionCluster, source: string): Promise<boolean> {
+  return lastStepBackMs(await to.cursorsFrom(source)) > (standby.stepBackMs ?? 0);
 }
 
 interface Move {
@@ -88,7 +94,9 @@ export function moveStandby(move: Move): Promise<AcknowledgementPlan['counts']> 
   return withLock(to, subscription, async (locked) => {
     const { segments } = await layoutOf(to);
     const ends = new Map<number, SourcePosition>();
-    for (const [segmentId, end] of standby?.ends ?? []) {
+    for (const [segmentId, end] of standby === undefined || (await isOutdated(standby, to, source))
+      ? []
+      : standby.ends) {
       if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
     }
     const plan = new AcknowledgementPlan();

@@ -1,6 +1,7 @@
 /** Follows subscriptions from the time that consumers connect until they leave. After a failure, a new session starts afresh. */
 import { messageOf } from '../../core/errors.js';
 import type { Layout } from '../../core/layout/index.js';
+import { lastStepBackMs } from '../../core/replication/index.js';
 import {
   formatStandbyPosition,
   type StandbyCheckpoint,
@@ -41,12 +42,18 @@ class Followed {
   /** When the last observation was requested; undefined if it has failed. */
   observedAtMs: number | undefined;
   hasBacklog = false;
-  isWritten = false;
+  /** The time in the last record that this session has stored. */
+  writtenAtMs: number | undefined;
   moved: StandbyPosition | undefined;
   /** The number of messages that the last move has kept for lack of evidence. */
   unproven = 0;
 
   constructor(readonly name: string) {}
+
+  /** True if a switch has removed the record, or if the standby has gone back in time to an earlier one. */
+  isUndone(stored: ReadonlyMap<string, FailoverRecord>, writtenAtMs = this.writtenAtMs): boolean {
+    return writtenAtMs !== undefined && (stored.get(this.name)?.atMs ?? -1) < writtenAtMs;
+  }
 }
 
 export class FollowerSession {
@@ -118,14 +125,16 @@ export class FollowerSession {
       if (version === covered) continue;
       try {
         const before = this.counter.tallies;
-        if (!(await waitForArrivals(this.to.cluster, { topic, clock, signal })).has(this.from.cluster)) {
+        const waiting = { topic, clock, signal, trustsCursors: true };
+        const stepBackMs = lastStepBackMs(await this.to.cursorsFrom(this.from.cluster));
+        if (!(await waitForArrivals(this.to.cluster, waiting)).has(this.from.cluster)) {
           throw new Error(`nothing is replicated from ${this.from.cluster} to ${this.to.cluster}`);
         }
         const { segments } = await layoutOf(this.to);
         const ends = new Map([...(await this.to.ends())].filter(([segmentId]) => segments.has(segmentId)));
         const createdAtMs = new Map(Array.from(segments, ([segmentId, segment]) => [segmentId, segment.createdAtMs]));
-        const arrivals = await waitForArrivals(this.from.cluster, { topic, clock, signal });
-        this.prepared = { before, standby: { ends, createdAtMs, arrivals } };
+        const arrivals = await waitForArrivals(this.from.cluster, { ...waiting, judged: this.to.cluster });
+        this.prepared = { before, standby: { ends, createdAtMs, arrivals, ...(stepBackMs > 0 && { stepBackMs }) } };
         covered = version;
         this.reportAll('checkpoint', undefined);
       } catch (error) {
@@ -135,7 +144,7 @@ export class FollowerSession {
     }
   }
 
-  /** Observes the subscriptions and takes snapshots in turn, and stores the records. Returns when a switch has removed one. */
+  /** Observes the subscriptions and takes snapshots in turn, and stores the records. Returns when one of them was undone. */
   private async follow(first: Layout, signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
     for (let layout = first; ; ) {
@@ -147,7 +156,7 @@ export class FollowerSession {
       layout = snapshot.layout;
       this.layout = layout;
       const stored = await this.store.load();
-      if (this.followed.some(({ name, isWritten }) => isWritten && !stored.has(name))) return;
+      if (this.followed.some((followed) => followed.isUndone(stored))) return;
       let isQuiet = prepared === undefined;
       for (const followed of this.followed) {
         if (prepared !== undefined) followed.tracker.add({ ...prepared, snapshot: snapshot.tallies });
@@ -184,7 +193,7 @@ export class FollowerSession {
       ...(repeats === undefined ? {} : { repeats }),
       ...(evidence === undefined ? {} : { evidence }),
     });
-    followed.isWritten = true;
+    followed.writtenAtMs = atMs;
     return repeats;
   }
 
@@ -195,6 +204,8 @@ export class FollowerSession {
         const { name: subscription, tracker, moved } = followed;
         const { standby } = tracker;
         if (signal.aborted || (await to.consumers(subscription)) > 0 || standby === moved) return;
+        const { writtenAtMs } = followed;
+        if (followed.isUndone(await this.store.load(), writtenAtMs)) return;
         try {
           followed.unproven = (await moveStandby({ subscription, source: from.cluster, to, standby, signal })).unproven;
           followed.moved = standby;

@@ -80,7 +80,8 @@ async function attempt(
         codecs,
         signal,
         storedRanges: await destination.storedRanges?.(),
-        arrived: (cluster) => waitForArrivals(cluster, options),
+        arrived: (cluster) =>
+          waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : options.from }),
         mayHaveDeletedUnread: async () =>
           mayHaveDeletedUnread(await layoutOf(source), await source.observe(subscription)),
         onReading: (cluster) => onWaiting(`reading the backlog of ${subscription} on ${cluster}`),

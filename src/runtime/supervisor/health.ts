@@ -7,6 +7,7 @@ import {
   hasConditions,
   judgeHealth,
   lagOfSegments,
+  lagWithLosses,
   type Problem,
 } from '../../core/health/index.js';
 import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
@@ -142,7 +143,8 @@ export class HealthMonitor {
       const measured = isStandby ? this.gauges.read(JSON.stringify(place), source, to) : segments;
       // Without the current layout, the replicator can miss new segments.
       const failure = status?.failure ?? source?.failure;
-      const lag = lagOfSegments(place, measured, failure === undefined, timeOfDay(this.context.clock));
+      const measuredLag = lagOfSegments(place, measured, failure === undefined, timeOfDay(this.context.clock));
+      const lag = measuredLag && lagWithLosses(measuredLag, status ?? {});
       const refusal = topic?.direction(from, to)?.failure;
       return {
         topic: name,
@@ -155,6 +157,8 @@ export class HealthMonitor {
         detour: topic?.detour(from, to),
         segments,
         losses: status?.losses,
+        stepBacks: status?.stepBacks,
+        acceptedUpToMs: status?.acceptedUpToMs,
       };
     });
   }

@@ -8,6 +8,9 @@ import type { TopicSubscription } from './types.js';
 /** The names of the temporary readers of isthmus end in a UUID. */
 const IS_OWN_READER = /\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
+/** The names that Pulsar's clients give to readers. While a reader connects or closes, the statistics show no consumer for it. */
+const IS_READER = /(^|-)(reader|multiTopicsReader)-[0-9a-f]{10}$/;
+
 /** The broker creates this subscription itself. Registered on the topic, it would keep sealed segments for ever. */
 export const COMPACTION = '__compaction';
 
@@ -22,7 +25,7 @@ export async function durableOnly(
   const durable = new Map<string, TopicSubscription>();
   for (const [name, subscription] of subscriptions) {
     const { type, consumers, backlogs, isCheckpointGroup } = subscription;
-    if (name === COMPACTION || isCheckpointGroup || IS_OWN_READER.test(name)) continue;
+    if (name === COMPACTION || isCheckpointGroup || IS_OWN_READER.test(name) || IS_READER.test(name)) continue;
     const [segmentId] = backlogs.keys();
     if (type === 'QUEUE' && consumers > 0 && segmentId !== undefined) {
       const onSegment = objectOf(objectOf(await segmentStats(segmentId)).subscriptions ?? {})[name];

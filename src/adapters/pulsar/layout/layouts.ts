@@ -4,6 +4,7 @@
  */
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
+import { isEarlierLayout } from '../../../core/replication/index.js';
 import {
   Backoff,
   callHost,
@@ -105,16 +106,19 @@ export class PulsarLayouts implements LayoutReader {
   /**
    * Updates the cached layout, unless the update is stale. An update is stale if its epoch is not newer, or if older segment
    * timestamps show that it comes from a deleted topic of the same name. The first update of a watch (`isPresent`) may have older
-   * timestamps: it always describes the current topic, and a rebuilt cluster's clock may have been set back.
+   * timestamps or an earlier epoch: it always describes the current topic, and its cluster may be rebuilt or restored.
    */
   private replace(epoch: number, reported: readonly Segment[], isPresent: boolean): Layout {
     const { current, last } = this;
     const compared = compareTopics(this.createdAtMs, reported);
     const age = isPresent && compared === 'older' ? 'newer' : compared;
-    if (current !== undefined && (age === 'older' || (age === 'same' && epoch <= current.epoch))) return current;
+    const segments = new Map(reported.map((segment) => [segment.segmentId, segment]));
+    const wentBack = isPresent && age === 'same' && isEarlierLayout({ segments }, current);
+    const isStale = age === 'older' || (age === 'same' && epoch <= (current?.epoch ?? -1) && !wentBack);
+    if (current !== undefined && isStale) return current;
     this.current = layoutOf(epoch, reported);
     this.last = this.current;
-    if (age === 'newer') this.createdAtMs.clear();
+    if (age === 'newer' || wentBack) this.createdAtMs.clear();
     for (const { segmentId, createdAtMs } of reported) this.createdAtMs.set(segmentId, createdAtMs);
     this.changes.wake();
     if (last !== undefined && age === 'newer') callHost('onRecreated', () => this.options.onRecreated?.(last));
@@ -188,6 +192,8 @@ export class PulsarLayouts implements LayoutReader {
  * Decides by comparing segment creation times.
  */
 function compareTopics(known: ReadonlyMap<number, number>, reported: readonly Segment[]): 'older' | 'same' | 'newer' {
+  // A restored cluster can give an id to another segment, but it keeps the older ones.
+  if (reported.some((one) => !isLegacy(one) && known.get(one.segmentId) === one.createdAtMs)) return 'same';
   const youngest = Math.max(...known.values());
   const highestId = Math.max(...known.keys());
   for (const segment of reported) {

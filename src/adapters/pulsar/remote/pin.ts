@@ -184,6 +184,12 @@ export class TopicPin implements RemotePin {
     await this.closeSealed();
   }
 
+  /** Call this when the layout has gone back in time. Sealed segments may be active again, and the topic may lack the pin. */
+  wentBack(): void {
+    this.ensured = undefined;
+    for (const known of [this.wanted, this.seen, this.finished]) known.clear();
+  }
+
   async remove(): Promise<void> {
     await this.close();
     await this.delete();
@@ -286,9 +292,15 @@ export class TopicPin implements RemotePin {
       this.consumers.delete(segmentId);
       this.retryLater(segmentId, topic, retryMs);
     };
+    // The broker may come back from a backup. The known positions would then acknowledge other entries.
+    const closed = () => {
+      this.seen.delete(segmentId);
+      this.wanted.delete(segmentId);
+      lost(CLOSED_RETRY_MS);
+    };
     const subscribed = await client.subscribe(
       { topic, subscription, durable: true, startsAtEnd: true },
-      { onEntry: () => undefined, onClosed: () => lost(CLOSED_RETRY_MS) },
+      { onEntry: () => undefined, onClosed: closed },
     );
     if (subscribed.type === 'subscribed') {
       const { consumer } = subscribed;

@@ -4,6 +4,7 @@
  */
 import type { SegmentIdentity } from '../../../core/dedup/index.js';
 import { checkInteger, IsthmusError, show } from '../../../core/errors.js';
+import { type Evidence, isEarlierLayout } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type {
   Clock,
@@ -19,6 +20,7 @@ import type {
 } from '../../../ports/index.js';
 import { CHUNK_PADDING_BYTES, type PulsarClient } from '../protocol/index.js';
 import type { TopicRequests } from '../requests.js';
+import { hasEntry } from '../source/evidence.js';
 import { TopicPin } from './pin.js';
 import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
@@ -138,6 +140,7 @@ class TopicRemote implements PulsarRemote {
   async *layouts(signal: AbortSignal): AsyncGenerator<RemoteTopicLayout, void, undefined> {
     const { cluster } = this;
     for await (const { epoch, active, segments } of this.settings.layouts.watch(signal)) {
+      if (isEarlierLayout({ segments }, this.topics.lastYielded)) this.pin.wentBack();
       this.topics.lastYielded = { segments };
       void this.pin.closeSealed();
       // Applications need the segments even if nothing is sent. A failure is repeated when a producer is opened.
@@ -194,6 +197,13 @@ class TopicRemote implements PulsarRemote {
     const topic = await topicToReadBack(this.topics, segmentId, range.through === 'end');
     const place = { client, segmentId, topic, readerName: readSubscription, clock, waitingAfterMs, onWaiting };
     yield* readBack(place, range, signal);
+  }
+
+  async holds(segmentId: number, evidence: Evidence): Promise<boolean> {
+    const { client, clock, readSubscription: readerName } = this.settings;
+    const topic = await this.topics.of(segmentId);
+    // An open transaction of an application must not block replication, so an entry that is not delivered counts as kept.
+    return topic === undefined || (await hasEntry({ client, clock, topic, readerName }, evidence)) !== false;
   }
 
   close(): Promise<void> {

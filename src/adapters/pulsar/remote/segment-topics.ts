@@ -11,7 +11,7 @@ const TOPIC = /^(?:topic|persistent):\/\/([^/]+\/[^/]+\/.+)$/;
 export class SegmentTopics {
   /** The name of the scalable topic, `tenant/namespace/name`. */
   private readonly path: string;
-  /** For each segment id, the name of the Pulsar topic that stores the segment. This name never changes. */
+  /** For each segment id, the name of the Pulsar topic that stores the segment. */
   private readonly known = new Map<number, string>();
   /** The last layout returned to the replicator. Compared with the current layout to detect that the topic was recreated. */
   lastYielded: Pick<Layout, 'segments'> | undefined;
@@ -39,6 +39,9 @@ export class SegmentTopics {
 
   /** The Pulsar topic that stores a segment; undefined if the layout lacks it. Rejects if the layout cannot be read. */
   async of(segmentId: number): Promise<string | undefined> {
+    // A cluster that has gone back in time can give the id to a segment with another range.
+    const segment = this.lastYielded?.segments.get(segmentId);
+    if (segment !== undefined) return this.nameOf(segment);
     return this.known.get(segmentId) ?? (await this.all()).get(segmentId);
   }
 

@@ -2,7 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { entryAt, LATEST, later } from './positions.js';
+import { boundAt, entryAt, FIRST, LATEST, later } from './positions.js';
+
+interface Place {
+  readonly client: PulsarClient;
+  readonly topic: string;
+  readonly readerName: string;
+}
 
 /**
  * Returns the last position of a topic. With transactions enabled, the broker reports a position that is too low. So this also
@@ -27,11 +33,18 @@ export async function lastEntryOf(client: PulsarClient, topic: string, readerNam
 
 /** Returns the entry at a position, or else the last one before its ledger; undefined if the broker knows no such entry. */
 export async function entryUpTo(
-  { client, topic, readerName }: { readonly client: PulsarClient; readonly topic: string; readonly readerName: string },
+  { client, topic, readerName }: Place,
   position: EntryPosition,
 ): Promise<SourcePosition | undefined> {
   const first = { ledgerId: position.ledgerId, entryId: 0n };
   return entryAt(position) ?? entryAt((await askReader(client, topic, readerName, first)).markDelete);
+}
+
+/** Returns the position before the oldest entry that a topic keeps. A new reader at its beginning stands there. */
+export async function deletedUpTo({ client, topic, readerName }: Place): Promise<SourcePosition | undefined> {
+  const { markDelete } = await askReader(client, topic, readerName, FIRST);
+  if (markDelete === undefined) throw new Error(`the broker does not report the oldest position of ${topic}`);
+  return boundAt(markDelete);
 }
 
 async function askReader(client: PulsarClient, topic: string, readerName: string, from: EntryPosition) {

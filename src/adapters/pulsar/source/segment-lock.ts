@@ -6,14 +6,16 @@
  * ledger. A subscription whose entries have expired ends at the same position. Only a reader that was waiting all the time, or
  * the entries that are left, can show the difference.
  */
+import { isSameEntry } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
-import type { SourceGap } from '../../../core/replication/index.js';
+import { type Evidence, entryChecksum, type SourceGap } from '../../../core/replication/index.js';
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
+import { firstEntry, hasEntry } from './evidence.js';
 import { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
 import { boundAt, entryAt, isAfter, later } from './positions.js';
-import { entryUpTo, lastPositionOf } from './probes.js';
+import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
 
 export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;
@@ -30,6 +32,8 @@ export interface SegmentLockOptions extends FeedOptions {
  * unload of an idle topic would be reported.
  */
 const BRIEF_ABSENCE_MS = 120_000;
+/** The replicator asks for the end of its last read, or of the one before. */
+const SEEN_ENTRIES = 4;
 
 /** Opens the exclusive consumer on a segment. Refused with `consumerBusy` while another process owns the segment. */
 export async function lockSegment(options: SegmentLockOptions): Promise<SegmentLock | Refusal> {
@@ -53,6 +57,8 @@ export class SegmentLock implements FeedGuard {
   /** The position up to which the replicator needs no entries. */
   private settled: SourcePosition | undefined;
   private handedOut: SourcePosition | undefined;
+  /** The latest entries that this lock has seen. A broker cannot go back in time without closing the lock. */
+  private seen: readonly Evidence[] = [];
 
   constructor(
     private readonly consumer: Consumer,
@@ -89,13 +95,52 @@ export class SegmentLock implements FeedGuard {
   async read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
     if (this.isSettled) this.settled = later(after, this.settled);
     const result = await this.feed.read(after, options);
-    this.handedOut = later(result.entries.at(-1)?.position, this.handedOut);
+    const last = result.entries.at(-1);
+    if (last !== undefined && !isAfter(this.handedOut, last.position)) {
+      this.handedOut = last.position;
+      this.see({ position: last.position, checksum: entryChecksum(last.bytes) });
+    }
     return result;
   }
 
-  /** See `Feed.replaceIfStuck`. */
-  replaceStuckReader(): void {
-    this.feed.replaceIfStuck();
+  private see(evidence: Evidence): void {
+    this.seen = [...this.seen.slice(1 - SEEN_ENTRIES), evidence];
+  }
+
+  /** See `EntrySource.holds`. */
+  async holds(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<boolean> {
+    const { position, checksum } = evidence;
+    if (this.seen.some((one) => one.checksum === checksum && isSameEntry(one.position, position))) return true;
+    const holds = await this.verify(evidence, emptyUpTo);
+    if (holds === undefined) throw new Error(`${this.options.topic} does not deliver the entry that was read last`);
+    if (holds) this.see(evidence);
+    return holds;
+  }
+
+  private async verify(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<boolean | undefined> {
+    const { options } = this;
+    const upTo = emptyUpTo ?? evidence.position;
+    const cursor = await this.markDelete();
+    // The subscription goes back together with the entries. So it is proof enough if it stands where the replicator has left it.
+    if (cursor !== undefined && isSameEntry(cursor, upTo)) return true;
+    const holds = await hasEntry(options, evidence);
+    const from = later(evidence.position, boundAt(cursor));
+    if (holds !== true || !isAfter(upTo, from)) return holds;
+    const end = await lastPositionOf(options.client, options.topic, options.readerName);
+    if (isAfter(upTo, end)) return false;
+    const last = await entryUpTo(options, end);
+    if (last === undefined || !isAfter(last, from)) return true;
+    const next = await firstEntry(options, from, isAfter(last, upTo) ? upTo : last);
+    return next === 'late' ? undefined : next === 'none';
+  }
+
+  deletedUpTo(): Promise<SourcePosition | undefined> {
+    return deletedUpTo(this.options);
+  }
+
+  /** See `Feed.replaceIfStuck`. In an active segment, only a backlog after the acknowledged entries shows that one is awaited. */
+  replaceStuckReader(isSealed: boolean, backlog: number): void {
+    if (isSealed || (backlog > 0 && !isAfter(this.handedOut, this.acknowledged))) this.feed.replaceIfStuck();
   }
 
   /** See `EntrySource.hasOnlyMarkers`. */
@@ -132,6 +177,8 @@ export class SegmentLock implements FeedGuard {
   }
 
   async gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined> {
+    // A new reader may have reached a broker that has gone back in time. The consumer of the lock then gets no answer.
+    if (this.seen.length > 0) await this.markDelete();
     const upTo = boundAt(start);
     if (upTo === undefined || !isAfter(upTo, after)) return undefined;
     if (entryAt(start) === undefined && !isAfter(upTo, this.emptyUpTo)) return { upTo, held: 'nothing' };

@@ -7,7 +7,7 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
 import type { Layout } from '../../../core/layout/index.js';
-import type { DiscardRule } from '../../../core/replication/index.js';
+import type { DiscardRule, Evidence } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim } from '../../../ports/index.js';
 import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
@@ -171,6 +171,14 @@ class TopicSource implements PulsarSource {
     return options?.isStart ? lock.lastAcknowledged() : lock.followSubscription();
   }
 
+  async holds(segmentId: number, evidence: Evidence, emptyUpTo?: SourcePosition): Promise<boolean> {
+    return (await this.lock(segmentId)).holds(evidence, emptyUpTo);
+  }
+
+  async deletedUpTo(segmentId: number): Promise<SourcePosition | undefined> {
+    return (await this.lock(segmentId)).deletedUpTo();
+  }
+
   async hasOnlyMarkers(
     segmentId: number,
     after: SourcePosition | undefined,
@@ -183,9 +191,10 @@ class TopicSource implements PulsarSource {
   async backlog(segmentId: number): Promise<number> {
     this.subscription.retryRenewal();
     const lock = this.claims.lock(segmentId) ?? (await this.locks.get(segmentId));
-    if (this.layout?.segments.get(segmentId)?.state === 'sealed') lock?.replaceStuckReader();
     await lock?.passMarkers(this.markerWatchers.get(segmentId));
-    return this.options.requests.backlog(this.options.subscription, segmentId);
+    const backlog = await this.options.requests.backlog(this.options.subscription, segmentId);
+    lock?.replaceStuckReader(this.layout?.segments.get(segmentId)?.state === 'sealed', backlog);
+    return backlog;
   }
 
   watchMarkers(segmentId: number, onMarkers: (position: SourcePosition) => void, signal: AbortSignal): void {

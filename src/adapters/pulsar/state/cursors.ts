@@ -4,7 +4,7 @@
  * that either all or none of them take effect. Then each segment gets its own record, and the bundle is deleted. If the process
  * dies before that, another one finishes the work.
  */
-import { formatCursor } from '../../../core/replication/index.js';
+import { formatCursor, isEarlierRecord, resetSessionOf } from '../../../core/replication/index.js';
 import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../ports/index.js';
 import type { OpenBundle, StateFold, StoreFold } from './fold.js';
 import type { StateLog } from './log.js';
@@ -22,6 +22,8 @@ export class StateCursors implements CursorStore {
   /** The latest multi-segment cursor write. Later cursor writes wait for this promise, to keep the writes in order. */
   private whole: Promise<unknown> = Promise.resolve();
   private bundles = 0;
+  /** By segment id: the last record that this process has stored alone. */
+  private readonly written = new Map<number, CursorRecord>();
 
   constructor(
     private readonly store: string,
@@ -42,18 +44,22 @@ export class StateCursors implements CursorStore {
     const [segmentId, record] = only;
     if (another !== undefined || record === undefined) return this.writeWhole(changes);
     // Serialise the cursor now, because the caller may mutate it before the asynchronous write runs.
-    return this.writeSingle(segmentId, record.session, formatCursor(record));
+    return this.writeSingle(segmentId, { ...record }, formatCursor(record));
   }
 
   private get present(): StoreFold {
     return this.fold.store(this.store);
   }
 
-  private async writeSingle(segmentId: number, session: number, value: object): Promise<CursorWrite> {
+  private async writeSingle(segmentId: number, record: CursorRecord, value: object): Promise<CursorWrite> {
+    const { session } = record;
     const before = this.whole;
     const writing = (async () => {
       await before;
+      if (!this.log.isFollowing) await this.log.sync();
+      this.checkLastWrite(segmentId, session);
       const verdict = await this.log.append(cursorKey(this.store, segmentId, session), value);
+      if (verdict.type === 'written') this.written.set(segmentId, record);
       this.sweep(segmentId);
       return verdict;
     })();
@@ -61,7 +67,16 @@ export class StateCursors implements CursorStore {
     return writing.finally(() => this.singles.delete(writing));
   }
 
+  /** A state topic goes back in time together with the copies. A further write of the same session would hide that. */
+  private checkLastWrite(segmentId: number, session: number): void {
+    const last = this.written.get(segmentId);
+    const records = last?.session === session ? this.present.records() : undefined;
+    if (last === undefined || records === undefined || session < resetSessionOf(records)) return;
+    if (isEarlierRecord(records.get(segmentId), last)) throw new Error('the state topic has lost a stored cursor');
+  }
+
   private writeWhole(changes: Changes): Promise<CursorWrite> {
+    for (const segmentId of changes.keys()) this.written.delete(segmentId);
     const puts = new Map<number, CursorRecord>();
     const removed: number[] = [];
     for (const [segmentId, record] of changes) {

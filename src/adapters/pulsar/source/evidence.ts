@@ -1,0 +1,51 @@
+/** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
+import { isSameEntry } from '../../../core/dedup/index.js';
+import type { SourcePosition } from '../../../core/entry/index.js';
+import { type Evidence, entryChecksum } from '../../../core/replication/index.js';
+import { withSignals } from '../../../platform/index.js';
+import type { StoredEntry } from '../../../ports/index.js';
+import { Feed, type FeedOptions } from './feed.js';
+import { entryAt, isAfter, LAST_ID } from './positions.js';
+import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
+
+export type ProbePlace = Pick<FeedOptions, 'client' | 'clock' | 'topic' | 'readerName'>;
+
+/** An open transaction or a dispatch rate can keep a broker from delivering an entry. In milliseconds. */
+const DELIVERY_MS = 10_000;
+const BUFFER_BYTES = 1024 * 1024;
+
+/** See `EntrySource.holds`. Returns undefined if the broker has an entry there, and does not deliver it. */
+export async function hasEntry(place: ProbePlace, { position, checksum }: Evidence): Promise<boolean | undefined> {
+  const end = await lastPositionOf(place.client, place.topic, place.readerName);
+  if (isAfter(position, end)) return false;
+  if (checksum === undefined) return true;
+  const isDeleted = async () => !isAfter(position, await deletedUpTo(place));
+  if (entryAt(end) === undefined && (await isDeleted())) return true;
+  const { ledgerId, entryId } = position;
+  const before = entryId > 0n ? { ledgerId, entryId: entryId - 1n } : { ledgerId: ledgerId - 1n, entryId: LAST_ID };
+  const entry = isAfter(position, await entryUpTo(place, end)) ? 'none' : await firstEntry(place, before, position);
+  if (typeof entry === 'object' && isSameEntry(entry.position, position))
+    return entryChecksum(entry.bytes) === checksum;
+  return (await isDeleted()) || (entry === 'late' ? undefined : false);
+}
+
+/** Returns the first entry after a position, unless the broker delivers none up to `through`. The topic must reach `through`. */
+export async function firstEntry(
+  place: ProbePlace,
+  after: SourcePosition | undefined,
+  through: SourcePosition,
+): Promise<StoredEntry | 'none' | 'late'> {
+  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, isSealed: async () => false });
+  try {
+    return await withSignals([], (signal) =>
+      Promise.race([
+        feed.read(after, { maxEntries: 1, maxBytes: 1, through, signal }).then(({ entries: [entry] }) => {
+          return entry === undefined || isAfter(entry.position, through) ? ('none' as const) : entry;
+        }),
+        place.clock.sleep(DELIVERY_MS, signal).then(() => 'late' as const),
+      ]),
+    );
+  } finally {
+    await feed.close();
+  }
+}

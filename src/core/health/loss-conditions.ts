@@ -1,0 +1,80 @@
+/** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
+import { formatSourcePosition, type SourcePosition } from '../entry/index.js';
+import { hasReached, LAST_ENTRY_ID } from '../replication/index.js';
+import type { DirectionFacts, SegmentLoss, StepBackFacts } from './facts.js';
+import { commandFor } from './remedies.js';
+import type { Condition, DirectionLag } from './types.js';
+
+/** A report that needs no operator is shown for a day, so that it is seen even if it happened at night. */
+const SHOWN_MS = 24 * 3_600_000;
+
+type Reports = Pick<DirectionFacts, 'losses' | 'stepBacks' | 'acceptedUpToMs'>;
+
+function standing<Report extends { readonly atMs: number }>(reports: readonly Report[] = [], acceptedUpToMs = -1) {
+  return reports.filter(({ atMs }) => atMs > acceptedUpToMs).sort((a, b) => b.atMs - a.atMs);
+}
+
+/** A direction is not up to date while a loss stands. */
+export function lagWithLosses(lag: DirectionLag, { losses, acceptedUpToMs }: Reports): DirectionLag {
+  const open = standing(losses, acceptedUpToMs);
+  if (open.length === 0) return lag;
+  if (open.some(({ certainty }) => certainty === 'certain')) return { ...lag, state: 'behind', loss: 'certain' };
+  return { ...lag, state: lag.state === 'behind' ? 'behind' : 'unknown', loss: 'possible' };
+}
+
+export function* lossConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
+  const { topic, from, to, losses, stepBacks = [], acceptedUpToMs } = direction;
+  const place = { topic, from, to };
+  const command = commandFor('accept-loss', place);
+  for (const loss of standing(losses, acceptedUpToMs)) {
+    const code = loss.certainty === 'certain' ? 'messagesLost' : 'messagesMaybeLost';
+    yield { code, place, cause: lossText(direction, loss, stepBacks), command };
+  }
+  if (direction.segments.some(({ expiredAtMs }) => expiredAtMs !== undefined && nowMs - expiredAtMs <= SHOWN_MS)) {
+    yield {
+      code: 'messagesExpired',
+      place,
+      cause: `entries of ${from} had expired before they could be sent to ${to}`,
+    };
+  }
+  for (const step of standing(stepBacks, acceptedUpToMs)) {
+    if (nowMs - step.atMs <= SHOWN_MS)
+      yield { code: 'clusterWentBack', place, cause: stepBackText(direction, step), command };
+  }
+}
+
+type Pair = Pick<DirectionFacts, 'from' | 'to'>;
+
+export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: readonly StepBackFacts[]): string {
+  const entries = `entries of segment ${loss.segmentId}${rangeText(loss)}`;
+  const isCertain = loss.certainty === 'certain';
+  if (stepBacks.some((step) => explains(step, loss)))
+    return `${to} has gone back in time and ${isCertain ? 'lacks' : 'may lack'} ${entries}, which ${from} has deleted since`;
+  if (loss.cause !== undefined) {
+    return `${from} ${isCertain ? 'has' : 'may have'} deleted ${entries} before they were replicated: ${loss.cause}`;
+  }
+  if (isCertain) return `${from} has deleted ${entries} before they were replicated, or before ${to} went back in time`;
+  return `cannot tell whether ${from} had ${entries}: it has deleted that range, and keeps no record of its contents`;
+}
+
+function explains({ segmentId, side, atMs, to }: StepBackFacts, loss: SegmentLoss): boolean {
+  return segmentId === loss.segmentId && side !== 'source' && atMs <= loss.atMs && !hasReached(loss.from, to);
+}
+
+export function stepBackText({ from, to }: Pair, step: Omit<StepBackFacts, 'atMs'>): string {
+  const entries = `entries of segment ${step.segmentId}${rangeText(step)}`;
+  switch (step.side) {
+    case 'source':
+      return `${from} has gone back in time and lost ${hasReached(step.from, step.to) ? `the successors of segment ${step.segmentId}` : entries}. ${to} keeps the copies, and gets the new entries too`;
+    case 'remote':
+      return `${to} has gone back in time and lost copies of ${entries}. Those that ${from} still has are sent again`;
+    case 'cursors':
+      return `${to} has gone back in time, or the subscription on ${from} was moved past ${entries}. Those that ${from} still has are sent now`;
+  }
+}
+
+function rangeText({ from, to }: { readonly from?: SourcePosition; readonly to?: SourcePosition }): string {
+  const text = (at: SourcePosition) =>
+    at.entryId === LAST_ENTRY_ID ? `the end of ledger ${at.ledgerId}` : formatSourcePosition(at);
+  return `${from === undefined ? '' : ` after ${text(from)}`}${to === undefined ? '' : ` up to ${text(to)}`}`;
+}

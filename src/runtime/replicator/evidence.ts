@@ -1,0 +1,94 @@
+/** Remembers what the source and the remote have shown for one source segment: the last entry read, and the last copies stored. */
+import { comparePositions } from '../../core/dedup/index.js';
+import { joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import {
+  createdAtMsOf,
+  type Evidence,
+  entryChecksum,
+  hasReached,
+  type LastCopy,
+  lastReadOf,
+  type StepBack,
+} from '../../core/replication/index.js';
+import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
+
+export class SegmentEvidence {
+  lastRead: Evidence | undefined;
+  stepBack: StepBack | undefined;
+  private readonly copies: Map<number, LastCopy>;
+  /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
+  private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
+  private readonly hasWindows: boolean;
+
+  constructor(
+    private readonly record: CursorRecord,
+    private readonly remote: Pick<RemoteTopic, 'supports' | 'holds'>,
+    private readonly layout: () => RemoteTopicLayout | undefined,
+  ) {
+    this.lastRead = lastReadOf(record);
+    this.stepBack = record.stepBack;
+    this.copies = new Map(record.lastCopies);
+    this.hasWindows = remote.supports.dedup === 'window';
+  }
+
+  /** Call this with the result of each read. */
+  read(entries: readonly StoredEntry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined || !hasReached(last.position, this.lastRead?.position)) return;
+    this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes) };
+  }
+
+  /** Call this with the result of each send. */
+  answered(segmentId: number, send: Send, result: SendResult): void {
+    if (result.type !== 'stored' && result.type !== 'duplicate') return;
+    if (this.hasWindows) {
+      // The watermark of an incomplete chunked message is before its first chunk.
+      if (send.completeTo === undefined) this.saw(segmentId, { position: send.position });
+    } else if (result.type === 'stored' && result.at !== undefined && this.remote.holds !== undefined) {
+      this.newest.set(segmentId, { at: result.at, send });
+    }
+  }
+
+  /** Call this with the last entry of each piece of a read-back. The copies that were found are kept as long as this entry is. */
+  readBack(segmentId: number, { position, bytes }: StoredEntry): void {
+    if (this.remote.holds !== undefined) this.saw(segmentId, { position, checksum: entryChecksum(bytes) });
+  }
+
+  /** Call this when a remote segment shows its watermark or an entry. */
+  saw(segmentId: number, evidence: Evidence): void {
+    const segment = this.layout()?.segments.get(segmentId);
+    const known = this.copies.get(segmentId);
+    if (segment === undefined || (known && comparePositions(known.position, evidence.position) >= 0)) return;
+    this.copies.set(segmentId, { createdAtMs: createdAtMsOf(segment), ...evidence });
+  }
+
+  forget(segmentId: number): void {
+    this.copies.delete(segmentId);
+  }
+
+  /** The position that a dedup window has confirmed last. */
+  confirmedIn(segmentId: number): SourcePosition | undefined {
+    return this.hasWindows ? this.copies.get(segmentId)?.position : undefined;
+  }
+
+  get lastCopies(): ReadonlyMap<number, LastCopy> {
+    for (const [segmentId, { at, send }] of this.newest) {
+      this.saw(segmentId, { position: at, checksum: entryChecksum(joinBuffers(send.buffers)) });
+    }
+    this.newest.clear();
+    return new Map(this.copies);
+  }
+
+  /** Adds the evidence to a record of the state machine. */
+  addTo(record: CursorRecord): CursorRecord {
+    const { lastRead, lastCopies, stepBack } = this;
+    const { renamed } = this.record;
+    return {
+      ...record,
+      ...(lastRead?.checksum !== undefined && { lastRead }),
+      ...(lastCopies.size > 0 && { lastCopies }),
+      ...(renamed && { renamed }),
+      ...(stepBack && { stepBack }),
+    };
+  }
+}

@@ -1,0 +1,42 @@
+/** Lists the steps back in time that the cursors report, and lets an operator accept them together with the losses. */
+import { ACCEPTED_ID, type SourceLoss, sessionRecord } from '../../core/replication/index.js';
+import type { CursorRecord, CursorStore } from '../../ports/index.js';
+import type { ReplicatorStatus } from './types.js';
+
+export function stepBacksOf(
+  records: ReadonlyMap<number, CursorRecord>,
+): Pick<ReplicatorStatus, 'stepBacks' | 'acceptedUpToMs'> {
+  const stepBacks = [...records].flatMap(([segmentId, { stepBack }]) => (stepBack ? { segmentId, ...stepBack } : []));
+  const acceptedUpToMs = records.get(ACCEPTED_ID)?.acceptedUpToMs;
+  return {
+    ...(stepBacks.length > 0 && { stepBacks: stepBacks.sort((a, b) => a.atMs - b.atMs) }),
+    ...(acceptedUpToMs !== undefined && { acceptedUpToMs }),
+  };
+}
+
+export function hasOpenReports(records: ReadonlyMap<number, CursorRecord>): boolean {
+  const acceptedUpToMs = records.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1;
+  const isOpen = (report: { readonly atMs: number } | undefined) => (report?.atMs ?? -1) > acceptedUpToMs;
+  return [...records.values()].some(({ losses = [], stepBack }) => isOpen(stepBack) || losses.some(isOpen));
+}
+
+/**
+ * Accepts the losses and the steps back in time that the cursors of a direction report now, so that they are no problems any more.
+ * Later ones are reported again. Works whether or not a replicator runs. Returns the reports that were not accepted before.
+ */
+export async function acceptLosses(cursors: CursorStore): Promise<{
+  readonly losses: readonly (SourceLoss & { readonly segmentId: number })[];
+  readonly stepBacks: NonNullable<ReplicatorStatus['stepBacks']>;
+}> {
+  const records = await cursors.load();
+  const { stepBacks: all = [], acceptedUpToMs: beforeMs = -1 } = stepBacksOf(records);
+  const isNew = ({ atMs }: { readonly atMs: number }) => atMs > beforeMs;
+  const stepBacks = all.filter(isNew);
+  const losses = [...records].flatMap(([segmentId, { losses = [] }]) =>
+    losses.filter(isNew).map((loss) => ({ segmentId, ...loss })),
+  );
+  // The time comes from the reports, because the clock of this machine may differ from that of the replicator.
+  const acceptedUpToMs = Math.max(beforeMs, ...[...losses, ...stepBacks].map(({ atMs }) => atMs));
+  if (acceptedUpToMs > beforeMs) await cursors.write(new Map([[ACCEPTED_ID, { ...sessionRecord(0), acceptedUpToMs }]]));
+  return { losses, stepBacks };
+}

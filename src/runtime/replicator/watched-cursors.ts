@@ -1,0 +1,40 @@
+import { isEarlierRecord, resetSessionOf } from '../../core/replication/index.js';
+import { orUndefined } from '../../platform/index.js';
+import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
+
+/** A cursor store that notices when it has lost a write of this process, because its cluster has gone back in time. */
+export class WatchedCursors implements CursorStore {
+  private readonly confirmed = new Map<number, CursorRecord>();
+
+  constructor(
+    private readonly store: CursorStore,
+    /** True for a segment that the source still has. Other processes remove the cursors of the others. */
+    private readonly exists: (segmentId: number) => boolean,
+    private readonly onWentBack: () => void,
+  ) {}
+
+  async load(): Promise<ReadonlyMap<number, CursorRecord>> {
+    const before = [...this.confirmed];
+    const records = await this.store.load();
+    const isLost = ([id, record]: [number, CursorRecord]) => {
+      const stored = records.get(id);
+      const mayBeRemoved = record.drained || record.session < resetSessionOf(records) || !this.confirmed.has(id);
+      return this.exists(id) && !(stored === undefined && mayBeRemoved) && isEarlierRecord(stored, record);
+    };
+    if (before.some(isLost)) this.onWentBack();
+    return records;
+  }
+
+  async write(changes: ReadonlyMap<number, CursorRecord | undefined>): Promise<CursorWrite> {
+    for (const [id, record] of changes) if (record === undefined) this.confirmed.delete(id);
+    try {
+      const result = await this.store.write(changes);
+      for (const [id, record] of changes) if (record && result.type === 'written') this.confirmed.set(id, record);
+      return result;
+    } catch (error) {
+      // The store may have refused the write because it has lost the previous one.
+      void orUndefined(() => this.load());
+      throw error;
+    }
+  }
+}

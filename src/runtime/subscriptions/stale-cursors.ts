@@ -1,0 +1,46 @@
+/** Finds cursors from before a step back of their source. They would say that entries have arrived which were never sent. */
+import { isSameEntry } from '../../core/dedup/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { type Evidence, entryChecksum, hasReached, recordOf } from '../../core/replication/index.js';
+import { deferred, withSignals } from '../../platform/index.js';
+import type { StoredEntry, SubscriptionCluster } from '../../ports/index.js';
+import { positionBefore } from '../rebuilt-source.js';
+
+/** Returns a segment of `from` that lacks the entry which the replicator has read last. */
+export async function staleSegment(
+  from: SubscriptionCluster,
+  to: SubscriptionCluster,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  // The cursors are loaded first, because they could otherwise pass the ends.
+  const records = await to.cursorsFrom(from.cluster);
+  if ([...records.values()].every(({ lastRead }) => lastRead === undefined)) return undefined;
+  const [layout, ends] = [await from.layout(), await from.ends()];
+  for (const segment of layout?.segments.values() ?? []) {
+    const { segmentId } = segment;
+    const [lastRead, end] = [recordOf(segment, records)?.lastRead, ends.get(segmentId)];
+    if (lastRead === undefined || end === undefined) continue;
+    if (!hasReached(end, lastRead.position) || (await isReplaced(from, segmentId, lastRead, end, signal)))
+      return segmentId;
+  }
+  return undefined;
+}
+
+async function isReplaced(
+  from: SubscriptionCluster,
+  segmentId: number,
+  { position, checksum }: Evidence,
+  end: SourcePosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const first = deferred<StoredEntry>();
+  const reader = await from.read(segmentId, positionBefore(position), first.resolve);
+  try {
+    const entry = await withSignals([signal], (reading) =>
+      Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
+    );
+    return entry !== undefined && isSameEntry(entry.position, position) && entryChecksum(entry.bytes) !== checksum;
+  } finally {
+    await reader.close();
+  }
+}

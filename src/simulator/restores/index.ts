@@ -1,0 +1,56 @@
+/** The scenario `restore`: clusters go back in time, and the remote must end with every message of the source. */
+import type { MemoryTopic } from '../../adapters/memory/index.js';
+import { BrokenInvariant } from '../broken-invariant.js';
+import type { Kind } from '../replication-happenings.js';
+import type { SimulationSchedule, SimulationSettings } from '../schedule.js';
+import { APART_MS } from './judge.js';
+import { RestoreWorld } from './world.js';
+
+interface Event {
+  readonly world: RestoreWorld;
+  readonly topic: MemoryTopic;
+  readonly pick: number;
+}
+
+const kind = (weight: number, act: Kind<Event>['act']): Kind<Event> => ({ weight, act });
+
+export const RESTORE_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
+  single: kind(20, ({ world, pick }) => world.write(pick, false)),
+  batch: kind(8, ({ world, pick }) => world.write(pick, true)),
+  reshape: kind(3, ({ world, topic, pick }) => world.reshape(topic, pick)),
+  trim: kind(1, ({ world }) => world.trim()),
+  rest: kind(6, ({ world, pick }) => world.timeline.advance(pick % 10 === 0 ? APART_MS : 1_000)),
+  crash: kind(2, ({ world }) => world.crash()),
+  start: kind(4, ({ world }) => world.begin()),
+  backUp: kind(5, ({ world, topic }) => world.backUp(topic)),
+  // New entries may fill the lost positions at once, before any process can look.
+  restore: kind(3, ({ world, topic, pick }) => {
+    if (pick % 3 === 0) world.crash();
+    world.restore(topic);
+    for (let i = 0; pick % 2 === 0 && i < pick / 2; i++) world.write(i, false);
+  }),
+};
+
+const STEP_MS = 1_000;
+const SETTLE_LIMIT_MS = 300_000;
+
+export async function simulateRestores(schedule: SimulationSchedule, settings: SimulationSettings) {
+  const world = new RestoreWorld(schedule, settings);
+  const { timeline, judge } = world;
+  await timeline.advance(schedule.begunMs);
+  for (const { type, at, pick, afterMs } of schedule.happenings) {
+    await timeline.advance(afterMs);
+    await RESTORE_HAPPENINGS[type]?.act({ world, topic: world.topics[at % 2] as MemoryTopic, pick });
+  }
+  world.begin();
+  for (let ms = 0; ; ms += STEP_MS) {
+    await timeline.advance(STEP_MS);
+    const missing = judge.missing(await world.cursors.load());
+    if (missing === undefined) break;
+    if (ms > SETTLE_LIMIT_MS) throw new BrokenInvariant(missing);
+  }
+  await timeline.advance(2 * STEP_MS);
+  const misplaced = judge.misplaced();
+  if (misplaced !== undefined) throw new BrokenInvariant(misplaced);
+  return { counts: world.counts, steps: world.clock.steps };
+}

@@ -1,0 +1,194 @@
+/**
+ * Simulates the replication of a topic between two clusters that are backed up and restored, while layouts change and processes
+ * die. The cursors are kept on either cluster, and go back with it, or in a store of their own.
+ */
+import { MemoryTopic } from '../../adapters/memory/index.js';
+import { batchMessage, type Codecs, encodeBatch, encodeMessage } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import { createLayout, mergeSegments, splitSegment } from '../../core/layout/index.js';
+import { hashKey, segmentHash } from '../../core/ring/index.js';
+import { createReplicator, type Replicator } from '../../runtime/index.js';
+import { seededRandom } from '../../testing/index.js';
+import { BrokenInvariant } from '../broken-invariant.js';
+import { Claims } from '../claims.js';
+import { Countdown } from '../countdown.js';
+import { Process, type ProcessHost } from '../process.js';
+import type { SimulationSchedule, SimulationSettings } from '../schedule.js';
+import { Timeline } from '../timeline.js';
+import { RestoreJudge } from './judge.js';
+import { delayedCursors, delayedRemote, delayedSource } from './ports.js';
+
+const OPTIONS = { maxReadEntries: 4, cursorEntries: 6, cursorDelayMs: 30, retryInitialMs: 8, retryMaxMs: 120 };
+const PERIODS = { drainDelayMs: 400, backlogDelayMs: 2_000, pinDelayMs: 500, stopTimeoutMs: 1_000 };
+const KEYS = ['anna', 'emil', 'jan', 'lea', 'otto', 'uta'];
+const MAX_SEGMENTS = 4;
+
+export class RestoreWorld implements ProcessHost {
+  readonly timeline: Timeline;
+  readonly errors = new Countdown();
+  readonly counts = new Map<string, number>();
+  readonly topics: readonly [source: MemoryTopic, remote: MemoryTopic];
+  readonly judge: RestoreJudge;
+  readonly random: () => number;
+  workers: { readonly process: Process; readonly replicator: Replicator }[] = [];
+  /** The topic whose cluster keeps the cursors. */
+  private readonly keeper: MemoryTopic;
+  private readonly claims = new Claims();
+  private readonly backups = new Map<MemoryTopic, () => void>();
+  private readonly codecs: Codecs;
+  private processes = 0;
+
+  constructor(
+    private readonly schedule: SimulationSchedule,
+    private readonly settings: SimulationSettings,
+  ) {
+    const { seed, segments, buckets, remotes, tellsTogether } = schedule;
+    this.timeline = new Timeline(tellsTogether);
+    this.random = seededRandom(seed);
+    this.codecs = settings.codecs ?? {};
+    const topic = (cluster: string, i: number) =>
+      new MemoryTopic({
+        cluster,
+        layout: createLayout({ segments: segments[i] ?? 1, buckets: buckets[i] ?? 1, nowMs: this.nowMs() }),
+      });
+    this.topics = [topic('a', 0), topic('b', 1)];
+    const [a, b] = this.topics;
+    // The checkpoints of a remote that is read back must not go back without it.
+    this.keeper = Math.abs(seed) % 3 === 0 ? topic('c', 0) : remotes === 'window' ? a : b;
+    this.judge = new RestoreJudge(this, remotes);
+    this.begin();
+  }
+
+  get clock() {
+    return this.timeline.clock;
+  }
+
+  get cursors() {
+    return this.keeper.cursors('b');
+  }
+
+  nowMs(): number {
+    return this.clock.nowMs;
+  }
+
+  delayMs(): number {
+    return 1 + Math.floor(this.random() * this.schedule.delayMs);
+  }
+
+  diesBefore(): boolean {
+    return false;
+  }
+
+  trace(line: () => string): void {
+    this.settings.onTrace?.(`${this.nowMs() % 1_000_000} ${line()}`);
+  }
+
+  count(what: string): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+    this.trace(() => what);
+  }
+
+  broken(message: string): void {
+    this.timeline.fail(new BrokenInvariant(message));
+  }
+
+  /** Starts processes until the configured number runs. */
+  begin(): void {
+    const { processes, remotes: dedup, failStop } = this.schedule;
+    const [a, b] = this.topics;
+    while (this.workers.length < processes) {
+      const process = new Process(this, ++this.processes);
+      const claim = (segmentId: number, signal: AbortSignal) => this.claims.claim(process, segmentId, signal);
+      const replicator = createReplicator(
+        {
+          source: { ...delayedSource(process, a.source('b')), ...(processes > 1 && { claim }) },
+          remote: delayedRemote(process, b.remote('a', { dedup, failStop })),
+          cursors: delayedCursors(process, this.cursors),
+          clock: process.clock,
+          random: { next: this.random },
+        },
+        { ...OPTIONS, ...PERIODS, codecs: this.codecs },
+      );
+      this.workers.push({ process, replicator });
+      void this.watch(process, replicator);
+      replicator.start();
+    }
+  }
+
+  private async watch(process: Process, replicator: Replicator): Promise<void> {
+    for await (const event of replicator) {
+      if (!process.isAlive) return;
+      this.trace(
+        () => `${process.name}: ${event.type} ${event.segmentId} ${'error' in event ? messageOf(event.error) : ''}`,
+      );
+      this.judge.heard(event);
+    }
+  }
+
+  /** Kills all processes. */
+  crash(): void {
+    this.count('crash');
+    this.judge.crashed();
+    for (const { process } of this.workers.splice(0)) process.die();
+  }
+
+  /** Writes one message, or a batch with all keys of a segment. */
+  write(pick: number, isBatch: boolean): void {
+    const [a] = this.topics;
+    const segmentOf = (key: string) => a.route(segmentHash(hashKey(key))).segmentId;
+    const key = KEYS[pick % KEYS.length] as string;
+    const keys = isBatch ? KEYS.filter((other) => segmentOf(other) === segmentOf(key)) : [key];
+    const messages = keys.map((partitionKey) => ({ partitionKey, payload: this.judge.newPayload(partitionKey) }));
+    const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: this.nowMs(), partitionKey: keys[0] as string };
+    const [only] = messages;
+    const buffers =
+      isBatch || only === undefined
+        ? encodeBatch(messages.map(batchMessage), { outer, compression: 'none', codecs: this.codecs })
+        : encodeMessage(only.payload, { outer });
+    const position = a.append(segmentOf(key), buffers);
+    this.trace(() => `a/${segmentOf(key)} writes ${position === 'sealed' ? position : position.entryId}`);
+  }
+
+  /** Splits a segment, or merges two. */
+  reshape(topic: MemoryTopic, pick: number): void {
+    topic.change((layout) => {
+      const { active } = layout;
+      const [left, right] = active.slice(pick % active.length);
+      const options = { nowMs: this.nowMs() };
+      if (left === undefined) return layout;
+      const merges = right !== undefined && (pick % 2 === 0 || active.length >= MAX_SEGMENTS);
+      if (!merges && active.length >= MAX_SEGMENTS) return layout;
+      this.count(`${merges ? 'merge' : 'split'} on ${topic.cluster}`);
+      return merges
+        ? mergeSegments(layout, left.segmentId, right.segmentId, options)
+        : splitSegment(layout, left.segmentId, options);
+    });
+  }
+
+  /** Lets the source delete the entries that the replicator has acknowledged. */
+  trim(): void {
+    const [a] = this.topics;
+    for (const segmentId of a.layout.segments.keys()) {
+      const entries = [...a.entries(segmentId)];
+      const last = entries.at(-1);
+      if (last !== undefined) this.judge.trimmed(segmentId, entries.slice(0, a.trim(segmentId, last.position)));
+    }
+  }
+
+  backUp(topic: MemoryTopic): void {
+    const [undo, undoJudge] = [topic.backUp(), this.judge.backedUp(topic)];
+    this.count(`backup of ${topic.cluster}`);
+    this.backups.set(topic, () => {
+      undo();
+      undoJudge();
+    });
+  }
+
+  restore(topic: MemoryTopic): void {
+    const undo = this.backups.get(topic);
+    if (undo === undefined || !this.judge.isSeparate()) return;
+    this.count(`restore of ${topic.cluster}`);
+    this.backups.delete(topic);
+    undo();
+  }
+}
