@@ -170,6 +170,7 @@ export {
   type ConnectAdmin,
   type CutoverOptions,
   type CutoverResult,
+  acceptLosses,
   createExchangeHandler,
   createLayoutController,
   createReplicator,

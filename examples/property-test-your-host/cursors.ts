@@ -33,13 +33,15 @@ export class TableCursors implements CursorStore {
 export function toRow(record: CursorRecord): string {
   return JSON.stringify(record, (_, value: unknown) => {
     if (typeof value === 'bigint') return `${value}n`;
-    return value instanceof Map ? [...value] : value;
+    return value instanceof Map ? { map: [...value] } : value;
   });
 }
 
 function fromRow(row: string): CursorRecord {
-  const record = JSON.parse(row, (_, value) => (/^\d+n$/.test(value) ? BigInt(value.slice(0, -1)) : value));
-  return { ...record, checkpoints: new Map(record.checkpoints) };
+  return JSON.parse(row, (_, value) => {
+    if (typeof value === 'string' && /^\d+n$/.test(value)) return BigInt(value.slice(0, -1));
+    return Array.isArray(value?.map) ? new Map(value.map) : value;
+  });
 }
 
 export function testCursors(test: RegisterTest, open = (table: Table): CursorStore => new TableCursors(table)): void {

@@ -8,6 +8,7 @@ import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,6 +42,9 @@ public final class Clients {
     private static final PrintStream OUT =
             new PrintStream(new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), 1 << 16));
     private static final Map<String, Cluster> CLUSTERS = new ConcurrentHashMap<>();
+    /** By cluster. These outlast its clients, which are opened again after a restore. */
+    private static final Map<String, Long> WRITTEN = new ConcurrentHashMap<>();
+    private static final Set<String> STOPPED = ConcurrentHashMap.newKeySet();
 
     /** Messages use the keys in turn. The last key stands for a message without a key. */
     private static final int KEYS = 101;
@@ -75,14 +79,26 @@ public final class Clients {
         Cluster cluster = CLUSTERS.get(words[2]);
         switch (words[1]) {
             case "open" -> CLUSTERS.put(words[2], new Cluster(words[2], words[3], words[4], words[5]));
-            case "write" -> cluster.write(Integer.parseInt(words[3]));
-            case "stopWriting" -> cluster.isWriting = false;
+            case "close" -> cluster.close();
+            case "write" -> write(words[2], Integer.parseInt(words[3]));
+            case "stopWriting" -> STOPPED.add(words[2]);
             case "writeEachKey" -> cluster.writeEachKey();
             case "read" -> cluster.read(words[3], words[4]);
             case "consume" -> cluster.consume(words[3]);
             case "stopConsuming" -> cluster.stopConsuming(words[3]);
             default -> throw new IllegalArgumentException("there is no command " + words[1]);
         }
+    }
+
+    /** Writes at this rate until it is stopped. A slow machine lowers the rate. */
+    private static void write(String name, int perSecond) throws Exception {
+        for (long step = 0; !STOPPED.contains(name); step++) {
+            for (long i = step * perSecond / 20; i < (step + 1) * perSecond / 20; i++) {
+                CLUSTERS.get(name).send();
+            }
+            Thread.sleep(50 - System.currentTimeMillis() % 50);
+        }
+        CLUSTERS.get(name).waitForAnswers();
     }
 
     private static final class Cluster {
@@ -96,8 +112,8 @@ public final class Clients {
         private final Semaphore free = new Semaphore(MAX_PENDING);
         private final SplittableRandom random = new SplittableRandom(1);
         private Producer<byte[]> producer;
-        private long written;
-        volatile boolean isWriting = true;
+        private volatile boolean isClosing;
+        private volatile boolean isClosed;
 
         Cluster(String name, String serviceUrl, String topic, String compression) throws Exception {
             this.name = name;
@@ -123,15 +139,14 @@ public final class Clients {
                     .create());
         }
 
-        /** Writes at this rate until it is stopped. A slow machine lowers the rate. */
-        void write(int perSecond) throws Exception {
-            for (long step = 0; isWriting; step++) {
-                for (long i = step * perSecond / 20; i < (step + 1) * perSecond / 20; i++) {
-                    send();
-                }
-                Thread.sleep(50 - System.currentTimeMillis() % 50);
-            }
+        /** Ends all clients of the cluster. Their threads then write no more history. */
+        void close() throws Exception {
+            isClosing = true;
             waitForAnswers();
+            isClosed = true;
+            consumptions.values().forEach(consumption -> consumption.isStopped = true);
+            client.shutdown();
+            segmentClient.shutdown();
         }
 
         /** Uses a new producer, because the old one may not have recovered from the faults. */
@@ -151,10 +166,10 @@ public final class Clients {
 
         /** A failed send is not repeated. The broker may have stored its message or not. */
         private void send() {
-            if (!free.tryAcquire()) {
+            if (isClosing || !free.tryAcquire()) {
                 return;
             }
-            long number = written++;
+            long number = WRITTEN.merge(name, 1L, Long::sum) - 1;
             StringBuilder text = new StringBuilder(name + "-" + number + " " + System.currentTimeMillis() + " ");
             random.ints(random.nextInt(200), 'a', 'e').forEach(text::appendCodePoint);
             byte[] value = text.toString().getBytes(StandardCharsets.UTF_8);
@@ -173,6 +188,9 @@ public final class Clients {
         /** Reads a segment from its first message, and goes on with new ones. Replaces an earlier reader of the segment. */
         void read(String segmentId, String segmentTopic) throws Exception {
             Reader<byte[]> reader = retry(() -> {
+                if (isClosed) {
+                    return null;
+                }
                 ReaderConfigurationData<byte[]> settings = new ReaderConfigurationData<>();
                 settings.setTopicName(segmentTopic);
                 settings.setStartMessageId(BEFORE_FIRST);
@@ -180,7 +198,7 @@ public final class Clients {
                         message.getReplicatedFrom(), segmentId, (MessageIdAdv) message.getMessageId()));
                 return segmentClient.createSegmentReaderAsync(settings, org.apache.pulsar.client.api.Schema.BYTES).get();
             });
-            Reader<byte[]> earlier = readers.put(segmentId, reader);
+            Reader<byte[]> earlier = reader == null ? null : readers.put(segmentId, reader);
             if (earlier != null) {
                 earlier.closeAsync();
             }
@@ -235,6 +253,9 @@ public final class Clients {
         }
 
         private void log(String type, byte[] value, String key, String from, String segmentId, MessageIdAdv at) {
+            if (isClosed) {
+                return;
+            }
             // The added blanks give a damaged value its three parts too, so that the judge sees it.
             String[] parts = (new String(value, StandardCharsets.UTF_8).replaceAll("[^ -~]", "?") + "  ").split(" ", 3);
             CRC32 checksum = new CRC32();

@@ -3,7 +3,9 @@ import { execFile } from 'node:child_process';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Broker } from '../pulsar/brokers.js';
+import type { Broker as AnyBroker } from '../pulsar/brokers.js';
+
+type Broker = Pick<AnyBroker, 'name' | 'logFile' | 'stop' | 'kill' | 'restart'>;
 
 function foldersOf({ name, logFile }: Broker): readonly string[] {
   return ['bookkeeper', 'metadata'].map((kind) => join(dirname(logFile), `${name}-${kind}`));

@@ -9,7 +9,7 @@ import { type History, parseSighting } from './history.js';
 
 const SOURCE = fileURLToPath(new URL('Clients.java', import.meta.url));
 
-type Command = 'open' | 'write' | 'stopWriting' | 'writeEachKey' | 'read' | 'consume' | 'stopConsuming';
+type Command = 'open' | 'close' | 'write' | 'stopWriting' | 'writeEachKey' | 'read' | 'consume' | 'stopConsuming';
 
 export class Clients {
   /** Rejects if the Java process ends before `stop`. */

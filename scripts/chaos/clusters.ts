@@ -18,7 +18,7 @@ export interface RunCluster {
   readonly adminUrl: string;
   /** All ports on loopback to which clients may connect. */
   readonly ports: readonly number[];
-  readonly brokers: readonly Pick<Broker, 'kill' | 'restart' | 'pause' | 'resume'>[];
+  readonly brokers: readonly Pick<Broker, 'name' | 'logFile' | 'stop' | 'kill' | 'restart' | 'pause' | 'resume'>[];
 }
 
 export interface RunClusters {

@@ -1,6 +1,7 @@
 /** Carries out the faults of a schedule. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { backUp, restore } from './backups.js';
 import { admin, NAMESPACE, type Segment, segmentsOf, TOPIC } from './clusters.js';
 import type { Fleet } from './fleet.js';
 import type { LinkFault, Way } from './link.js';
@@ -75,6 +76,20 @@ export const ACTIONS: Record<Kind, Action> = {
     await process.end('SIGTERM');
     process.start(current);
     return `beside ${cluster}`;
+  },
+  /** The applications of the cluster stop for the backup and for the restore, so that it is known which messages it forgets. */
+  async restore(world, { cluster }, lasting) {
+    const broker = pick(world.cluster(cluster).brokers, 0);
+    await world.closeClients(cluster);
+    await backUp(broker);
+    const backupMs = Date.now();
+    await world.openClients(cluster);
+    await lasting();
+    await world.closeClients(cluster);
+    await restore(broker);
+    world.history.restored({ cluster, backupMs, restoredMs: Date.now() });
+    await world.openClients(cluster);
+    return `${cluster}, from a backup that was ${Math.round((Date.now() - backupMs) / 1_000)} s old`;
   },
   async split(world, { cluster, choice }) {
     const active = await activeSegments(world, cluster);

@@ -61,12 +61,20 @@ export function placeOf({ segmentId, ledgerId, entryId, index }: Sighting): stri
   return `${ledgerId}:${entryId}:${index} in segment ${segmentId}`;
 }
 
+/** A cluster has forgotten all that it stored between these two times. Its applications were stopped at both. */
+export interface Restore {
+  readonly cluster: string;
+  readonly backupMs: number;
+  readonly restoredMs: number;
+}
+
 /** Keeps the first sighting of each place by each kind of client, because clients get messages again after a fault. */
 export class History {
   /** The number of sightings that were kept. */
   size = 0;
   /** The number of all sightings, with the repeated ones. */
   lines = 0;
+  readonly restores: Restore[] = [];
   private readonly sightings = new Map<string, Map<string, Sighting>>();
 
   add(sighting: Sighting): void {
@@ -79,6 +87,23 @@ export class History {
     if (places.has(place)) return;
     places.set(place, sighting);
     this.size++;
+  }
+
+  /** Drops what was seen on a cluster since its backup, because other messages get those places. */
+  restored(restore: Restore): void {
+    this.restores.push(restore);
+    for (const type of TYPES) {
+      const places = this.sightings.get(`${type} ${restore.cluster}`);
+      for (const [place, { atMs }] of places ?? []) if (atMs >= restore.backupMs) places?.delete(place);
+    }
+  }
+
+  /** True for a message that its source has forgotten. Other clusters may have its copy. */
+  isForgotten(one: Sighting): boolean {
+    return this.restores.some(
+      ({ cluster, backupMs, restoredMs }) =>
+        cluster === originOf(one) && backupMs <= one.writtenMs && one.writtenMs <= restoredMs,
+    );
   }
 
   /** The sightings of a type on a cluster, in the order in which they were made. */

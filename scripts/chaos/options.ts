@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import { DEFECTS, type Defect } from './program.js';
 import type { RunSettings } from './run.js';
-import { ALL_KINDS, CLUSTERS } from './schedule.js';
+import { ALL_KINDS, CLUSTERS, NOT_WITH_RESTORES } from './schedule.js';
 
 /** The judge keeps the history in memory, about 4 KB for each message. */
 const MAX_MESSAGES = 500_000;
@@ -14,6 +14,7 @@ export const HELP = `usage: npm run chaos -- [OPTIONS]
   --rate N            messages per second on each cluster. Default: 200
   --two-brokers       give cluster a two brokers behind a load balancer, with ZooKeeper and a bookie
   --move              move three classic topics from Pulsar 4.0 to 5.0, and cut them over. Without --faults, all that apply
+  --restores          also restore clusters from backups. Without --faults, all kinds that go with that
   --near              tell each process which cluster is beside it, with the setting nearCluster
   --faults KIND,...   only these kinds, or "none": ${ALL_KINDS.join(', ')}
   --without KIND,...  all kinds except these
@@ -40,7 +41,8 @@ export function parseOptions(args: readonly string[]): Options {
       minutes: { type: 'string', default: '3' },
       rate: { type: 'string', default: '200' },
       near: { type: 'boolean', default: false },
-      faults: { type: 'string', default: ALL_KINDS.join() },
+      faults: { type: 'string' },
+      restores: { type: 'boolean', default: false },
       without: { type: 'string', default: 'none' },
       bound: { type: 'string', default: '300' },
       defects: { type: 'string', default: 'none' },
@@ -51,11 +53,13 @@ export function parseOptions(args: readonly string[]): Options {
     },
   });
   const without = namesOf('without', values.without, ALL_KINDS);
+  const leftOut = values.restores ? NOT_WITH_RESTORES : ['restore'];
+  const faults = values.faults ?? ALL_KINDS.filter((kind) => !leftOut.includes(kind)).join();
   const options = {
     seeds: [...new Set(values.seed.split(',').map((seed) => integerOf('seed', seed, 0, 2 ** 32)))],
     minutes: integerOf('minutes', values.minutes, 1, 60),
     rate: integerOf('rate', values.rate, 1, 5_000),
-    kinds: namesOf('faults', values.faults, ALL_KINDS).filter((kind) => !without.includes(kind)),
+    kinds: namesOf('faults', faults, ALL_KINDS).filter((kind) => !without.includes(kind)),
     boundSeconds: integerOf('bound', values.bound, 1, 3_600),
     defects: namesOf('defects', values.defects, Object.keys(DEFECTS) as Defect[]),
     out: values.out,
@@ -66,6 +70,11 @@ export function parseOptions(args: readonly string[]): Options {
   };
   if (options.move && options.twoBrokers)
     throw new Error('--move has standalone brokers, so it excludes --two-brokers');
+  const excluded = [
+    ...options.kinds.filter((kind) => NOT_WITH_RESTORES.includes(kind)),
+    ...(['move', 'two-brokers'] as const).filter((name) => values[name]).map((name) => `--${name}`),
+  ];
+  if (options.kinds.includes('restore') && excluded.length > 0) throw new Error(`restore excludes ${excluded.join(', ')}`);
   const messages = options.seeds.length * options.minutes * 60 * options.rate * CLUSTERS.length;
   if (messages > MAX_MESSAGES) {
     throw new Error(

@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JavaTools } from '../pulsar/java.js';
-import { type RunClusters, startClusters } from './clusters.js';
+import { type RunClusters, startClusters, TOPIC } from './clusters.js';
 import { ACTIONS, carryOut, type Outcome } from './faults.js';
 import type { Programs } from './fleet.js';
 import { groupBy, originalsOf } from './judge.js';
@@ -72,6 +72,7 @@ export async function runFaults(settings: RunSettings, tools: JavaTools, program
     const recovery = await awaitRecovery(world, healedMs, settings.boundSeconds * 1_000);
     if (recovery.findings.length > 0) return recovery;
     log('all messages are stored everywhere; waiting for the consumers and for the status');
+    if (world.history.restores.length > 0) await world.retry(() => world.command('accept-loss', TOPIC));
     const green = awaitGreen(world, settings.boundSeconds * 1_000);
     await world.within(switched, 'isthmus switch has not ended');
     return { ...recovery, findings: [...(await awaitConsumers(world.history)), ...(await green)] };

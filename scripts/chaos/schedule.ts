@@ -30,6 +30,7 @@ export const KINDS = {
   pause: { cards: 1, occupies: 'operator', seconds: [3, 15] },
   reset: { cards: 1, occupies: 'operator', seconds: [0, 0] },
   switch: { cards: 2, occupies: 'consumer', seconds: [0, 0] },
+  restore: { cards: 6, occupies: 'brokers', seconds: [15, 30] },
 } as const satisfies Record<string, KindRule>;
 
 /** Three minutes of faults alternate with a calm minute. Otherwise most faults of a long run would hit a stalled replicator. */
@@ -38,6 +39,8 @@ const CYCLE_MS = 240_000;
 
 export type Kind = keyof typeof KINDS;
 export const ALL_KINDS = Object.keys(KINDS) as Kind[];
+/** A backup would bring back a policy, a pause or a consumer's position, and the previous release does not notice a restore. */
+export const NOT_WITH_RESTORES: readonly Kind[] = ['previousRelease', 'policy', 'pause', 'reset', 'switch'];
 
 export interface Fault {
   readonly kind: Kind;

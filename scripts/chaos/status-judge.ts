@@ -5,12 +5,12 @@
  * source had a message at the latest when a client saw it there. The destination stored a copy at the earliest when the last of
  * the messages before it in its segment was written.
  */
-import { type History, originOf } from './history.js';
+import { type History, originOf, type Sighting } from './history.js';
 import { groupBy, storedOn } from './judge.js';
 import type { Alarm, Sample } from './samples.js';
 
 export interface StatusFinding {
-  readonly kind: 'greenWhileOverdue' | 'completeTooEarly' | 'falseAlarm' | 'neverGreen';
+  readonly kind: 'greenWhileOverdue' | 'completeTooEarly' | 'falseAlarm' | 'neverGreen' | 'silentRestore';
   readonly text: string;
 }
 
@@ -87,7 +87,21 @@ export function judgeStatus(
     }
   }
   findings.push(...falseAlarms(samples, [...trips.values()].flat(), faults));
+  findings.push(...silentRestores(history, samples));
   return { findings, greens, oldestUnderGreenMs };
+}
+
+/** The status must name each restored cluster, if another cluster has a message that it has forgotten. */
+function silentRestores(history: History, samples: readonly Sample[]): StatusFinding[] {
+  return history.restores.flatMap(({ cluster, backupMs, restoredMs }) => {
+    const isNamed = ({ code, from, to }: Alarm) => code === 'clusterWentBack' && [from, to].includes(cluster);
+    const later = samples.filter(({ answeredMs }) => answeredMs > restoredMs);
+    if (later.length === 0 || later.some(({ alarms }) => alarms.some(isNamed))) return [];
+    const isForgotten = (one: Sighting) => originOf(one) === cluster && one.writtenMs >= backupMs && history.isForgotten(one);
+    const others = new Set(samples.flatMap(({ directions }) => directions.map(({ to }) => to)));
+    if (![...others].some((other) => history.of('stored', other).some(isForgotten))) return [];
+    return { kind: 'silentRestore', text: `no status has said that ${cluster} was restored at ${timeOf(restoredMs)}` } as const;
+  });
 }
 
 function falseAlarms(
@@ -101,6 +115,8 @@ function falseAlarms(
     if (NEVER.includes(code)) return 'no fault of the run causes that';
     if (LOSSES.includes(code)) return isAnyLost ? undefined : 'nothing was lost';
     const before = faults.filter(({ startMs }) => startMs <= answeredMs);
+    if (code === 'clusterWentBack')
+      return before.some(({ kind }) => kind === 'restore') ? undefined : 'no cluster was restored';
     if (code === 'paused' && !before.some(({ kind }) => kind === 'pause' || kind === 'reset'))
       return 'nothing was paused';
     const calmSinceMs = askedMs - CALM_MS;
@@ -149,7 +165,11 @@ function tripsOf(history: History, clusters: readonly string[]): Map<string, Tri
       const all = Array.from(
         groupBy(own, ({ id }) => id),
         ([id, sightings]) => {
-          return { id, onSourceMs: Math.min(...sightings.map(({ atMs }) => atMs)), ...(arrivals.get(id) ?? never) };
+          const arrival = arrivals.get(id) ?? never;
+          // A copy that a restore may have removed was due again only from then on.
+          const restores = history.restores.filter((one) => one.cluster === to && one.backupMs < arrival.seenMs);
+          const seenMs = Math.min(...sightings.map(({ atMs }) => atMs));
+          return { id, onSourceMs: Math.max(seenMs, ...restores.map(({ restoredMs }) => restoredMs)), ...arrival };
         },
       );
       trips.set(

@@ -11,7 +11,7 @@ import { type Status, unownedSegments } from './owners.js';
 import { Sampler } from './sampler.js';
 import { alarmText } from './status-judge.js';
 
-const COMPRESSIONS = ['LZ4', 'ZSTD', 'NONE'];
+const COMPRESSIONS: Readonly<Record<string, string>> = { a: 'LZ4', b: 'ZSTD' };
 /** No consumer uses `keep`, so the brokers retain all messages for the judge. */
 const SUBSCRIPTIONS = ['keep', 'staying', 'moving'];
 
@@ -23,6 +23,8 @@ export class World extends Fleet {
   movingOn = 'a';
   /** The segments that have a reader, as `cluster id`. */
   private readonly read = new Set<string>();
+  /** The clusters whose clients are open. */
+  private readonly withClients = new Set<string>();
 
   /** Starts the Java process, which compiles its source while the brokers start. */
   constructor(tools: JavaTools, programs: Programs, folder: string) {
@@ -33,29 +35,44 @@ export class World extends Fleet {
 
   /** Creates the topic, and starts the processes, readers and consumers. */
   async open(clusters: readonly RunCluster[], near: boolean): Promise<void> {
-    await Promise.all(clusters.map((cluster, i) => this.openCluster(cluster, COMPRESSIONS[i] ?? 'NONE')));
+    this.clusters = clusters;
+    await Promise.all(clusters.map((cluster) => this.openCluster(cluster)));
     await this.start(clusters, configOf(clusters), near);
     void this.sampler.follow(this.processes, this.closing.signal);
-    await this.clients.call('consume', this.movingOn, 'moving');
   }
 
-  private async openCluster(cluster: RunCluster, compression: string): Promise<void> {
-    const { name, serviceUrl } = cluster;
+  private async openCluster(cluster: RunCluster): Promise<void> {
     await this.retry(() =>
       segmentsOf(cluster).catch(() => admin(cluster, 'PUT', `scalable/${TOPIC}?numInitialSegments=2`)),
     );
     for (const subscription of SUBSCRIPTIONS) {
       await this.retry(() => admin(cluster, 'PUT', `scalable/${TOPIC}/subscriptions/${subscription}?type=STREAM`));
     }
-    await this.within(this.clients.call('open', name, serviceUrl, `topic://${TOPIC}`, compression), 'no producer');
-    await this.clients.call('consume', name, 'staying');
+    await this.openClients(cluster.name);
     void this.followSegments(cluster);
+  }
+
+  /** Starts the producer, the readers and the consumers of a cluster. */
+  async openClients(name: string): Promise<void> {
+    const place = [this.cluster(name).serviceUrl, `topic://${TOPIC}`, COMPRESSIONS[name] ?? 'NONE'];
+    await this.within(this.clients.call('open', name, ...place), 'no producer');
+    await this.clients.call('consume', name, 'staying');
+    if (name === this.movingOn) await this.clients.call('consume', name, 'moving');
+    for (const segment of this.read) if (segment.startsWith(`${name} `)) this.read.delete(segment);
+    this.withClients.add(name);
+  }
+
+  /** Waits for the answers to the sends on a cluster, and then ends its clients. */
+  async closeClients(name: string): Promise<void> {
+    this.withClients.delete(name);
+    await this.within(this.clients.call('close', name), `the clients of ${name} are not closed`);
   }
 
   private async followSegments(cluster: RunCluster): Promise<void> {
     while (!this.closing.signal.aborted) {
       for (const segment of await segmentsOf(cluster).catch(() => [])) {
-        if (!this.read.has(`${cluster.name} ${segment.segmentId}`)) void this.readSegment(cluster, segment);
+        const isNew = this.withClients.has(cluster.name) && !this.read.has(`${cluster.name} ${segment.segmentId}`);
+        if (isNew) void this.readSegment(cluster, segment);
       }
       await sleep(1_000);
     }

@@ -49,10 +49,10 @@ export const AREAS: Readonly<Record<string, Area>> = {
   deployments: onBrokers('deployments', 10, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
   adapter: onBrokers('adapter', 5, 'each port of the Pulsar adapter'),
   faults: {
-    about: 'random faults on real clusters, for replication and for moves',
-    minutes: 13,
+    about: 'random faults on real clusters, for replication, restores and moves',
+    minutes: 20,
     tools: ['pulsar'],
-    steps: [faultRun('faults', ''), faultRun('faults:moves', '--move')],
+    steps: [faultRun('faults', ''), faultRun('faults:restores', '--restores'), faultRun('faults:moves', '--move')],
   },
   seeds: {
     about: 'all random cases and 300 simulations, with a new seed',

@@ -2,6 +2,7 @@
 import type { Selection } from '../core/selection/index.js';
 import type { AuditPorts, RepairPorts } from './audited-topic.js';
 import type { CheckedClusters } from './check.js';
+import type { CursorStore } from './cursor-store.js';
 
 /** One direction of a topic. */
 export interface NamedDirection {
@@ -22,6 +23,8 @@ export interface StoredDirection {
   isRunning(): Promise<boolean | undefined>;
   /** Calls `compare` with the ports for one comparison. */
   compare<T>(compare: (ports: AuditPorts, repair: RepairPorts | undefined) => Promise<T>): Promise<T>;
+  /** Calls `work` with the cursors of the direction. */
+  withCursors<T>(work: (cursors: CursorStore) => Promise<T>): Promise<T>;
   /** Runs `work` while no other process replicates the direction. Rejects if that is not certain. */
   whileHalted<T>(work: () => Promise<T>): Promise<T>;
   /** Forgets what was sent. Without `start`, replication continues after the last acknowledged entry. Needs `whileHalted`. */

@@ -25,32 +25,6 @@ const A_WHILE = 40;
 export function testReadBack(setup: RemoteTopicFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that is read back', setup, test, 'readBack');
 
-  it('`holds` confirms a stored copy, and denies it after a restore, even if its position is used again', async (made) => {
-    const { remote, segmentId, open, eventually } = made;
-    const holds =
-      remote.holds?.bind(remote) ?? skip('the remote has no `holds`, so a step back in time may go unnoticed');
-    const restore = await made.backUp?.();
-    const lane = await open(segmentId);
-    const send = sendOf('7:1');
-    lane.producer.send(send);
-    await eventually(() => lane.results.length > 0, 'a send gets no result');
-    const [result] = lane.results;
-    check(
-      result?.type === 'stored' && result.at !== undefined,
-      'a remote with `holds` does not report where it stores a copy',
-    );
-    const evidence = { position: result.at, checksum: entryChecksum(joinBuffers(send.buffers)) };
-    check(await holds(segmentId, evidence), 'a stored copy is denied');
-    check(
-      !(await holds(segmentId, { ...evidence, checksum: (evidence.checksum ^ 1) >>> 0 })),
-      'another entry is confirmed',
-    );
-    await needed(restore, 'backUp')();
-    await lane.close();
-    await (await open(segmentId)).store(...chain(2, 4));
-    check(!(await holds(segmentId, evidence)), 'a lost copy is confirmed after its position was used again');
-  });
-
   it('a barrier entry is stored after all earlier sends, and consumers never see it', async (made) => {
     const { remote, segmentId, open } = made;
     const lane = await open(segmentId);
@@ -193,6 +167,32 @@ export function testReadBack(setup: RemoteTopicFactory, test: RegisterTest): voi
     }
     const next = await open(segmentId, { from: await another() });
     await next.store(['7:4']);
+  });
+
+  it('`holds` confirms a stored copy, and denies it after a restore, even if its position is used again', async (made) => {
+    const { remote, segmentId, open, eventually } = made;
+    const holds =
+      remote.holds?.bind(remote) ?? skip('the remote has no `holds`, so a step back in time may go unnoticed');
+    const restore = await made.backUp?.();
+    const lane = await open(segmentId);
+    const send = sendOf('7:1');
+    lane.producer.send(send);
+    await eventually(() => lane.results.length > 0, 'a send gets no result');
+    const [result] = lane.results;
+    check(
+      result?.type === 'stored' && result.at !== undefined,
+      'a remote with `holds` does not report where it stores a copy',
+    );
+    const evidence = { position: result.at, checksum: entryChecksum(joinBuffers(send.buffers)) };
+    check(await holds(segmentId, evidence), 'a stored copy is denied');
+    check(
+      !(await holds(segmentId, { ...evidence, checksum: (evidence.checksum ^ 1) >>> 0 })),
+      'another entry is confirmed',
+    );
+    await needed(restore, 'backUp')();
+    await lane.close();
+    await (await open(segmentId)).store(...chain(2, 4));
+    check(!(await holds(segmentId, evidence)), 'a lost copy is confirmed after its position was used again');
   });
 }
 

@@ -62,57 +62,6 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
     checkEqual(seen.at(-1)?.segments.get(segmentId)?.state, 'sealed', 'a layout lacks the sealed segments');
   });
 
-  it('`holds` confirms an entry, also an acknowledged one, and denies another entry or a later position', async (made) => {
-    const { source, reader, append, segmentId } = made;
-    const holds =
-      source.holds?.bind(source) ?? skip('the source has no `holds`, so a step back in time goes unnoticed');
-    await append(segmentId, 3);
-    const [first, , last] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
-    const { ledgerId, entryId } = last.position;
-    check(await holds(segmentId, last), 'an entry that the source has is denied');
-    check(await holds(segmentId, { position: last.position }), 'a position that the source has reached is denied');
-    check(
-      !(await holds(segmentId, { ...last, checksum: ((last.checksum ?? 0) ^ 1) >>> 0 })),
-      'another entry at a position is confirmed',
-    );
-    const later = { position: { ledgerId, entryId: entryId + 1n } };
-    check(!(await holds(segmentId, later)), 'a position after the end of the segment is confirmed');
-    await source.acknowledge(segmentId, last.position);
-    check(await holds(segmentId, first), 'an acknowledged entry is denied');
-  });
-
-  it('acknowledged entries after `deletedUpTo` can be read again', async (made) => {
-    const { source, reader, append, segmentId, eventually } = made;
-    const deletedUpTo = source.deletedUpTo?.bind(source) ?? skip('the source has no `deletedUpTo`');
-    await append(segmentId, 3);
-    const all = await reader.upTo(3, segmentId);
-    const { position } = all[1] as StoredEntry;
-    await source.acknowledge(segmentId, position);
-    await checkAcknowledged(source, segmentId, position, eventually);
-    const deleted = await deletedUpTo(segmentId);
-    check(hasReached(position, deleted), 'an entry that is not acknowledged counts as deleted');
-    const kept = all.filter((entry) => !hasReached(deleted, entry.position));
-    const { entries } = await reader.read(segmentId, deleted);
-    checkSame(entries.slice(0, 1), kept.slice(0, 1), 'a read leaves out an entry after `deletedUpTo`');
-  });
-
-  it('after a restore, a lost entry is denied even if the segment has grown past it, and the subscription has gone back', async (made) => {
-    const { source, reader, append, segmentId, eventually } = made;
-    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`');
-    await append(segmentId, 1);
-    const restore = await needed(made.backUp, 'backUp')();
-    await append(segmentId, 2);
-    const [kept, , lost] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
-    await source.acknowledge(segmentId, lost.position);
-    await restore();
-    const isDenied = async () => (await holds(segmentId, lost).catch(() => true)) === false;
-    await eventually(isDenied, 'a lost entry after the end of the segment is confirmed');
-    await append(segmentId, 4);
-    check(await isDenied(), 'a lost entry is confirmed after its position was used again');
-    check(await holds(segmentId, kept), 'an entry of the backup is denied');
-    check(!hasReached(await source.acknowledged(segmentId), lost.position), 'the subscription has not gone back');
-  });
-
   it('a read returns all entries after a position in order, and can be repeated', async (made) => {
     const { reader, append, segmentId, otherId } = made;
     await append(segmentId, 5);
@@ -283,6 +232,57 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
       isSame(await other.acknowledged(segmentId), first),
       'the release of one remote removes the subscription of another',
     );
+  });
+
+  it('`holds` confirms an entry, also an acknowledged one, and denies another entry or a later position', async (made) => {
+    const { source, reader, append, segmentId } = made;
+    const holds =
+      source.holds?.bind(source) ?? skip('the source has no `holds`, so a step back in time goes unnoticed');
+    await append(segmentId, 3);
+    const [first, , last] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
+    const { ledgerId, entryId } = last.position;
+    check(await holds(segmentId, last), 'an entry that the source has is denied');
+    check(await holds(segmentId, { position: last.position }), 'a position that the source has reached is denied');
+    check(
+      !(await holds(segmentId, { ...last, checksum: ((last.checksum ?? 0) ^ 1) >>> 0 })),
+      'another entry at a position is confirmed',
+    );
+    const later = { position: { ledgerId, entryId: entryId + 1n } };
+    check(!(await holds(segmentId, later)), 'a position after the end of the segment is confirmed');
+    await source.acknowledge(segmentId, last.position);
+    check(await holds(segmentId, first), 'an acknowledged entry is denied');
+  });
+
+  it('acknowledged entries after `deletedUpTo` can be read again', async (made) => {
+    const { source, reader, append, segmentId, eventually } = made;
+    const deletedUpTo = source.deletedUpTo?.bind(source) ?? skip('the source has no `deletedUpTo`');
+    await append(segmentId, 3);
+    const all = await reader.upTo(3, segmentId);
+    const { position } = all[1] as StoredEntry;
+    await source.acknowledge(segmentId, position);
+    await checkAcknowledged(source, segmentId, position, eventually);
+    const deleted = await deletedUpTo(segmentId);
+    check(hasReached(position, deleted), 'an entry that is not acknowledged counts as deleted');
+    const kept = all.filter((entry) => !hasReached(deleted, entry.position));
+    const { entries } = await reader.read(segmentId, deleted);
+    checkSame(entries.slice(0, 1), kept.slice(0, 1), 'a read leaves out an entry after `deletedUpTo`');
+  });
+
+  it('after a restore, a lost entry is denied even if the segment has grown past it, and the subscription has gone back', async (made) => {
+    const { source, reader, append, segmentId, eventually } = made;
+    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`');
+    await append(segmentId, 1);
+    const restore = await needed(made.backUp, 'backUp')();
+    await append(segmentId, 2);
+    const [kept, , lost] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
+    await source.acknowledge(segmentId, lost.position);
+    await restore();
+    const isDenied = async () => (await holds(segmentId, lost).catch(() => true)) === false;
+    await eventually(isDenied, 'a lost entry after the end of the segment is confirmed');
+    await append(segmentId, 4);
+    check(await isDenied(), 'a lost entry is confirmed after its position was used again');
+    check(await holds(segmentId, kept), 'an entry of the backup is denied');
+    check(!hasReached(await source.acknowledged(segmentId), lost.position), 'the subscription has not gone back');
   });
 }
 

@@ -17,38 +17,6 @@ import { check, checkEqual, needed, type RegisterTest, skip } from './suite/inde
 export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
 
-  it('a watermark comes with the checksum of its send, also in an active segment', async ({
-    remote,
-    segmentId,
-    open,
-  }) => {
-    const lane = await open(segmentId);
-    await lane.store(['7:1', { checksum: 1 }], ['7:2', { after: '7:1', checksum: 2 ** 32 - 1 }]);
-    const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
-    check(
-      answer.type === 'known' && textOf(answer.watermark) === '7:2',
-      'the watermark is not the last stored position',
-    );
-    if (answer.checksum === undefined)
-      skip('the remote keeps no checksums, so a step back of a source may go unnoticed');
-    checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
-  });
-
-  it('after a restore, the watermark has gone back with the entries, and a send after a lost one is not stored', async (made) => {
-    const { remote, segmentId, open, eventually } = made;
-    const lane = await open(segmentId);
-    await lane.store(['7:1']);
-    const restore = await needed(made.backUp, 'backUp')();
-    await lane.store(['7:2', { after: '7:1' }]);
-    await restore();
-    await eventually(async () => {
-      const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
-      return answer.type === 'known' && textOf(answer.watermark) === '7:1';
-    }, 'the watermark has not gone back');
-    await lane.judge(['7:3', { after: '7:2' }]);
-    await checkConsumed(made, segmentId, '7:1', 'an entry is stored after one that the remote has lost');
-  });
-
   it('a resent entry is recognised as a duplicate, even if another process resends it', async (made) => {
     const { another, segmentId, open } = made;
     const lane = await open(segmentId);
@@ -182,6 +150,38 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
         );
       }
     }
+  });
+
+  it('a watermark comes with the checksum of its send, also in an active segment', async ({
+    remote,
+    segmentId,
+    open,
+  }) => {
+    const lane = await open(segmentId);
+    await lane.store(['7:1', { checksum: 1 }], ['7:2', { after: '7:1', checksum: 2 ** 32 - 1 }]);
+    const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
+    check(
+      answer.type === 'known' && textOf(answer.watermark) === '7:2',
+      'the watermark is not the last stored position',
+    );
+    if (answer.checksum === undefined)
+      skip('the remote keeps no checksums, so a step back of a source may go unnoticed');
+    checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
+  });
+
+  it('after a restore, the watermark has gone back with the entries, and a send after a lost one is not stored', async (made) => {
+    const { remote, segmentId, open, eventually } = made;
+    const lane = await open(segmentId);
+    await lane.store(['7:1']);
+    const restore = await needed(made.backUp, 'backUp')();
+    await lane.store(['7:2', { after: '7:1' }]);
+    await restore();
+    await eventually(async () => {
+      const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
+      return answer.type === 'known' && textOf(answer.watermark) === '7:1';
+    }, 'the watermark has not gone back');
+    await lane.judge(['7:3', { after: '7:2' }]);
+    await checkConsumed(made, segmentId, '7:1', 'an entry is stored after one that the remote has lost');
   });
 }
 

@@ -36,7 +36,7 @@ describe('drawSchedule', () => {
   it('the default run has every kind of fault', () => {
     const { seeds, minutes, kinds } = parseOptions([]);
     const drawn = seeds.flatMap((seed) => drawSchedule(seed, minutes * 60_000, kinds));
-    expect(new Set(drawn.map(({ kind }) => kind))).toEqual(new Set(ALL_KINDS));
+    expect(new Set(drawn.map(({ kind }) => kind))).toEqual(new Set(ALL_KINDS.filter((kind) => kind !== 'restore')));
   });
 });
 

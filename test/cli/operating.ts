@@ -85,6 +85,7 @@ export function adminOf(
       return { type: 'ok', value: new Map(Array.from(names, (name) => [name, backlog])) };
     },
     namespacePolicies: async () => ({ type: 'ok', value: { message_ttl_in_seconds: 3_600, backlog_quota_map: {} } }),
+    read: async () => ({ type: 'notFound', reason: 'a scalable topic has no policies of its own' }),
     namespacePolicy: async () => ({ type: 'ok', value: undefined }),
     brokerConfiguration: async () => ({ type: 'unauthorized', reason: 'not a super-user' }),
   };

@@ -77,6 +77,7 @@ class MemoryCluster {
       scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
       layout: PulsarAdmin.prototype.layout,
       read: async (path, parse) => {
+        if (path.includes('transactions')) return { type: 'refused', reason: 'transactionCoordinatorEnabled is false' };
         const msgBacklog = this.left[Number(/segments\/(\d+)/.exec(path)?.[1])];
         return { type: 'ok', value: parse({ subscriptions: { billing: { type: 'Exclusive', msgBacklog } } }) };
       },

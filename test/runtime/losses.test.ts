@@ -38,7 +38,7 @@ describe('a segment that the source deletes before it is drained', () => {
       [{ cause: 'a quota', beforeMs: Number.POSITIVE_INFINITY }],
       ['a quota'],
     ],
-    ['without a cause, and its cursor is removed, if no limit explains it', [], []],
+    ['without a cause, if no limit explains it', [], [undefined]],
   ])('the segment is reported once %s', async (_, rules, causes) => {
     const { a, cursors, start, write, copies } = stage();
     const first = start();
@@ -58,7 +58,7 @@ describe('a segment that the source deletes before it is drained', () => {
     for (const counted of [1, undefined]) {
       const next = start({ source });
       await until(() => next.status().segments.some(({ state }) => state === 'running'));
-      await until(async () => (await cursors.load()).has(0) === causes.length > 0);
+      await until(async () => (await cursors.load()).get(0)?.drained === true);
       await until(() => (next.status().losses ?? []).length === causes.length);
       const { counters, losses = [] } = next.status();
       expect([counters.possiblyLostAtSource, losses.map(({ cause }) => cause)]).toEqual([counted, causes]);

@@ -8,6 +8,7 @@ import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MOVE_MUTANTS } from './move-mutants.js';
+import { RESTORE_MUTANTS } from './restore-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
@@ -110,9 +111,18 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 600,
   },
   {
+    what: 'the copies of chunks keep their uuid, which another segment may use too',
+    file: 'core/replication/chunking.ts',
+    from: 'return copiedUuid(chunk.uuid, start.sourceCluster, start.source.segmentId);',
+    to: 'return undefined;',
+    breaks: ['verbatim'],
+    seeds: 200,
+    options: READ_BACK,
+  },
+  {
     what: 'the sends of a producer that throws an error get no result',
     file: 'runtime/segment-producers.ts',
-    from: 'for (; open.unanswered > 0; open.unanswered--) this.onResult(laneId, result);',
+    from: 'this.onResult(laneId, failure);',
     to: '',
     breaks: ['progress'],
     seeds: 200,
@@ -745,6 +755,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...SIMULATED_SUPERVISOR_MUTANTS,
   ...MOVE_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...SIMULATED_LOSS_MUTANTS,
 ];
 

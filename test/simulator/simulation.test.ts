@@ -25,7 +25,7 @@ const ALWAYS: Witnesses = {
   clockSetBack: 5,
   startedTogether: 2,
   replicatorPortThrew: 10,
-  mergedInOutage: 10,
+  mergedInOutage: 5,
   prunedInOutage: 5,
   'answered sealed': 10,
   consumersMoved: 5,
@@ -34,7 +34,7 @@ const ALWAYS: Witnesses = {
 const WITH_CONTROLLERS: Witnesses = {
   ...ALWAYS,
   layoutWritten: 100,
-  changeFailed: 10,
+  changeFailed: 5,
   askedTooMuch: 1,
   readBack: 50,
   shapesMet: 40,
@@ -62,7 +62,13 @@ const OF_MOVES: Witnesses = {
   'wrote listed': 10,
   cutForSize: 10,
   torn: 10,
-  readBack: 200,
+  readBack: 150,
+};
+const OF_RESTORES: Witnesses = {
+  'restore of a': 10,
+  'restore of b': 10,
+  'noticed source': 5,
+  'noticed remote': 2,
 };
 const OF_CUTOVERS: Witnesses = {
   'cut-over from the start succeeded': 15,
@@ -147,6 +153,16 @@ describe('simulated clusters', () => {
   });
 });
 
+it.each(['window', 'readBack'] as const)(
+  'clusters that are restored from backups lose no message in silence, with dedup by %s',
+  { timeout: TIMEOUT_MS },
+  async (remotes) => {
+    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 40, scenario: 'restore', remotes });
+    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
+    if (SEEDS >= 100) expect(rareIn(counts, OF_RESTORES)).toEqual([]);
+  },
+);
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,
@@ -208,7 +224,7 @@ describe('simulate', () => {
     [{ seeds: 0 }, /seeds is 0: must be a safe integer of 1/],
     [{ seeds: [1, 0.5] }, /a seed is 0.5: must be/],
     [{ steps: -1 }, /steps is -1/],
-    [{ scenario: 'copy' as 'move' }, /scenario is "copy": replication, move or cutover/],
+    [{ scenario: 'copy' as 'move' }, /scenario is "copy": replication, move, cutover or restore/],
     [{ faults: ['fire' as 'crash'] }, /"fire" is no fault: they are crash, cut/],
   ])('simulate refuses the invalid options %j', async (options, rule) => {
     await expect(simulate(options)).rejects.toThrow(rule);

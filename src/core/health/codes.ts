@@ -193,7 +193,7 @@ export const PROBLEM_KINDS = Object.freeze({
   /** Only `check` reports it. A setting of the brokers, or a `hash` that does not fit the keys, can affect a move. */
   moveAtRisk: warning('remove the cause before the cut-over, or accept its effect'),
   /** The source of a move has something that its destination does not get. */
-  leftBehind: warning('follow the remedy that isthmus check gives, or name its kind in the setting accept'),
+  leftBehind: warning('follow its remedy in the plan of the move, or name its kind in the setting accept'),
   /** A policy of the namespace slows replication, or can lose messages in an outage. */
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
   /** The state namespace lacks a policy or a topic. Do: Follow the remedy of `isthmus check`. */

@@ -102,6 +102,10 @@ class DirectionOnPorts implements StoredDirection {
     });
   }
 
+  withCursors<T>(work: (cursors: CursorStore) => Promise<T>): Promise<T> {
+    return this.withEnds(({ source }) => work(this.cursors(source)));
+  }
+
   whileHalted<T>(work: () => Promise<T>): Promise<T> {
     return this.context.asLeader(this.from, work);
   }

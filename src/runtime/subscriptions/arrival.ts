@@ -6,7 +6,7 @@ import { type CursorRecord, hasReached, recordOf } from '../../core/replication/
 import { type Arrivals, forgottenIn, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
-import { staleSegment } from './stale-cursors.js';
+import { cursorsOf, staleSegment } from './stale-cursors.js';
 
 /** One topic on all its clusters. */
 export interface SubscriptionTopic {
@@ -58,7 +58,7 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
     const { judged } = options;
     const isCopied = topic.directions().some(([from, other]) => from === to && other === judged);
     const forgotten =
-      judged !== undefined && isCopied ? forgottenIn(await clusterOf(topic, judged).cursorsFrom(to)) : [];
+      judged !== undefined && isCopied ? forgottenIn(await cursorsOf(clusterOf(topic, to), clusterOf(topic, judged))) : [];
     return forgotten.length === 0 ? arrivals : arrivals.set(to, forgotten);
   });
 }
@@ -83,7 +83,7 @@ async function waitFor(
     (segment) => new Tail(from, segment, ends.get(segment.segmentId), isMove),
   );
   for (let tails = segments; ; await clock.sleep(POLL_MS, signal)) {
-    const records = await (from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster));
+    const records = await cursorsOf(from, to);
     const arrived = await Promise.all(tails.map((tail) => tail.hasArrived(records, signal)));
     tails = tails.filter((_, index) => !arrived[index]);
     if (tails.length === 0) {

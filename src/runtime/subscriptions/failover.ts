@@ -70,6 +70,8 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
 
 /** True if a cluster has gone back in time since the position was taken. */
 async function isOutdated(standby: StandbyPosition, to: SubscriptionCluster, source: string): Promise<boolean> {
+  // Such a standby has no cursors of the lost cluster. Its record goes back in time together with its entries.
+  if (to.cursorsTo !== undefined) return false;
   return lastStepBackMs(await to.cursorsFrom(source)) > (standby.stepBackMs ?? 0);
 }
 

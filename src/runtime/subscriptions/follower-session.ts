@@ -13,6 +13,7 @@ import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '
 import { clusterOf, layoutOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
 import { CountLost, MessageCounter } from './counter.js';
 import { moveStandby } from './failover.js';
+import { cursorsOf } from './stale-cursors.js';
 
 /** The steps that can fail independently. */
 const STEPS = ['session', 'consumers', 'observe', 'checkpoint', 'move'] as const;
@@ -126,7 +127,7 @@ export class FollowerSession {
       try {
         const before = this.counter.tallies;
         const waiting = { topic, clock, signal, trustsCursors: true };
-        const stepBackMs = lastStepBackMs(await this.to.cursorsFrom(this.from.cluster));
+        const stepBackMs = lastStepBackMs(await cursorsOf(this.from, this.to));
         if (!(await waitForArrivals(this.to.cluster, waiting)).has(this.from.cluster)) {
           throw new Error(`nothing is replicated from ${this.from.cluster} to ${this.to.cluster}`);
         }

@@ -3,8 +3,13 @@ import { isSameEntry } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { type Evidence, entryChecksum, hasReached, recordOf } from '../../core/replication/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
-import type { StoredEntry, SubscriptionCluster } from '../../ports/index.js';
+import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
 import { positionBefore } from '../rebuilt-source.js';
+
+/** Loads the cursors of the replication between two clusters, from the one that stores them. */
+export function cursorsOf(from: SubscriptionCluster, to: SubscriptionCluster): Promise<ReadonlyMap<number, CursorRecord>> {
+  return from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster);
+}
 
 /** Returns a segment of `from` that lacks the entry which the replicator has read last. */
 export async function staleSegment(
@@ -13,7 +18,7 @@ export async function staleSegment(
   signal: AbortSignal,
 ): Promise<number | undefined> {
   // The cursors are loaded first, because they could otherwise pass the ends.
-  const records = await to.cursorsFrom(from.cluster);
+  const records = await cursorsOf(from, to);
   if ([...records.values()].every(({ lastRead }) => lastRead === undefined)) return undefined;
   const [layout, ends] = [await from.layout(), await from.ends()];
   for (const segment of layout?.segments.values() ?? []) {

@@ -4,6 +4,7 @@ import { followsPolicies, moveOf, type Selection, settingsFor } from '../../core
 import { after, pollUntil, withSignals } from '../../platform/index.js';
 import type { NamedDirection, Operations, SupervisedCluster } from '../../ports/index.js';
 import { check, endTopic, operationsOnPorts, resetDirection, verifyStored } from '../operations/index.js';
+import { acceptLosses } from '../replicator/reports.js';
 import type { Context } from './context.js';
 import { checkCluster } from './settings.js';
 import type { Topics } from './topics.js';
@@ -19,7 +20,7 @@ export interface OperatorHost {
   leads(cluster: string): boolean;
 }
 
-export type Operator = Pick<Supervisor, 'verify' | 'reset' | 'end' | 'check'>;
+export type Operator = Pick<Supervisor, 'verify' | 'acceptLosses' | 'reset' | 'end' | 'check'>;
 
 /** The directions that the settings have for a topic, or its move. */
 export function selectedDirections(selection: Selection, topic: string, choice: DirectionChoice): NamedDirection[] {
@@ -131,6 +132,16 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
             onEvent: (event) => onEvent?.({ ...event, from, to }),
           });
           results.push({ from, to, ...result });
+        }
+        return results;
+      }),
+
+    acceptLosses: (topic, options = {}) =>
+      operate(options, async (operations) => {
+        const results = [];
+        for (const direction of await readable(operations, topic, options)) {
+          const { from, to } = direction;
+          results.push({ from, to, ...(await operations.direction(direction).withCursors(acceptLosses)) });
         }
         return results;
       }),

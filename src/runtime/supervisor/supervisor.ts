@@ -57,6 +57,7 @@ class RunningSupervisor implements Supervisor {
   readonly slowPath: SharedLimit;
   readonly rates: ReadonlyMap<string, SharedLimit>;
   readonly verify: Supervisor['verify'];
+  readonly acceptLosses: Supervisor['acceptLosses'];
   readonly reset: Supervisor['reset'];
   readonly end: Supervisor['end'];
   readonly check: Supervisor['check'];
@@ -99,11 +100,11 @@ class RunningSupervisor implements Supervisor {
     };
     this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster));
     this.monitor = new HealthMonitor(this.context, this.topics, () => this.facts(), options.conditions);
-    const { verify, reset, end, check } = operatorOf(this.context, this.topics, {
+    const { verify, acceptLosses, reset, end, check } = operatorOf(this.context, this.topics, {
       isStarted: () => this.isStarted,
       leads: (cluster) => this.leaderships.get(cluster)?.holds() === true,
     });
-    [this.verify, this.reset, this.end, this.check] = [verify, reset, end, check];
+    [this.verify, this.acceptLosses, this.reset, this.end, this.check] = [verify, acceptLosses, reset, end, check];
   }
 
   start(): void {

@@ -19,7 +19,7 @@ import type { VerifyEvent, VerifyResult } from '../audit/index.js';
 import type { LayoutController, LayoutControllerEvent, LayoutControllerOptions } from '../layout-controller.js';
 import type { ObservedReplication } from '../metrics.js';
 import type { ChangedDirection, CheckResult } from '../operations/types.js';
-import type { Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';
+import type { acceptLosses, Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { FollowedSubscription } from '../subscriptions/index.js';
 import type { TopicCreatorEvent } from '../topic-creator.js';
@@ -260,6 +260,14 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
       readonly onEvent?: ((event: VerifyEvent & Omit<DirectionPlace, 'topic'>) => void) | undefined;
     },
   ): Promise<readonly (VerifyResult & Omit<DirectionPlace, 'topic'>)[]>;
+  /**
+   * Closes the reports of lost messages and of restored clusters, and returns them. It changes no message. A direction is not up to
+   * date while a loss stands. A later loss is reported again.
+   */
+  acceptLosses(
+    topic: string,
+    options?: DirectionChoice,
+  ): Promise<readonly (Awaited<ReturnType<typeof acceptLosses>> & Omit<DirectionPlace, 'topic'>)[]>;
   /**
    * Forgets what was sent, and starts replication again: after the last acknowledged entry, or at `startAt`. With `latest`, the
    * backlog is never replicated. If only the leader of a cluster replicates, call it in that process, or while none runs;

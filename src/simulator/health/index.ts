@@ -15,6 +15,8 @@ const STEPS_PER_ROUND = 6;
 const CHECK_MS = 10_000;
 /** Longer than the longest backoff and the time for which a problem outlasts its cause. */
 const HEAL_MS = 120_000;
+/** The processes of an idle topic may take this long to see that a loss is accepted. */
+const ACCEPT_MS = 420_000;
 
 export async function simulateHealth({ seeds, steps = 18, onTrace }: SupervisionOptions): Promise<SupervisionReport> {
   const counts = new Map<string, number>();
@@ -72,5 +74,8 @@ async function simulate(world: HealthWorld, steps: number, random: () => number)
     await run(CHECK_MS, 0);
     await world.timeline.advance(HEAL_MS);
     checkHealed(world);
+    await world.acceptLosses();
+    await world.timeline.advance(ACCEPT_MS);
+    checkHealed(world, true);
   }
 }

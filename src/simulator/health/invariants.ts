@@ -42,16 +42,18 @@ export function checkStatus(world: HealthWorld): void {
 }
 
 /** Holds some minutes after the last fault has ended. */
-export function checkHealed(world: HealthWorld): void {
+export function checkHealed(world: HealthWorld, isAccepted = false): void {
   const missing = world.missing();
   const all = world.processes.map(({ supervisor }) => supervisor.status());
   const problems = all.flatMap((status) => status.problems);
   const waiting = missing.find(({ isDropped }) => !isDropped);
   world.check(waiting === undefined, 'delivery', `message ${waiting?.id} has not arrived`);
-  const lasting = problems.find(({ code }) => !LOSSES.includes(code));
+  const lasting = problems.find(({ code }) => isAccepted || !LOSSES.includes(code));
   world.check(lasting === undefined, 'false alarm', `${lasting?.code}: ${lasting?.cause}`);
   const states = all.flatMap(({ lags }) => lags.map(({ state }) => state));
   const isGreen = states.length > 0 && states.every((state) => state === 'upToDate');
-  world.check(isGreen, 'false alarm', `everything has arrived, but the states are: ${states.join(', ')}`);
-  world.check(missing.length === 0 || problems.length > 0, 'silent loss', `message ${missing[0]?.id} is lost`);
+  const isLost = missing.some((message) => !message.isAccepted);
+  world.check(!isLost || problems.length > 0, 'silent loss', `message ${missing.at(-1)?.id} is lost`);
+  world.check(problems.length === 0 || !isGreen, 'up to date', `${problems[0]?.code} stands`);
+  world.check(isGreen || problems.length > 0, 'false alarm', `everything has arrived, but the states are: ${states.join(', ')}`);
 }

@@ -3,7 +3,7 @@ import { MemoryTopic } from '../../adapters/memory/index.js';
 import { readEntry, writeEntry } from '../../core/entry/index.js';
 import { createLayout } from '../../core/layout/index.js';
 import { Notifier } from '../../platform/index.js';
-import { createSupervisor, type Supervisor } from '../../runtime/index.js';
+import { acceptLosses, createSupervisor, type Supervisor } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { Claims } from '../claims.js';
@@ -20,6 +20,8 @@ export interface WrittenMessage {
   readonly atMs: number;
   /** True if the source deleted the message while the destination lacked it. */
   isDropped: boolean;
+  /** True if an operator has accepted its loss. */
+  isAccepted?: boolean;
 }
 
 export interface HealthProcess {
@@ -106,6 +108,12 @@ export class HealthWorld implements Stage, Clusters {
       const last = this.east.entries(segmentId).at(-1);
       if (last !== undefined) this.east.trim(segmentId, last.position, { force: true });
     }
+  }
+
+  /** Does what an operator does after a loss. */
+  async acceptLosses(): Promise<void> {
+    for (const message of this.missing()) message.isAccepted = true;
+    await acceptLosses(this.east.cursors('west'));
   }
 
   /** The messages that the destination lacks, oldest first. */

@@ -211,7 +211,6 @@ it.each([
 
 describe('a source that deletes ledgers', () => {
   it.each([
-    ['the last entry has expired', 'stop write expire', 'certain'],
     ['the broker remembers the last entry of the deleted ledger', 'stop write expire unload', 'certain'],
     ['the deleted ledger has left no trace', 'stop write clear unload write', 'possible'],
     ['a time to live explains the deleted ledger', 'stop shortTtl write expire unload write', TTL],
@@ -244,6 +243,7 @@ describe('a source that deletes ledgers', () => {
     ['the topic is unloaded while the replicator is stopped', 'stop unload start stop write'],
     ['only a marker expires', 'stop marker expire'],
     ['a marker is the last entry of a ledger', 'marker roll marker unload stop write'],
+    ['expired entries are still in the last ledger', 'stop write expire'],
     ['expired entries are still stored', 'retain stop write expire unload write'],
   ])('nothing is lost or reported, if %s', async (_, story) => {
     expect(await outcomeOf(`shortTtl start write ${story}`)).toEqual({ missing: 0, reports: [] });
@@ -269,7 +269,7 @@ describe('a source that deletes ledgers', () => {
     },
   );
 
-  it('a deleted ledger is no alarm, if the replicator was away for less than the time to live', async () => {
+  it('a time to live does not explain a deleted ledger, if the replicator was away for less than the time to live', async () => {
     expect(await outcomeOf('longTtl start write stop unload write')).toEqual({ missing: 0, reports: ['possible'] });
   });
 
@@ -302,7 +302,7 @@ describe('a source that deletes ledgers', () => {
     let lossy = 0;
     for (let seed = 1; seed <= cases(80); seed++) {
       const random = seededRandom(seed);
-      const steps = seed % 3 === 0 ? harmless : [...harmless, 'stop', 'expire', 'expire', 'clear'];
+      const steps = seed % 3 === 0 ? harmless : [...harmless, 'stop', 'expire', 'clear', 'stop write expire roll'];
       const story = Array.from({ length: 12 }, () => steps[Math.floor(random() * steps.length)]).join(' ');
       const world = new World();
       await world.play(`start ${story} start resume`);

@@ -79,9 +79,9 @@ describe('judgeHealth', () => {
 
   it.each([
     ['certain', undefined, 1, ['messagesLost']],
-    ['certain', undefined, 25, []],
+    ['certain', undefined, 25, ['messagesLost']],
     ['possible', 'a time to live', 1, ['messagesMaybeLost']],
-    ['possible', undefined, 1, []],
+    ['possible', undefined, 1, ['messagesMaybeLost']],
   ] as const)('a %s loss with the cause %s gives after %i hours: %j', (certainty, cause, hours, codes) => {
     const losses = [{ segmentId: 0, certainty, cause, atMs: 0 }];
     const direction: DirectionFacts = { ...place, lag: undefined, isPaused: false, segments: [], losses };

@@ -220,7 +220,9 @@ describe('one source segment under random events (R5 held entries, R6 chunks, R1
           const messages = new Set(
             stage.source.entries.flatMap(({ bytes }) => parseEntry(bytes).metadata.chunk?.uuid ?? []),
           );
-          expect(whole, stage.lines.join('\n')).toEqual(messages);
+          // A copy on a remote that is read back has the source cluster and segment in its uuid.
+          const suffix = dedup === 'readBack' ? '@a/5' : '';
+          expect(whole, stage.lines.join('\n')).toEqual(new Set(Array.from(messages, (uuid) => uuid + suffix)));
           const mayRepeat = dedup === 'window' && play.isInDoubt && (play.hasMerged || messages.size > 0);
           if (!mayRepeat) expect(repeats, stage.lines.join('\n')).toBe(0);
           expect(stage.source.acknowledged).toEqual(stage.source.lastPosition);

@@ -389,14 +389,12 @@ describe('entries that expire or are given up', () => {
   it("when the replicator times out waiting for a message's remaining chunks, it sends the following entries as if no chunked message were pending (R6 chunks)", async () => {
     const { stage, process } = stageOf({ remote: { failStop: false }, options: { chunkExpiryMs: 1_000 } });
     await process.start();
+    await append(stage, entry('chunk', 'm', '1/2', '2.7'));
     stage.held.add('sends');
-    const first = await stage.told(() =>
-      append(stage, entry('chunk', 'm', '1/2', '2.7'), entry('single', '2.7'), entry('single', '2.8')),
-    );
-    expect(sends(first)).toEqual(['send 7:0 (m 1/2) to 0, whole up to nothing ...']);
+    const first = await stage.told(() => append(stage, entry('single', '2.7'), entry('single', '2.8')));
+    expect(sends(first)).toEqual(['send 7:1 (2.7) to 0 after 7:0, whole up to nothing ...']);
     await stage.advance(1_000);
     expect(sends(await stage.told(() => process.letGo('sends')))).toEqual([
-      'send 7:1 (2.7) to 0 after 7:0: stored',
       'send 7:2 (2.8) to 0 after 7:1: stored',
     ]);
   });

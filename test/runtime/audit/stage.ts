@@ -72,7 +72,8 @@ export class Stage {
       write: (changes: Parameters<typeof write>[0]) =>
         process.isDead ? Promise.reject(new Error('dead')) : write(changes),
     };
-    const remote = b.remote('a', { dedup: this.options.dedup ?? 'window' });
+    // Without `holds`, the replicator does not take a damaged last copy for a step back, so only the audit can find it.
+    const { holds: _, ...remote } = b.remote('a', { dedup: this.options.dedup ?? 'window' });
     const ports = { source: a.source('b'), remote, cursors, clock, random: { next: () => 0.5 } };
     this.process = process;
     this.replicator = createReplicator(ports, { codecs, stopTimeoutMs: 100, ...options });

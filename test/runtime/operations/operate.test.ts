@@ -44,6 +44,25 @@ it.each([
   },
 );
 
+it('a direction with lost messages is not up to date until they are accepted', async () => {
+  const { a, supervisor, finish, pauseAndWrite, advance } = await replicating();
+  await finish(supervisor.topic('orders')?.direction('a', 'b')?.halt(60_000) ?? Promise.resolve());
+  pauseAndWrite();
+  const topic = a.topic('orders');
+  for (const id of topic.layout.segments.keys()) {
+    const last = topic.entries(id).at(-1);
+    if (last !== undefined) topic.trim(id, last.position, { force: true });
+  }
+  supervisor.topic('orders')?.direction('a', 'b')?.resume();
+  supervisor.topic('orders')?.direction('a', 'b')?.release();
+  await advance(30_000);
+  const health = () => [supervisor.health().problems.map(({ code }) => code), supervisor.health().lags[0]?.state];
+  expect(health()).toEqual([['messagesLost'], 'behind']);
+  const accepted = await finish(supervisor.acceptLosses('orders'), 60_000);
+  expect(accepted).toMatchObject([{ from: 'a', to: 'b', losses: [{ certainty: 'certain' }] }]);
+  expect(health()).toEqual([[], 'upToDate']);
+});
+
 it('a reset to the earliest entry fills a destination that has lost the topic', async () => {
   const { a, b, supervisor, finish } = await replicating();
   await finish(supervisor.stop());

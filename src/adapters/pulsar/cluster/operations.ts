@@ -94,6 +94,7 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
       const access = { topic, name: `${subscriptionPrefix}.verify` };
       return compare(await auditPorts(source, destination, access), repairPorts(source, destination, access));
     },
+    withCursors: (work) => work(state().cursors(store)),
     async whileHalted(work) {
       const resumesAtMs = systemClock.now() + HALT_MS;
       try {

@@ -1,0 +1,80 @@
+/** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
+import type { Mutant, SourceChange } from './mutants.js';
+
+const CHECK = 'runtime/replicator/step-back-check.ts';
+
+const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
+  ...change,
+  breaks: ['loss', 'order', 'duplicates', 'reports', 'progress'],
+  seeds: 1_000,
+  options: { scenario: 'restore', remotes, steps: 60 },
+});
+
+export const RESTORE_MUTANTS: readonly Mutant[] = [
+  withRestores('readBack', {
+    what: 'restore: nobody asks whether the source still has the entry that was read last',
+    file: CHECK,
+    from: 'if (withSource && !(await this.sourceHolds()))',
+    to: 'if (false)',
+  }),
+  withRestores('readBack', {
+    what: 'restore: the evidence of the source is only a position, which a grown log has again',
+    file: 'runtime/replicator/evidence.ts',
+    from: 'this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes) };',
+    to: 'this.lastRead = { position: last.position };',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a drained segment is not read again when the source has forgotten its seal',
+    file: CHECK,
+    from: 'if (stored.drained && !(await this.hasEnded(stored))) {',
+    to: 'if (false) {',
+  }),
+  withRestores('readBack', {
+    what: 'restore: nobody asks whether a remote that is read back still has its last copy',
+    file: 'runtime/replicator/lost-copies.ts',
+    from: "(await remote.holds?.(segmentId, copy)) === false ? 'lost' : 'kept'",
+    to: "'kept'",
+  }),
+  withRestores('window', {
+    what: 'restore: a watermark before the last confirmed copy is not noticed',
+    file: 'runtime/replicator/lost-copies.ts',
+    from: "hasReached(watermark?.position, copy.position) ? 'kept' : 'lost'",
+    to: "true ? 'kept' : 'lost'",
+  }),
+  withRestores('window', {
+    what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
+    file: 'runtime/replicator/witnessed-producers.ts',
+    from: '? LOST : answer',
+    to: '? answer : answer',
+  }),
+  withRestores('window', {
+    what: 'restore: a watermark of an entry that the source has forgotten is believed',
+    file: CHECK,
+    from: 'const isDoubted = !hasReached(settled, entry.position);',
+    to: 'const isDoubted = false;',
+  }),
+  withRestores('readBack', {
+    what: 'restore: the lost copies of a drained parent segment are not noticed',
+    file: CHECK,
+    from: "if (states.includes('lost')) rewinds.set(segmentId, { ...record, drained: false });",
+    to: '',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a cursor that has gone back with the remote skips to the subscription',
+    file: 'runtime/replicator/segment-start.ts',
+    from: 'if (hasReached(deletedUpTo, acknowledged)) return { event };',
+    to: 'return { event };',
+  }),
+  withRestores('readBack', {
+    what: 'restore: an earlier layout of the source is taken for a later one',
+    file: 'runtime/replicator.ts',
+    from: 'if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();',
+    to: '',
+  }),
+  withRestores('readBack', {
+    what: 'restore: an earlier layout of the remote is taken for a later one',
+    file: 'runtime/replicator.ts',
+    from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
+    to: '',
+  }),
+];
