@@ -68,8 +68,8 @@ export {
   writeEntries,
   writeEntry,
 } from './core/index.js';
-export { type Evidence, entryChecksum } from './core/replication/index.js';
 export type { InventoryItem } from './core/inventory/index.js';
+export { type Evidence, entryChecksum } from './core/replication/index.js';
 export type {
   Direction,
   GivenSettings,
@@ -164,13 +164,13 @@ export type {
   WatermarkResult,
 } from './ports/index.js';
 export {
+  acceptLosses,
   batchExchanges,
   type ChangedDirection,
   type CheckResult,
   type ConnectAdmin,
   type CutoverOptions,
   type CutoverResult,
-  acceptLosses,
   createExchangeHandler,
   createLayoutController,
   createReplicator,

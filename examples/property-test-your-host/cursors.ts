@@ -38,10 +38,9 @@ export function toRow(record: CursorRecord): string {
 }
 
 function fromRow(row: string): CursorRecord {
-  return JSON.parse(row, (_, value) => {
-    if (typeof value === 'string' && /^\d+n$/.test(value)) return BigInt(value.slice(0, -1));
-    return Array.isArray(value?.map) ? new Map(value.map) : value;
-  });
+  const bigint = (value: unknown) =>
+    typeof value === 'string' && /^\d+n$/.test(value) ? BigInt(value.slice(0, -1)) : value;
+  return JSON.parse(row, (_, value) => (Array.isArray(value?.map) ? new Map(value.map) : bigint(value)));
 }
 
 export function testCursors(test: RegisterTest, open = (table: Table): CursorStore => new TableCursors(table)): void {

@@ -39,7 +39,9 @@ export function judgeStored(history: History, clusters: readonly string[]): Find
       ...clusters
         .filter((destination) => destination !== source)
         .flatMap((destination) => {
-          const copies = (stored.get(destination) ?? []).filter((one) => originOf(one) === source && !history.isForgotten(one));
+          const copies = (stored.get(destination) ?? []).filter(
+            (one) => originOf(one) === source && !history.isForgotten(one),
+          );
           return compare(originals, copies, destination);
         }),
     ];

@@ -74,7 +74,8 @@ export function parseOptions(args: readonly string[]): Options {
     ...options.kinds.filter((kind) => NOT_WITH_RESTORES.includes(kind)),
     ...(['move', 'two-brokers'] as const).filter((name) => values[name]).map((name) => `--${name}`),
   ];
-  if (options.kinds.includes('restore') && excluded.length > 0) throw new Error(`restore excludes ${excluded.join(', ')}`);
+  if (options.kinds.includes('restore') && excluded.length > 0)
+    throw new Error(`restore excludes ${excluded.join(', ')}`);
   const messages = options.seeds.length * options.minutes * 60 * options.rate * CLUSTERS.length;
   if (messages > MAX_MESSAGES) {
     throw new Error(

@@ -97,10 +97,14 @@ function silentRestores(history: History, samples: readonly Sample[]): StatusFin
     const isNamed = ({ code, from, to }: Alarm) => code === 'clusterWentBack' && [from, to].includes(cluster);
     const later = samples.filter(({ answeredMs }) => answeredMs > restoredMs);
     if (later.length === 0 || later.some(({ alarms }) => alarms.some(isNamed))) return [];
-    const isForgotten = (one: Sighting) => originOf(one) === cluster && one.writtenMs >= backupMs && history.isForgotten(one);
+    const isForgotten = (one: Sighting) =>
+      originOf(one) === cluster && one.writtenMs >= backupMs && history.isForgotten(one);
     const others = new Set(samples.flatMap(({ directions }) => directions.map(({ to }) => to)));
     if (![...others].some((other) => history.of('stored', other).some(isForgotten))) return [];
-    return { kind: 'silentRestore', text: `no status has said that ${cluster} was restored at ${timeOf(restoredMs)}` } as const;
+    return {
+      kind: 'silentRestore',
+      text: `no status has said that ${cluster} was restored at ${timeOf(restoredMs)}`,
+    } as const;
   });
 }
 

@@ -15,6 +15,8 @@ export interface MoveStory {
   readonly producer?: ClassicProducerSettings;
   /** The settings in which the producer on the destination differs. */
   readonly laterProducer?: ClassicProducerSettings;
+  /** Runs before the verdict reads what the source would still deliver. */
+  readonly beforeVerdict?: () => Promise<unknown>;
   readonly onStep?: (text: string) => void;
 }
 
@@ -102,6 +104,7 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
     const status = await isthmus.status();
     // The program locks consumers out of the source, and the verdict needs what the source would still deliver.
     await isthmus.kill();
+    await story.beforeVerdict?.();
     const verdicts = SUBSCRIPTIONS.map(async (one, i) => {
       const consumed = onSource[i] ?? [];
       // The source has its own repeats if a batch was acknowledged in part.

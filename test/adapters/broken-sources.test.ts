@@ -31,7 +31,11 @@ const ATOP: SourcePosition = { ledgerId: 1n << 40n, entryId: 0n };
 
 it.each<[string, (source: EntrySource, setup: EntrySourceSetup) => Partial<EntrySource>, RegExp]>([
   ['without a cluster name', () => ({ cluster: '' }), /the cluster has no name/],
-  ['whose `holds` confirms everything', () => ({ holds: async () => true }), /another entry at a position is confirmed/],
+  [
+    'whose `holds` confirms everything',
+    () => ({ holds: async () => true }),
+    /another entry at a position is confirmed/,
+  ],
   [
     'whose `holds` compares only positions',
     ({ holds }) => ({ holds: async (segmentId, { position }) => (await holds?.(segmentId, { position })) === true }),

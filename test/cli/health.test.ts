@@ -1,4 +1,4 @@
-/** What the status, the metrics and the log say while replication is held up. `npm run test:deploy` adds the alerts. */
+/** What the status, the metrics and the log say while replication is held up. `npm run test:long deploy` adds the alerts. */
 import { describe, expect, it } from 'vitest';
 import { commandLine, eventLine } from '../../src/cli/event-text.js';
 import { jsonLines, textLog } from '../../src/cli/output.js';

@@ -1,5 +1,5 @@
 /**
- * Checks that the files for operators, such as alerts and dashboards, agree with the program. `npm run test:deploy` also runs
+ * Checks that the files for operators, such as alerts and dashboards, agree with the program. `npm run test:long deploy` also runs
  * them with the tools that read them.
  */
 import { readFileSync } from 'node:fs';

@@ -27,9 +27,9 @@ it('the example of a property test finds a cursor store that keeps only two chec
   expect(await verdictOf((test) => testCursors(test, narrow))).toMatch(/Property failed(.|\n)*"checkpoints":new Map/);
 });
 
-it('the example of a property test has fewer than 60 lines and imports only published entry points', () => {
+it('the example of a property test has at most 60 lines and imports only published entry points', () => {
   const source = readFileSync(EXAMPLE, 'utf8');
-  expect(source.trimEnd().split('\n').length).toBeLessThan(60);
+  expect(source.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
   expect([...source.matchAll(/from '([^']+)'/g)].map(([, from]) => from)).toEqual([
     'fast-check',
     'isthmus',

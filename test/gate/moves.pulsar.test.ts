@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type MoveStory, runMoveStory } from '../../scripts/pulsar/move-story.js';
 import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { rest } from '../../scripts/pulsar/rest.js';
 import { MoveStage } from '../pulsar/move-stage.js';
 
 let stage: MoveStage;
@@ -44,7 +45,12 @@ describe('a move under load, with two kills and a cut-over', () => {
     const topic = await stage.classic(stage.old, 8);
     const as = `${topic}-2`;
     const story = { topic, source: stage.onClassic(stage.old, topic), destination: stage.onClassic(stage.old, as) };
-    const counters = await expectExact({ ...story, producer: BY_KEY }, { from: 'old', to: 'old', as, partitions: 2 });
+    // With transactions, Pulsar 4.0 remembers which messages of a batch are acknowledged, but only until an unload.
+    const beforeVerdict = () => rest(stage.old, 'PUT', `persistent/${topic}/unload`);
+    const counters = await expectExact(
+      { ...story, beforeVerdict, producer: BY_KEY },
+      { from: 'old', to: 'old', as, partitions: 2 },
+    );
     expect(counters?.rebatchedEntries).toBe(0);
   });
 
@@ -61,6 +67,9 @@ describe('a move under load, with two kills and a cut-over', () => {
     const laterProducer = { hash: 'Murmur3_32Hash', batching: 'byKey' } as const;
     // On a broker with transactions, a partly acknowledged batch of a segment comes again as a whole.
     const producer = { batching: 'none' } as const;
-    await expectExact({ ...story, producer, laterProducer }, { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' });
+    await expectExact(
+      { ...story, producer, laterProducer },
+      { from: 'a', to: 'a', as, partitions: 4, hash: 'murmur3' },
+    );
   });
 });

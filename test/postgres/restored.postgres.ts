@@ -26,7 +26,10 @@ async function replicateAndBackUp(side: 'source' | 'destination') {
     onTestFinished(storage.close);
     return { storage, broker: { leaseMs: 3_000, pollMs: 100 } };
   };
-  const sides = side === 'source' ? ([await open(fallen), await open(steady)] as const) : ([await open(steady), await open(fallen)] as const);
+  const sides =
+    side === 'source'
+      ? ([await open(fallen), await open(steady)] as const)
+      : ([await open(steady), await open(fallen)] as const);
   const connect = async () => {
     const pair = await storagePair(...sides);
     onTestFinished(pair.stop);
@@ -53,26 +56,32 @@ async function replicateAndBackUp(side: 'source' | 'destination') {
   return { pair, connect, copy, consumer, send, fallBack };
 }
 
-it.each(['runs', 'is stopped'])('a destination that goes back while isthmus %s gets its lost copies again, also without new messages', async (how) => {
-  const { pair, connect, copy, send, fallBack } = await replicateAndBackUp('destination');
-  if (how === 'is stopped') await pair.stop();
-  await fallBack();
-  const { east } = how === 'runs' ? pair : await connect();
-  await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(100))));
-  await send(100, 200);
-  await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(200))));
-  expect(east.eventsOf('wentBack')).toContainEqual(expect.objectContaining({ side: 'remote' }));
-});
+it.each(['runs', 'is stopped'])(
+  'a destination that goes back while isthmus %s gets its lost copies again, also without new messages',
+  async (how) => {
+    const { pair, connect, copy, send, fallBack } = await replicateAndBackUp('destination');
+    if (how === 'is stopped') await pair.stop();
+    await fallBack();
+    const { east } = how === 'runs' ? pair : await connect();
+    await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(100))));
+    await send(100, 200);
+    await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(200))));
+    expect(east.eventsOf('wentBack')).toContainEqual(expect.objectContaining({ side: 'remote' }));
+  },
+);
 
-it.each(['runs', 'is stopped'])('after a source has gone back while isthmus %s, its new messages reach the destination and a consumer', async (how) => {
-  const { pair, connect, copy, consumer, send, fallBack } = await replicateAndBackUp('source');
-  const consumed = await drain(consumer);
-  if (how === 'is stopped') await pair.stop();
-  await fallBack();
-  // The log grows past its old end.
-  await send(100, 200);
-  const { east } = how === 'runs' ? pair : await connect();
-  await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(200))));
-  expect(byKey([...consumed, ...(await drain(consumer))])).toEqual(byKey(upTo(200)));
-  expect(east.eventsOf('wentBack')).toContainEqual(expect.objectContaining({ side: 'source' }));
-});
+it.each(['runs', 'is stopped'])(
+  'after a source has gone back while isthmus %s, its new messages reach the destination and a consumer',
+  async (how) => {
+    const { pair, connect, copy, consumer, send, fallBack } = await replicateAndBackUp('source');
+    const consumed = await drain(consumer);
+    if (how === 'is stopped') await pair.stop();
+    await fallBack();
+    // The log grows past its old end.
+    await send(100, 200);
+    const { east } = how === 'runs' ? pair : await connect();
+    await eventually(async () => expect(await contentsOf(copy)).toEqual(byKey(upTo(200))));
+    expect(byKey([...consumed, ...(await drain(consumer))])).toEqual(byKey(upTo(200)));
+    expect(east.eventsOf('wentBack')).toContainEqual(expect.objectContaining({ side: 'source' }));
+  },
+);

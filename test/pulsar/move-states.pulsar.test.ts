@@ -39,8 +39,14 @@ const STATES: Record<string, readonly [number, (app: Application, topic: string)
   unused: [0, (app, topic) => app.create(topic, 2)],
   'no-subscription': [10, (app, topic) => app.create(topic).then(() => app.send(topic, TEN))],
   terminated: [10, (app, topic) => filled(app, topic).then(() => app.admin('POST', topic, 'terminate'))],
-  'terminated-empty': [0, (app, topic) => app.create(topic, 0, ['app']).then(() => app.admin('POST', topic, 'terminate'))],
-  'half-terminated': [10, (app, topic) => filled(app, topic, 2).then(() => app.admin('POST', `${topic}-partition-0`, 'terminate'))],
+  'terminated-empty': [
+    0,
+    (app, topic) => app.create(topic, 0, ['app']).then(() => app.admin('POST', topic, 'terminate')),
+  ],
+  'half-terminated': [
+    10,
+    (app, topic) => filled(app, topic, 2).then(() => app.admin('POST', `${topic}-partition-0`, 'terminate')),
+  ],
   unloaded: [10, (app, topic) => filled(app, topic, 2).then(() => app.admin('PUT', topic, 'unload'))],
   trimmed: [
     0,
@@ -71,11 +77,18 @@ const STATES: Record<string, readonly [number, (app: Application, topic: string)
     0,
     (app, topic) => app.create(topic, 2, ['app']).then(() => app.admin('POST', topic, 'partitions', 3)),
   ],
-  'commit-marker-last': [10, (app, topic) => filled(app, topic, 2, { transaction: topic }).then(() => app.end(topic, 'commit'))],
-  'only-aborted': [0, (app, topic) => filled(app, topic, 2, { transaction: topic }).then(() => app.end(topic, 'abort'))],
+  'commit-marker-last': [
+    10,
+    (app, topic) => filled(app, topic, 2, { transaction: topic }).then(() => app.end(topic, 'commit')),
+  ],
+  'only-aborted': [
+    0,
+    (app, topic) => filled(app, topic, 2, { transaction: topic }).then(() => app.end(topic, 'abort')),
+  ],
   'chunks-last': [
     11,
-    (app, topic) => filled(app, topic).then(() => app.send(topic, [{ value: '10', bytes: 30_000 }], { chunkBytes: 10_000 })),
+    (app, topic) =>
+      filled(app, topic).then(() => app.send(topic, [{ value: '10', bytes: 30_000 }], { chunkBytes: 10_000 })),
   ],
   'half-a-message-last': [10, (app, topic) => filled(app, topic).then(() => sendFirstChunk(app, topic))],
   exclusive: [10, (app, topic) => connected(app, topic, { access: 'Exclusive' })],
@@ -84,12 +97,15 @@ const STATES: Record<string, readonly [number, (app: Application, topic: string)
 };
 
 function retain({ place: { cluster, namespace } }: Application): Promise<unknown> {
-  return rest(cluster, 'POST', `namespaces/${namespace}/retention`, { retentionTimeInMinutes: -1, retentionSizeInMB: -1 });
+  return rest(cluster, 'POST', `namespaces/${namespace}/retention`, {
+    retentionTimeInMinutes: -1,
+    retentionSizeInMB: -1,
+  });
 }
 
 /** Calls a function for each item at the same time, and returns the results by name. */
 async function byName<T, R>(items: Record<string, T>, work: (name: string, item: T) => Promise<R>) {
-  const results = Object.entries(items).map(async ([name, item]) => [name, await work(name, item).catch((e) => { console.log('PROBE', name, String(e).slice(0, 300)); return [] as R; })] as const);
+  const results = Object.entries(items).map(async ([name, item]) => [name, await work(name, item)] as const);
   return Object.fromEntries(await Promise.all(results));
 }
 
@@ -99,15 +115,13 @@ it('a cut-over and its --terminate work for each state of a source', async () =>
     ...way,
     before: (app) => retain(app).then(() => byName(STATES, (topic, [, prepare]) => prepare(app, topic))),
     async move(source, destination) {
-      await retain(destination);
-      const isthmus = await startMoves(source, destination);
+      const isthmus = await startMoves(source, destination, { '*': { copyAttributes: true } });
       const { length } = Object.keys(STATES);
-      await cutOverAll(isthmus, length).then(console.log, async (e) => console.log('PROBE', String(e).slice(0, 3000), isthmus.log.slice(-3000), (await isthmus.call('cutover', '--all')).output));
-      await expectCall(isthmus, 'cutover --all --terminate', 0, `${length} topics: ${length} done`).catch((e) => console.log('PROBE', e.actual, e.message));
-      console.log('PROBE', (await isthmus.status()).problems);
+      await cutOverAll(isthmus, length);
+      await expectCall(isthmus, 'cutover --all --terminate', 0, `${length} topics: ${length} done`);
       await isthmus.stop();
       const sends = await byName(STATES, (topic) => outcomeOf(source.send(topic, TEN, { timeoutMs: 5_000 })));
-      expect.soft(Object.entries(sends).filter(([, outcome]) => outcome !== 'TopicTerminatedException')).toEqual([]);
+      expect(Object.entries(sends).filter(([, outcome]) => outcome !== 'TopicTerminatedException')).toEqual([]);
     },
     after: (app) => byName(STATES, (topic, [atLeast]) => app.consume(topic, 'app', { atLeast })),
   });
@@ -115,7 +129,19 @@ it('a cut-over and its --terminate work for each state of a source', async () =>
   for (const [topic, [left]] of Object.entries(STATES)) expect(seen[topic], topic).toHaveLength(left);
 });
 
-const NAMES = ['with space', '100%', 'a%20b', 'a+b', 'what?', 'a#b', 'größe-日本', 'a;b=c&d', 'a*b', '__mine', "it's:@"];
+const NAMES = [
+  'with space',
+  '100%',
+  'a%20b',
+  'a+b',
+  'what?',
+  'a#b',
+  'größe-日本',
+  'a;b=c&d',
+  'a*b',
+  '__mine',
+  "it's:@",
+];
 
 it('topics and subscriptions with unusual names are moved, and continue where they stopped', async () => {
   const topics = Object.fromEntries([
@@ -137,9 +163,14 @@ it('topics and subscriptions with unusual names are moved, and continue where th
       }),
     async move(source, destination) {
       const isthmus = await startMoves(source, destination, { '*': {}, 'with space': {} });
-      await cutOverAll(isthmus, Object.keys(topics).length).then(console.log, async (e) => console.log('PROBE', String(e).slice(0, 3000), isthmus.log.slice(-3000), (await isthmus.call('cutover', '--all')).output));
+      await cutOverAll(isthmus, Object.keys(topics).length);
       for (const name of ['with space', 'a%20b', 'a*b']) {
-        await expectCall(isthmus, ['cutover', source.nameOf(name)], 0, `${name}, old -> a: the cut-over is done already`).catch((e) => console.log('PROBE', e.actual));
+        await expectCall(
+          isthmus,
+          ['cutover', source.nameOf(name)],
+          0,
+          `${name}, old -> a: the cut-over is done already`,
+        );
       }
     },
     after: (app) =>

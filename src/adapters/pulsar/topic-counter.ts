@@ -2,12 +2,13 @@
  * Counts the entries and messages that are published to a topic. Uses a reader on each segment, because the broker's statistics
  * also count entries that consumers never see.
  */
-import { randomUUID } from 'node:crypto';
+
 import { comparePositions } from '../../core/dedup/index.js';
 import { countMessages } from '../../core/entry/index.js';
 import type { SegmentContent, SegmentCounts } from '../../core/subscriptions/index.js';
 import { pollUntil, systemClock } from '../../platform/index.js';
 import { type Closed, type Consumer, type EntryPosition, reasonOf } from './protocol/index.js';
+import { newReaderName } from './reader-name.js';
 import { lastEntryOf } from './source/index.js';
 import { FIRST, LATEST } from './source/positions.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './subscriptions/index.js';
@@ -108,7 +109,7 @@ export class TopicCounter {
       const segment = new CountedSegment();
       const from = this.isFirst ? LATEST : FIRST;
       const result = await this.options.client.subscribe(
-        { topic, subscription: `${this.name}.${randomUUID()}`, durable: false, from },
+        { topic, subscription: newReaderName(this.name), durable: false, from },
         {
           onEntry: (entry) => segment.receive(entry),
           onClosed: (closed) => {

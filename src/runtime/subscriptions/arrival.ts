@@ -58,7 +58,9 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
     const { judged } = options;
     const isCopied = topic.directions().some(([from, other]) => from === to && other === judged);
     const forgotten =
-      judged !== undefined && isCopied ? forgottenIn(await cursorsOf(clusterOf(topic, to), clusterOf(topic, judged))) : [];
+      judged !== undefined && isCopied
+        ? forgottenIn(await cursorsOf(clusterOf(topic, to), clusterOf(topic, judged)))
+        : [];
     return forgotten.length === 0 ? arrivals : arrivals.set(to, forgotten);
   });
 }

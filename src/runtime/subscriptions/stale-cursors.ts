@@ -7,7 +7,10 @@ import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports
 import { positionBefore } from '../rebuilt-source.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
-export function cursorsOf(from: SubscriptionCluster, to: SubscriptionCluster): Promise<ReadonlyMap<number, CursorRecord>> {
+export function cursorsOf(
+  from: SubscriptionCluster,
+  to: SubscriptionCluster,
+): Promise<ReadonlyMap<number, CursorRecord>> {
   return from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster);
 }
 

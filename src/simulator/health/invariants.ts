@@ -55,5 +55,9 @@ export function checkHealed(world: HealthWorld, isAccepted = false): void {
   const isLost = missing.some((message) => !message.isAccepted);
   world.check(!isLost || problems.length > 0, 'silent loss', `message ${missing.at(-1)?.id} is lost`);
   world.check(problems.length === 0 || !isGreen, 'up to date', `${problems[0]?.code} stands`);
-  world.check(isGreen || problems.length > 0, 'false alarm', `everything has arrived, but the states are: ${states.join(', ')}`);
+  world.check(
+    isGreen || problems.length > 0,
+    'false alarm',
+    `everything has arrived, but the states are: ${states.join(', ')}`,
+  );
 }

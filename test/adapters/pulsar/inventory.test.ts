@@ -67,6 +67,17 @@ describe('the inventory', () => {
     expect(leftBehind({})).toEqual([]);
   });
 
+  it('names a topic without a subscription that only the brokers of the destination delete, and keeps it with copyAttributes', () => {
+    const deleting = (isOn: boolean) => ({ broker: { brokerDeleteInactiveTopicsEnabled: String(isOn) } });
+    const given = { source: deleting(false), destination: deleting(true) };
+    expect(leftBehind(given)).toEqual(['expiry']);
+    expect(callsOf({ ...given, move: COPY }, 'cutover')).toEqual([expect.stringContaining('inactiveTopicPolicies')]);
+    expect(
+      leftBehind({ ...given, source: { ...given.source, ...withStatistics(subscribed(), subscribed()) } }),
+    ).toEqual([]);
+    expect(leftBehind({ ...given, source: deleting(true) })).toEqual([]);
+  });
+
   it.each<[string, Given, string[]]>([
     [
       'a longer retention of the topic',

@@ -394,9 +394,7 @@ describe('entries that expire or are given up', () => {
     const first = await stage.told(() => append(stage, entry('single', '2.7'), entry('single', '2.8')));
     expect(sends(first)).toEqual(['send 7:1 (2.7) to 0 after 7:0, whole up to nothing ...']);
     await stage.advance(1_000);
-    expect(sends(await stage.told(() => process.letGo('sends')))).toEqual([
-      'send 7:2 (2.8) to 0 after 7:1: stored',
-    ]);
+    expect(sends(await stage.told(() => process.letGo('sends')))).toEqual(['send 7:2 (2.8) to 0 after 7:1: stored']);
   });
 
   it('an entry that cannot be sent is skipped when it exceeds the TTL (R5 held entries, B23 wrong expiry)', async () => {

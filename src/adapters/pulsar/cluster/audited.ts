@@ -1,5 +1,5 @@
 /** Reads and appends to the segments of a topic, for a comparison with another cluster. */
-import { randomUUID } from 'node:crypto';
+
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
@@ -10,6 +10,7 @@ import { plainName } from '../admin/paths.js';
 import { appliedRetention } from '../admin/topic-policies.js';
 import { storeOf } from '../direction-names.js';
 import { reasonOf } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { addEntry } from '../remote/index.js';
 import { readBack } from '../remote/read-back.js';
 import { segmentTopic } from '../remote/segment-topics.js';
@@ -110,7 +111,7 @@ export async function beforeOldest(
   name: string,
 ): Promise<SourcePosition | undefined> {
   const result = await client.subscribe(
-    { topic, subscription: `${name}.${randomUUID()}`, durable: false, from: FIRST },
+    { topic, subscription: newReaderName(name), durable: false, from: FIRST },
     { onEntry: () => undefined, onClosed: () => undefined },
   );
   if (result.type !== 'subscribed') throw new Error(reasonOf(result));

@@ -1,10 +1,11 @@
 /** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
-import { randomUUID } from 'node:crypto';
+
 import { countMessages, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
 import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { entryAt, isAfter, readerStart } from '../source/positions.js';
 
 /** The reader asks for about this many bytes at once, judged by the size of the last entry. */
@@ -77,7 +78,7 @@ export class CompactedReader {
     const result = await client.subscribe(
       {
         topic,
-        subscription: `${name}.${randomUUID()}`,
+        subscription: newReaderName(name),
         durable: false,
         from,
         readCompacted: true,

@@ -39,15 +39,15 @@ export async function movePorts(
   const { move, from, to, subscriptionPrefix } = ends;
   const begun = await new MoveRecords(to.state, directionNames(subscriptionPrefix, move).store).begun();
   if (begun === undefined) throw new IsthmusError('invalidOperation', 'the move has not begun');
-  for (const [{ admin }, mark] of [
-    [from, begun.source],
-    [to, begun.destination],
+  for (const [{ admin }, cluster, mark] of [
+    [from, move.from, begun.source],
+    [to, move.to, begun.destination],
   ] as const) {
     const found = await findTopic(admin, mark.topic);
     if (found === undefined || !isSameTopic(mark, found) || partitionsOf(found) !== mark.partitions) {
       throw new IsthmusError(
         'invalidOperation',
-        `${mark.topic} was deleted or has more partitions since the move began`,
+        `on ${cluster}, ${mark.topic} was deleted or has more partitions since the move began`,
       );
     }
   }

@@ -5,13 +5,14 @@
  *
  * The pin starts at the end of each segment. At the first entry, all that the topic retains would count against its backlog quota.
  */
-import { randomUUID } from 'node:crypto';
+
 import { comparePositions } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { orUndefined } from '../../../platform/index.js';
 import type { Clock, RemotePin } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { RequestError, type TopicRequests } from '../requests.js';
 import { entryAt, isAfter } from '../source/positions.js';
 import { lastEntryOf, lastPositionOf } from '../source/probes.js';
@@ -104,7 +105,7 @@ export class TopicPin implements RemotePin {
     const topic = await this.topicOf(segmentId);
     // A reader stands just before its start position, or before the first entry after it that the broker still has.
     const reader = await client.subscribe(
-      { topic, subscription: `${subscription}.${randomUUID()}`, durable: false, from: position },
+      { topic, subscription: newReaderName(subscription), durable: false, from: position },
       { onEntry: () => undefined, onClosed: () => undefined },
     );
     if (reader.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(reader)}`);

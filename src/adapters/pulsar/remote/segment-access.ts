@@ -1,10 +1,11 @@
 /** Direct read and append access to one Pulsar segment. Applications and replicators can keep using the segment. */
-import { randomUUID } from 'node:crypto';
+
 import type { SourcePosition } from '../../../core/entry/index.js';
 import type { Segment } from '../../../core/layout/index.js';
 import { deferred, systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { lastPositionOf } from '../source/index.js';
 import { openProducer } from './producer.js';
 import { type ReadBackWait, readBack } from './read-back.js';
@@ -58,7 +59,7 @@ function open({ client, topic, segment, name }: SegmentAccess, onResult: (result
   const place = {
     client,
     topic: segmentTopic(topic, segment),
-    name: `${name}.${randomUUID()}`,
+    name: newReaderName(name),
     clock: systemClock,
     sendTimeoutMs: SEND_TIMEOUT_MS,
     maxEntryBytes: (bytes: number) => bytes,

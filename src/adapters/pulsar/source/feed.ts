@@ -2,7 +2,7 @@
  * Reads the entries of one segment from any position, using a dedicated Pulsar reader. The reader acknowledges what it reads,
  * because the broker signals the end of a sealed segment only once all entries are acknowledged.
  */
-import { randomUUID } from 'node:crypto';
+
 import { backoffMs } from '../../../core/backoff.js';
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
@@ -16,6 +16,7 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { isAfter, isNext, readerStart } from './positions.js';
 import { SealedEnd } from './sealed-end.js';
 
@@ -265,7 +266,7 @@ export class Feed {
     this.isMoved = false;
     this.at = after;
     this.newest = after;
-    const subscription = `${readerName}.${randomUUID()}`;
+    const subscription = newReaderName(readerName);
     const result = await client.subscribe(
       { topic, subscription, durable: false, from: readerStart(after), connection: 'reading' },
       {

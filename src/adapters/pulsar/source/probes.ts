@@ -1,7 +1,8 @@
 /** Asks a broker about the positions of a topic, with readers that receive no entries. */
-import { randomUUID } from 'node:crypto';
+
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { boundAt, entryAt, FIRST, LATEST, later } from './positions.js';
 
 interface Place {
@@ -49,7 +50,7 @@ export async function deletedUpTo({ client, topic, readerName }: Place): Promise
 
 async function askReader(client: PulsarClient, topic: string, readerName: string, from: EntryPosition) {
   const result = await client.subscribe(
-    { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from },
+    { topic, subscription: newReaderName(readerName), durable: false, from },
     { onEntry: () => undefined, onClosed: () => undefined },
   );
   if (result.type !== 'subscribed') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(result)}`);

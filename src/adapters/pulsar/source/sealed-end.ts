@@ -3,10 +3,11 @@
  * segment, although writes in flight are still stored after that. It publishes the new layout when these writes have ended. So the
  * end is the last position that the broker reports after the layout has shown the seal.
  */
-import { randomUUID } from 'node:crypto';
+
 import { deferred, withSignals } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { isAfter } from './positions.js';
 import { lastPositionOf } from './probes.js';
 
@@ -55,7 +56,7 @@ export class SealedEnd {
     let reader: Consumer | undefined;
     const from = position.entryId < 0n ? { ...position, entryId: 0n } : position;
     const result = await client.subscribe(
-      { topic, subscription: `${readerName}.${randomUUID()}`, durable: false, from },
+      { topic, subscription: newReaderName(readerName), durable: false, from },
       {
         // The broker redelivers the entry at the reader's start position. Acknowledge it, because the broker signals the end of a
         // sealed segment only once all entries are acknowledged.

@@ -1,10 +1,11 @@
 /** Reads a segment without a durable subscription, and knows when it has read everything up to a position. */
-import { randomUUID } from 'node:crypto';
+
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { SegmentReader, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
+import { newReaderName } from '../reader-name.js';
 import { boundAt, isAfter, readerStart } from '../source/positions.js';
 
 interface ReaderOptions {
@@ -76,7 +77,7 @@ class Reader implements SegmentReader {
     let opened: Consumer | undefined;
     let usedPermits = 0;
     const result = await this.client.subscribe(
-      { topic, subscription: `${name}.${randomUUID()}`, durable: false, from: readerStart(this.visited) },
+      { topic, subscription: newReaderName(name), durable: false, from: readerStart(this.visited) },
       {
         onEntry: ({ ledgerId, entryId, bytes }) => {
           if (opened !== this.consumer) return;

@@ -83,7 +83,7 @@ export function policiesOf(subscriptions: Facts['source']['subscriptions']): rea
 function* entriesOf(policy: Policy, facts: Facts): Iterable<Entry> {
   const [wanted, has] = [levelsOf(policy, facts.source), levelsOf(policy, facts.destination)];
   const isDefault = wanted.ofNamespace === undefined && isSame(wanted.inherited, policy.ofBroker?.({}));
-  const inherited = isDefault ? undefined : wanted.inherited;
+  const inherited = isDefault ? keptWhileIdle(policy, facts) : wanted.inherited;
   const owner = wanted.ofNamespace === undefined ? 'the brokers' : 'the namespace';
   const isMirrored = ownsNamespace(facts) && inherited !== undefined;
   if (isMirrored) yield entryOf(policy, facts, { owner, value: inherited, has: has.inherited, level: 'namespace' });
@@ -97,6 +97,19 @@ function* entriesOf(policy: Policy, facts: Facts): Iterable<Entry> {
     const extra = isMirrored ? has.topic : has.applied;
     if (extra !== undefined && !isSame(extra, wanted.applied)) yield* extraOf(policy, extra, wanted.applied);
   }
+}
+
+/** Brokers delete an idle topic that has no subscription, with its schemas and policies. Returns the policy that prevents that. */
+function keptWhileIdle({ name }: Policy, { source, destination }: Facts): unknown {
+  const deletes = ({ broker }: Attributes) => broker?.brokerDeleteInactiveTopicsEnabled;
+  const isAtRisk = destination.partitions !== undefined && !source.subscriptions.some(({ isDurable }) => isDurable);
+  return name === 'inactiveTopicPolicies' && isAtRisk && deletes(source) === 'false' && deletes(destination) === 'true'
+    ? {
+        inactiveTopicDeleteMode: 'delete_when_no_subscriptions',
+        maxInactiveDurationSeconds: 60,
+        deleteWhileInactive: false,
+      }
+    : undefined;
 }
 
 interface Wanted {
