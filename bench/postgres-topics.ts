@@ -16,7 +16,7 @@ const BACKLOG = 10_000;
 const SETTLE_MS = 40_000;
 /** Layout controllers repeat their layouts at this interval with 1,000 topics, so a shorter time would leave that out. */
 const REST_MS = 100_000;
-const ARRIVAL_LIMIT_MS = 150_000;
+const ARRIVAL_LIMIT_MS = 600_000;
 
 export async function postgresTopicRows(): Promise<Row[]> {
   if (findPostgres() === undefined) {

@@ -23,7 +23,7 @@ export type {
   DifferenceCounts,
   NotCompared,
   NotComparedReason,
-  Verdict,
+  Verdict as VerifyVerdict,
 } from './core/comparison/index.js';
 export {
   type Condition,

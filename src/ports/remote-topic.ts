@@ -98,6 +98,8 @@ export interface RemoteTopic {
   identity?(): Promise<string | undefined>;
   /** The size of the largest entry that the remote accepts, in bytes. */
   readonly maxEntryBytes: number;
+  /** The option that sets `maxEntryBytes`, and its side. The status names it for an entry that is too large. */
+  readonly entryLimitName?: string | undefined;
   readonly supports: RemoteSupport;
   /** Yields the layout of the topic now and after every change, also to an earlier epoch, until the signal aborts. */
   layouts(signal: AbortSignal): AsyncIterable<RemoteTopicLayout>;

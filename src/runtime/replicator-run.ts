@@ -26,11 +26,17 @@ export interface ReplicatorRun {
  * `remote` is one partition and `partition` its index.
  */
 export function permittedRemote(remote: RemoteTopic, run: ReplicatorRun, partition?: number): RemoteTopic {
-  const { cluster, maxEntryBytes, supports, pin } = remote;
+  const { cluster, supports, pin } = remote;
   return {
     cluster,
-    maxEntryBytes,
+    get maxEntryBytes() {
+      return remote.maxEntryBytes;
+    },
+    get entryLimitName() {
+      return remote.entryLimitName;
+    },
     supports,
+    ...(remote.holds && { holds: remote.holds.bind(remote) }),
     ...(pin === undefined ? {} : { pin }),
     identity: async () => remote.identity?.(),
     layouts: (signal) => remote.layouts(signal),

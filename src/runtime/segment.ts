@@ -140,6 +140,9 @@ export class SegmentDriver {
       sourceCluster: source.cluster,
       remoteCluster: remote.cluster,
       // The limit of the remote can change, and a held entry is tried again with the new one.
+      get entryLimitName() {
+        return remote.entryLimitName;
+      },
       get maxEntryBytes() {
         return remote.maxEntryBytes;
       },

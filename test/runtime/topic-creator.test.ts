@@ -330,6 +330,12 @@ describe('the replicator of a topic creator', () => {
     expect(opened).toEqual({ type: 'unavailable', reason: 'notReady' });
   });
 
+  it('permittedRemote() has all members of the remote, so that a restored remote is noticed', () => {
+    const inner = new MemoryTopic({ cluster: 'b', layout: createLayout({ nowMs: 0 }) }).remote('a', { dedup: 'readBack' });
+    const run = { scope: { type: 'scalable' }, permit: async () => ({ type: 'granted' }), lost: () => undefined } as const;
+    expect(Object.keys(permittedRemote(inner, run))).toEqual(expect.arrayContaining([...Object.keys(inner), 'holds']));
+  });
+
   it('the wrapper permittedRemote() forwards identity(), which the replicator needs to detect replication of a topic to itself', async () => {
     const topicOfB = new MemoryTopic({ cluster: 'b', layout: createLayout({ nowMs: 0 }) });
     const run = {

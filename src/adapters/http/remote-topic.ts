@@ -132,6 +132,9 @@ export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopic
     get maxEntryBytes() {
       return limit().bytes;
     },
+    get entryLimitName() {
+      return limit().option;
+    },
     supports: { dedup: 'window', failStop: true },
     async *layouts(signal) {
       try {

@@ -46,6 +46,7 @@ export function remoteTopic(topic: TopicStore, from: string): RemoteTopic {
   return {
     cluster,
     maxEntryBytes,
+    entryLimitName: '`maxEntryBytes` of the broker on the destination',
     supports: { dedup: 'window', failStop: true },
     async *layouts(signal) {
       for await (const layout of topic.layouts(signal)) {

@@ -182,7 +182,10 @@ export class Planner {
     if (isSlow && !this.mayOpen(record, input)) return { for: 'budget' };
     const plan = planSends(input);
     if (isSlow && this.grantBytes === 0) this.release();
-    if (plan.kind === 'hold') return this.hold(record, plan.reason, plan.message);
+    if (plan.kind === 'hold') {
+      const limit = plan.reason === 'tooLarge' ? this.state.start.entryLimitName : undefined;
+      return this.hold(record, plan.reason, limit === undefined ? plan.message : `${plan.message} (${limit})`);
+    }
     const lanes: Lane[] = [];
     for (const { segmentId } of plan.sends) {
       const found = this.laneOf(segmentId, remote);

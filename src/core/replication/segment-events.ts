@@ -106,6 +106,8 @@ export interface SegmentReplicatorStart {
   readonly remoteCluster: string;
   /** The size of the largest entry that the remote accepts, in bytes. */
   readonly maxEntryBytes: number;
+  /** See `RemoteTopic.entryLimitName`. */
+  readonly entryLimitName?: string | undefined;
   readonly supports: RemoteSupport;
   readonly options: SegmentOptions;
   /** The source segment's cursor record, with `session` set to the session of this process. */

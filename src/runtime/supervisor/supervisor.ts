@@ -14,7 +14,7 @@ import {
   systemRandom,
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
-import { batchExchanges, createExchangeHandler } from '../exchange.js';
+import { createExchangeHandler } from '../exchange.js';
 import { SharedLimit } from '../shared-limit.js';
 import { type Context, reportFailure } from './context.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
@@ -22,6 +22,7 @@ import { competeFor, type Leadership } from './leadership.js';
 import { Step } from './obstacles.js';
 import { operatorOf } from './operate.js';
 import { type Policies, PolicyReader } from './policies.js';
+import { collectExchanges } from './repeated-exchanges.js';
 import { checkCluster, clustersByName, selectionOf } from './settings.js';
 import { Topics } from './topics.js';
 import type {
@@ -49,9 +50,6 @@ import { untilTopicReplicated } from './until-replicated.js';
 export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
   return new RunningSupervisor(ports, options);
 }
-
-/** Limits the layouts that are sent to a peer in one message, because Pulsar's brokers refuse messages above 5 MB. */
-const EXCHANGE_BATCHES = { maxTopics: 10, lingerMs: 100 };
 
 class RunningSupervisor implements Supervisor {
   readonly slowPath: SharedLimit;
@@ -157,7 +155,7 @@ class RunningSupervisor implements Supervisor {
       if (channel !== undefined) return channel.exchange(peer, requests, signal);
       return { type: 'answered', results: await this.exchangeHandler(peer).exchange(from, requests) };
     };
-    return batchExchanges({ exchange }, { ...EXCHANGE_BATCHES, clock: this.context.clock });
+    return collectExchanges({ exchange }, this.context.clock);
   }
 
   private applyPolicies(cluster: SupervisedCluster, policies: Policies, isFirst: boolean): void {

@@ -1,0 +1,39 @@
+/**
+ * Layout controllers repeat an unchanged state regularly. Nobody waits for those exchanges, so they are collected for some seconds,
+ * and the number of requests at rest does not grow with the number of topics.
+ */
+import type { ExchangeRequest } from '../../core/convergence/index.js';
+import type { Clock, PeerChannel } from '../../ports/index.js';
+import { batchExchanges } from '../exchange.js';
+
+/** Limits the layouts in one message, because Pulsar's brokers refuse messages above 5 MB. */
+const CHANGES = { maxTopics: 10, lingerMs: 100 };
+/** A handler for HTTP takes 1 MiB by default. So a state counts as a repeat only up to `MAX_REPEAT_LENGTH` characters. */
+const REPEATS = { maxTopics: 500, lingerMs: 5_000 };
+const MAX_REPEAT_LENGTH = 1_500;
+/** Bounds the memory for topics that have ended. */
+const MAX_REMEMBERED = 200_000;
+
+export function collectExchanges(channel: PeerChannel, clock: Clock): PeerChannel {
+  const changes = batchExchanges(channel, { ...CHANGES, clock });
+  const repeats = batchExchanges(channel, { ...REPEATS, clock });
+  /** By peer and topic: the state of the last exchange, if the peer has accepted it. */
+  const accepted = new Map<string, string>();
+  return {
+    async exchange(peer, requests, signal) {
+      const key = JSON.stringify([peer, requests.map(({ topic }) => topic)]);
+      const text = JSON.stringify(requests.map(withoutTimes));
+      const isRepeat = accepted.get(key) === text;
+      accepted.delete(key);
+      const reply = await (isRepeat ? repeats : changes).exchange(peer, requests, signal);
+      const isAccepted = reply.type === 'answered' && reply.results.every(({ error }) => error === undefined);
+      if (accepted.size >= MAX_REMEMBERED) accepted.clear();
+      if (isAccepted && text.length <= MAX_REPEAT_LENGTH) accepted.set(key, text);
+      return reply;
+    },
+  };
+}
+
+function withoutTimes({ topic, state: { revision, sentAtMs, ...state } }: ExchangeRequest): object {
+  return { topic, state };
+}
