@@ -15,7 +15,7 @@ const CORE = {
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],
-  'core/health': ['core/replication', 'core/convergence'],
+  'core/health': ['core/entry', 'core/replication', 'core/convergence'],
 };
 
 /** The entry points of the five modules. They only list names of the core. */

@@ -69,7 +69,7 @@ export {
   writeEntry,
 } from './core/index.js';
 export type { InventoryItem } from './core/inventory/index.js';
-export { type Evidence, entryChecksum } from './core/replication/index.js';
+export { type Evidence, entryChecksum, type LastCopy, type StepBack } from './core/replication/index.js';
 export type {
   Direction,
   GivenSettings,

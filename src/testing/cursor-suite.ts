@@ -205,7 +205,7 @@ const FULL_RECORD: Required<CursorRecord> = {
   readBack: 'checkpoints',
   firstNewSegmentId: 4,
   lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1 },
-  lastCopies: new Map([[12, { createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }]]),
+  lastCopies: [{ segmentId: 12, createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }],
   renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
   stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },
   acceptedUpToMs: 1_700_000_000_006,
@@ -261,7 +261,11 @@ function leftOutIn(stored: CursorRecord | undefined): readonly string[] {
 
 /** Formats each field of a record as one line, so that missing fields and fields of a wrong type are visible. */
 function linesOf(segmentId: number, record: CursorRecord, leftOut: readonly string[] = []): string[] {
-  const fields = Object.entries(record).filter(([name]) => name in FULL_RECORD && !leftOut.includes(name));
+  // A store may return `searchedTo` as a list of pairs.
+  const searchedTo = Array.isArray(record.searchedTo) ? new Map(record.searchedTo) : record.searchedTo;
+  const fields = Object.entries({ ...record, searchedTo }).filter(
+    ([name]) => name in FULL_RECORD && !leftOut.includes(name),
+  );
   return fields.flatMap(([name, value]) =>
     value === undefined ? [] : `${textOf(segmentId)}.${name}: ${textOf(value)}`,
   );

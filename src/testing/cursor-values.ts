@@ -19,8 +19,10 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
   const plain = { noNullPrototype: true };
   const certainty = fc.constantFrom('certain' as const, 'possible' as const);
   const side = fc.constantFrom('source' as const, 'remote' as const, 'cursors' as const);
-  // The type demands a generator for every field.
-  const fields: { readonly [Name in Exclude<keyof Fields, 'remoteCreatedAtMs'>]: fc.Arbitrary<Fields[Name]> } = {
+  // The type demands a generator for every field. `searchedTo` has none, because a store need not return it as a map.
+  const fields: {
+    readonly [Name in Exclude<keyof Fields, 'remoteCreatedAtMs' | 'searchedTo'>]: fc.Arbitrary<Fields[Name]>;
+  } = {
     session: fc.oneof({ withCrossShrink: true }, fc.integer({ min: 1, max: 5 }), fc.constant(Number.MAX_SAFE_INTEGER)),
     createdAtMs: time,
     settled: place,
@@ -38,15 +40,15 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
       { minLength: 1, maxLength: 2 },
     ),
     checkpoints: bySegment(place),
-    searchedTo: bySegment(place),
     readBack: fc.constantFrom('checkpoints', 'nothing'),
     firstNewSegmentId: fc.nat({ max: 9 }),
     lastRead: fc.record({ position: place, checksum }, plain),
-    lastCopies: bySegment(
+    lastCopies: fc.uniqueArray(
       fc.record(
-        { createdAtMs: time, position: place, checksum },
-        { ...plain, requiredKeys: ['createdAtMs', 'position'] },
+        { segmentId: fc.nat({ max: 9 }), createdAtMs: time, position: place, checksum },
+        { ...plain, requiredKeys: ['segmentId', 'createdAtMs', 'position'] },
       ),
+      { maxLength: 3, selector: ({ segmentId }) => segmentId },
     ),
     renamed: fc.record({ atMs: time, after: place }, { ...plain, requiredKeys: ['atMs'] }),
     stepBack: fc.record({ side, atMs: time, from: place, to: place }, { ...plain, requiredKeys: ['side', 'atMs'] }),

@@ -1,10 +1,9 @@
 /** The JSON form in which cursor records are stored. */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import type { CursorRecord, LastCopy } from './cursor-record.js';
+import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
-import type { StepBack } from './step-backs.js';
 
 /** The format version of stored cursor records. Records without a version were written by isthmus 0.1. */
 const VERSION = 1;
@@ -38,9 +37,7 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
     ...(losses === undefined ? {} : { losses: losses.map(formatFields) }),
     ...(remoteCreatedAtMs === undefined ? {} : { remoteCreatedAtMs: { ...remoteCreatedAtMs } }),
     ...(lastRead && { lastRead: formatFields(lastRead) }),
-    ...(lastCopies && {
-      lastCopies: Object.fromEntries(Array.from(lastCopies, ([id, copy]) => [id, formatFields(copy)])),
-    }),
+    ...(lastCopies && { lastCopies: lastCopies.map(formatFields) }),
     ...(renamed && { renamed: formatFields(renamed) }),
     ...(stepBack && { stepBack: formatFields(stepBack) }),
   } as { readonly session: number };
@@ -81,13 +78,10 @@ export function parseCursor(value: unknown): CursorRecord {
 
 function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial<CursorRecord> {
   const { lastRead, lastCopies, renamed, stepBack, acceptedUpToMs } = cursor;
-  const copies = Object.entries(object(lastCopies ?? {}, 'lastCopies')).map(([id, copy]): [number, LastCopy] => [
-    integer(Number(id), 'a segment id'),
-    { createdAtMs: integer(object(copy, 'a last copy').createdAtMs, 'createdAtMs'), ...parseEvidence(copy) },
-  ]);
+  if (lastCopies !== undefined && !Array.isArray(lastCopies)) refuse('lastCopies', lastCopies, 'must be a list');
   return {
     ...(lastRead !== undefined && { lastRead: parseEvidence(lastRead) }),
-    ...(lastCopies !== undefined && { lastCopies: new Map(copies) }),
+    ...(lastCopies !== undefined && { lastCopies: lastCopies.map(parseLastCopy) }),
     ...(renamed !== undefined && { renamed: parseRenamed(renamed) }),
     ...(stepBack !== undefined && { stepBack: parseStepBack(stepBack) }),
     ...(acceptedUpToMs !== undefined && { acceptedUpToMs: integer(acceptedUpToMs, 'acceptedUpToMs') }),
@@ -97,6 +91,15 @@ function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial
 function parseEvidence(value: unknown): Evidence {
   const { position: at, checksum } = object(value, 'an evidence');
   return { position: position(at), ...(checksum !== undefined && { checksum: integer(checksum, 'a checksum') }) };
+}
+
+function parseLastCopy(value: unknown): LastCopy {
+  const { segmentId, createdAtMs } = object(value, 'a last copy');
+  return {
+    segmentId: integer(segmentId, 'a segment id'),
+    createdAtMs: integer(createdAtMs, 'createdAtMs'),
+    ...parseEvidence(value),
+  };
 }
 
 function parseRenamed(value: unknown): NonNullable<CursorRecord['renamed']> {

@@ -1,15 +1,32 @@
 import type { SourcePosition } from '../entry/index.js';
 import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
-import type { StepBack } from './step-backs.js';
 
 /**
  * The last copy that a remote segment has confirmed. For a remote with dedup windows, the position is that of the source entry. For
  * a remote that is read back, it is that of the copy.
  */
 export interface LastCopy extends Evidence {
+  /** The id of the remote segment. */
+  readonly segmentId: number;
   /** The creation time of the remote segment; 0 for a partition of a classic topic. */
   readonly createdAtMs: number;
+}
+
+/** A report that a cluster has gone back in time. */
+export interface StepBack {
+  /**
+   * - `source`: the source lacks entries that were read from it. The remote keeps their copies.
+   * - `remote`: the remote lacks copies that it had confirmed.
+   * - `cursors`: the stored cursor is before the subscription. The cursor store has gone back, or the subscription was moved.
+   */
+  readonly side: 'source' | 'remote' | 'cursors';
+  /** When the step back was found, in milliseconds since the epoch. */
+  readonly atMs: number;
+  /** Replication continues after this source position. Absent if it continues at the start of the segment. */
+  readonly from?: SourcePosition;
+  /** The source position that replication had reached. */
+  readonly to?: SourcePosition;
 }
 
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
@@ -85,8 +102,8 @@ export interface CursorRecord {
   readonly firstNewSegmentId?: number;
   /** The last entry that was read. If a store leaves the field out, a source that goes back in time may go unnoticed. */
   readonly lastRead?: Evidence;
-  /** By remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
-  readonly lastCopies?: ReadonlyMap<number, LastCopy>;
+  /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
+  readonly lastCopies?: readonly LastCopy[];
   /**
    * Present if the source has gone back in time, and the remote has dedup windows. The copies of the entries after the position
    * `after` are sent with `atMs` as the creation time of the segment. A source with `holds` needs a store that keeps this field.

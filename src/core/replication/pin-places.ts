@@ -111,7 +111,8 @@ function checkpointIn(
   // Their replicators may need to read back remote entries, so return no checkpoint. This keeps the pin from advancing.
   const isOldLayout = records.get(source.segmentId)?.drained === true;
   const record = isOldLayout ? undefined : recordOf(source, records);
-  const searchedTo = record?.searchedTo && checkpointOf(remote, { ...record, checkpoints: record.searchedTo });
+  // A store that writes maps as JSON may return this field as a list of pairs.
+  const searchedTo = record?.searchedTo && checkpointOf(remote, { ...record, checkpoints: new Map(record.searchedTo) });
   return searchedTo ?? checkpointOf(remote, record);
 }
 

@@ -6,24 +6,8 @@ import { comparePositions } from '../dedup/index.js';
 import type { SourcePosition } from '../entry/index.js';
 import type { Layout, Segment } from '../layout/index.js';
 import { createdAtMsOf, hasReached } from './cursor.js';
-import type { CursorRecord, LastCopy } from './cursor-record.js';
+import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 import type { Evidence } from './evidence.js';
-
-/** A report that a cluster has gone back in time. */
-export interface StepBack {
-  /**
-   * - `source`: the source lacks entries that were read from it. The remote keeps their copies.
-   * - `remote`: the remote lacks copies that it had confirmed.
-   * - `cursors`: the stored cursor is before the subscription. The cursor store has gone back, or the subscription was moved.
-   */
-  readonly side: 'source' | 'remote' | 'cursors';
-  /** When the step back was found, in milliseconds since the epoch. */
-  readonly atMs: number;
-  /** Replication continues after this source position. Absent if it continues at the start of the segment. */
-  readonly from?: SourcePosition;
-  /** The source position that replication had reached. */
-  readonly to?: SourcePosition;
-}
 
 export function stepBack(
   side: StepBack['side'],
@@ -91,7 +75,7 @@ export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWin
 
 /** The remote may lack the copies of all entries after `from`. `lost` has the remote segments that have lost their last copy. */
 export function afterRemoteWentBack(record: CursorRecord, step: StepBack, lost: ReadonlySet<number>): CursorRecord {
-  const lastCopies = new Map([...(record.lastCopies ?? [])].filter(([segmentId]) => !lost.has(segmentId)));
+  const lastCopies = (record.lastCopies ?? []).filter(({ segmentId }) => !lost.has(segmentId));
   return { ...rewound(record, step), lastCopies };
 }
 
@@ -113,8 +97,7 @@ export function earliest(a: SourcePosition | undefined, b: SourcePosition | unde
  * - `undone`: the layout has an older segment and lacks this one. So the layout has gone back in time, or is outdated.
  */
 export function fateOf(
-  segmentId: number,
-  { createdAtMs }: LastCopy,
+  { segmentId, createdAtMs }: LastCopy,
   segments: ReadonlyMap<number, Segment>,
 ): 'present' | 'deleted' | 'undone' {
   const segment = segments.get(segmentId);

@@ -27,7 +27,7 @@ export class SegmentEvidence {
   ) {
     this.lastRead = lastReadOf(record);
     this.stepBack = record.stepBack;
-    this.copies = new Map(record.lastCopies);
+    this.copies = new Map(record.lastCopies?.map((copy) => [copy.segmentId, copy]));
     this.hasWindows = remote.supports.dedup === 'window';
   }
 
@@ -59,7 +59,7 @@ export class SegmentEvidence {
     const segment = this.layout()?.segments.get(segmentId);
     const known = this.copies.get(segmentId);
     if (segment === undefined || (known && comparePositions(known.position, evidence.position) >= 0)) return;
-    this.copies.set(segmentId, { createdAtMs: createdAtMsOf(segment), ...evidence });
+    this.copies.set(segmentId, { segmentId, createdAtMs: createdAtMsOf(segment), ...evidence });
   }
 
   forget(segmentId: number): void {
@@ -71,12 +71,12 @@ export class SegmentEvidence {
     return this.hasWindows ? this.copies.get(segmentId)?.position : undefined;
   }
 
-  get lastCopies(): ReadonlyMap<number, LastCopy> {
+  get lastCopies(): readonly LastCopy[] {
     for (const [segmentId, { at, send }] of this.newest) {
       this.saw(segmentId, { position: at, checksum: entryChecksum(joinBuffers(send.buffers)) });
     }
     this.newest.clear();
-    return new Map(this.copies);
+    return [...this.copies.values()];
   }
 
   /** Adds the evidence to a record of the state machine. */
@@ -86,7 +86,7 @@ export class SegmentEvidence {
     return {
       ...record,
       ...(lastRead?.checksum !== undefined && { lastRead }),
-      ...(lastCopies.size > 0 && { lastCopies }),
+      ...(lastCopies.length > 0 && { lastCopies }),
       ...(renamed && { renamed }),
       ...(stepBack && { stepBack }),
     };

@@ -43,7 +43,8 @@ export class Copies {
   get touched(): readonly Segment[] {
     const { legacy, range } = this.segment;
     const all = [...(this.ports.remoteLayout()?.segments.values() ?? [])];
-    const isUsed = ({ segmentId }: Segment) => this.record.lastCopies?.has(segmentId) === true;
+    const isUsed = ({ segmentId }: Segment) =>
+      this.record.lastCopies?.some((copy) => copy.segmentId === segmentId) === true;
     return all.filter((one) => legacy || isLegacy(one) || overlaps(one.range, range) || isUsed(one));
   }
 
@@ -59,9 +60,10 @@ export class Copies {
   }
 
   /** Says whether a remote segment still has its last copy. `deleted` is as in `fateOf`. */
-  async stateOf(segmentId: number, copy: LastCopy): Promise<'kept' | 'lost' | 'deleted'> {
+  async stateOf(copy: LastCopy): Promise<'kept' | 'lost' | 'deleted'> {
+    const { segmentId } = copy;
     const { remote, clock, remoteLayout } = this.ports;
-    const fate = () => fateOf(segmentId, copy, remoteLayout()?.segments ?? new Map());
+    const fate = () => fateOf(copy, remoteLayout()?.segments ?? new Map());
     for (let ms = 0; fate() === 'undone'; ms += LAYOUT_POLL_MS) {
       if (ms >= LAYOUT_WAIT_MS) return 'lost';
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
@@ -78,7 +80,7 @@ export class Copies {
   async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
     const segments = this.ports.remoteLayout()?.segments ?? new Map();
-    const isUndone = [...(record.lastCopies ?? [])].some(([id, copy]) => fateOf(id, copy, segments) === 'undone');
+    const isUndone = (record.lastCopies ?? []).some((copy) => fateOf(copy, segments) === 'undone');
     let upTo = record.settled;
     for (const { segmentId } of touched.filter(
       (one) => lost.has(one.segmentId) || (isUndone && one.state === 'active'),

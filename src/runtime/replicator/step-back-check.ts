@@ -10,7 +10,6 @@ import {
   type Evidence,
   earliest,
   hasReached,
-  type LastCopy,
   readFromOf,
   recordOf,
   stepBack,
@@ -64,9 +63,9 @@ export class StepBackCheck {
     if (!withRemote) return new Map();
     const record = this.evidence.addTo(this.record());
     const copies = new Copies(this.ports, this.segment, record, this.signal);
-    const lastCopies = record.lastCopies ?? new Map<number, LastCopy>();
+    const lastCopies = record.lastCopies ?? [];
     const lost = new Set<number>();
-    const states = Array.from(lastCopies, async ([id, copy]) => [id, await copies.stateOf(id, copy)] as const);
+    const states = lastCopies.map(async (copy) => [copy.segmentId, await copies.stateOf(copy)] as const);
     for (const [id, state] of await Promise.all(states)) {
       if (state === 'lost') lost.add(id);
       if (state === 'deleted') this.evidence.forget(id);
@@ -79,7 +78,7 @@ export class StepBackCheck {
     if (stranger !== undefined) {
       return own(afterSourceWentBack(record, stepBack('source', this.nowMs, record.settled, stranger), true));
     }
-    return lastCopies.size > 0 ? new Map() : this.ancestorsWithLostCopies(segmentId, new Set());
+    return lastCopies.length > 0 ? new Map() : this.ancestorsWithLostCopies(segmentId, new Set());
   }
 
   private get nowMs(): number {
@@ -145,7 +144,7 @@ export class StepBackCheck {
       seen.add(segmentId);
       if (!record.drained) throw new Error(`the parent segment ${segmentId} is being replicated again`);
       const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
-      const states = await Promise.all([...(record.lastCopies ?? [])].map((one) => copies.stateOf(...one)));
+      const states = await Promise.all((record.lastCopies ?? []).map((copy) => copies.stateOf(copy)));
       if (states.includes('lost')) rewinds.set(segmentId, { ...record, drained: false });
       if (states.includes('lost') || !states.includes('kept')) {
         for (const one of await this.ancestorsWithLostCopies(segmentId, seen)) rewinds.set(...one);

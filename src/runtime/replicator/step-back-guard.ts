@@ -37,7 +37,7 @@ export class StepBackGuard {
   async checkBoth(asksSource = true): Promise<void> {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
-    if (!hasLayout && this.evidence.lastCopies.size > 0) throw new Error("the remote's layout is not known yet");
+    if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
     this.act(await this.check.rewinds(hasLayout, asksSource));
     if (hasLayout) this.remoteAskedAtMs = askedAtMs;
   }
