@@ -331,8 +331,14 @@ describe('the replicator of a topic creator', () => {
   });
 
   it('permittedRemote() has all members of the remote, so that a restored remote is noticed', () => {
-    const inner = new MemoryTopic({ cluster: 'b', layout: createLayout({ nowMs: 0 }) }).remote('a', { dedup: 'readBack' });
-    const run = { scope: { type: 'scalable' }, permit: async () => ({ type: 'granted' }), lost: () => undefined } as const;
+    const inner = new MemoryTopic({ cluster: 'b', layout: createLayout({ nowMs: 0 }) }).remote('a', {
+      dedup: 'readBack',
+    });
+    const run = {
+      scope: { type: 'scalable' },
+      permit: async () => ({ type: 'refused', reason: 'notReady' }) as const,
+      lost: () => undefined,
+    } as const;
     expect(Object.keys(permittedRemote(inner, run))).toEqual(expect.arrayContaining([...Object.keys(inner), 'holds']));
   });
 

@@ -6,7 +6,7 @@ import { checkInteger, messageOf } from '../../../core/errors.js';
 import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { objectOf, texts } from './answers.js';
-import { ClassicAdmin, isClassic } from './classic.js';
+import { ClassicAdmin, isClassic, subscriptionInPath } from './classic.js';
 import { AdminHttp } from './http.js';
 import { IdleWatch, type TopicActivity } from './idle-watch.js';
 import {
@@ -189,12 +189,12 @@ export class PulsarAdmin {
   }
 
   async putPersistentSubscription(topic: string, subscription: string): AdminReply<void> {
-    const path = `${persistentPath(topic)}/subscription/${encodeURIComponent(subscription)}`;
+    const path = `${persistentPath(topic)}/subscription/${subscriptionInPath(subscription)}`;
     return this.done('PUT', path, { as: 'data' });
   }
 
   async deletePersistentSubscription(topic: string, subscription: string): AdminReply<void> {
-    const path = `${persistentPath(topic)}/subscription/${encodeURIComponent(subscription)}?force=true`;
+    const path = `${persistentPath(topic)}/subscription/${subscriptionInPath(subscription)}?force=true`;
     return this.done('DELETE', path, { as: 'data' });
   }
 

@@ -8,6 +8,7 @@ import { systemClock } from '../../../platform/index.js';
 import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
 import { subscriptionsOf } from './admin.js';
 import { objectOf } from './answers.js';
+import { subscriptionInPath } from './classic.js';
 import { COMPACTION, durableOnly } from './durable.js';
 import type { AdminHttp } from './http.js';
 import type { AdminCall } from './types.js';
@@ -117,13 +118,12 @@ interface Request {
 function* requestsFor(path: string, { properties, policies, subscriptions }: TopicAttributes): Iterable<Request> {
   const isScalable = path.startsWith('scalable/');
   for (const [name, type] of Object.entries(subscriptions)) {
-    const at = encodeURIComponent(name);
     yield {
       label: `subscription ${name}`,
       part: { subscriptions: { [name]: type } },
       call: isScalable
-        ? { method: 'PUT', path: `${path}/subscriptions/${at}?type=${encodeURIComponent(type)}` }
-        : { method: 'PUT', path: `${path}/subscription/${at}`, body: EARLIEST },
+        ? { method: 'PUT', path: `${path}/subscriptions/${encodeURIComponent(name)}?type=${encodeURIComponent(type)}` }
+        : { method: 'PUT', path: `${path}/subscription/${subscriptionInPath(name)}`, body: EARLIEST },
     };
   }
   for (const [label, value] of Object.entries(policies)) {

@@ -89,7 +89,10 @@ export function describeTopic(layout: Pick<Layout, 'active'>): string {
   return `${length} ${partitionCountOf(layout) === undefined ? 'segment' : 'partition'}${length === 1 ? '' : 's'}`;
 }
 
-/** Returns the oldest entries of each segment that has some, or those after the given places. It reads one page of each. */
+/**
+ * Returns the oldest entries of each segment that has some, or those after the given places. It reads one page of each. The page is
+ * empty if an open transaction withholds the entries.
+ */
 export async function* firstPages(
   cluster: AuditedCluster,
   { topic, layout }: FoundTopic,
@@ -103,11 +106,19 @@ export async function* firstPages(
     const through =
       start === 'end' || existing?.has(segment.segmentId) === false ? undefined : await audited.end(segment);
     if (through === undefined || start === 'end') continue;
-    for await (const page of audited.read(segment, { after: start, through }, AbortSignal.timeout(READ_MS))) {
-      yield [segment, page];
-      break;
+    const hasTransaction = Number(existing?.get(segment.segmentId)?.ongoingTxnCount ?? 0) > 0;
+    const signal = AbortSignal.timeout(hasTransaction ? WITHHELD_MS : READ_MS);
+    try {
+      for await (const page of audited.read(segment, { after: start, through }, signal)) {
+        yield [segment, page];
+        break;
+      }
+    } catch (error) {
+      if (!hasTransaction || !signal.aborted) throw error;
+      yield [segment, []];
     }
   }
 }
 
 const READ_MS = 30_000;
+const WITHHELD_MS = 2_000;
