@@ -59,7 +59,7 @@ export interface Clusters {
 export async function openClusters(count: number, options: BrokerOptions = {}): Promise<Clusters> {
   const names = clusterNames(count);
   const present = new Set(process.env.PULSAR_OPTIONS?.split(','));
-  const isFit = Object.keys(options).every((option) => present.has(option));
+  const isFit = Object.entries(options).every(([option, value]) => present.has(option) === (value !== false));
   const running = names.map((name) => (isFit ? runningCluster(name) : undefined));
   const missing = names.filter((_, i) => running[i] === undefined);
   const brokers = missing.length === 0 ? undefined : await startNamed(missing, () => options);

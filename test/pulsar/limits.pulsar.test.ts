@@ -109,7 +109,7 @@ it.concurrent(
 );
 
 it.concurrent(
-  'entries that expire on the source while the replicator is stopped are reported, and replication continues',
+  'entries that expire while the replicator is stopped are still replicated, as long as the source stores them',
   UNTIL_CHECKED,
   async () => {
     const expireAfter = (s: number) => rest(stage.a.broker, 'POST', 'namespaces/public/expiring/messageTTL', s);
@@ -118,29 +118,20 @@ it.concurrent(
     const before = await write(stage.a, topic, { count: 200, seed: 1, tally: `before-${topic}` });
     await settle(stage, topic, replicator);
     await replicator.kill();
-    const lost = await write(stage.a, topic, { count: 300, seed: 2, tally: `lost-${topic}` });
+    const expired = await write(stage.a, topic, { count: 300, seed: 2, tally: `expired-${topic}` });
     await expireAfter(5);
     await waitFor('the entries have expired', async () => {
       return (await backlogsOf(stage.a, topic, 'isthmus.b')).get(0) === 0;
     });
     await expireAfter(0);
     await replicator.restart();
-    await replicator.until(
-      'the loss is counted',
-      ({ topics }) => topics[0]?.directions[0]?.counters.lostAtSource === 1,
-    );
-    expect(replicator.log).toMatch(/segment 0: the source let entries go before they were replicated/);
     const after = await write(stage.a, topic, { count: 200, seed: 3, tally: `after-${topic}` });
     await settle(stage, topic, replicator);
-    const there = await read(stage, stage.b, topic, 400);
-    for (const [tally, missing] of [
-      [before, 0],
-      [lost, 300],
-      [after, 0],
-    ] as const) {
+    const there = await read(stage, stage.b, topic, 700);
+    for (const tally of [before, expired, after]) {
       expect(await stage.java.compare(tally, there)).toMatchObject({
-        right: 400,
-        missing,
+        right: 700,
+        missing: 0,
         duplicatesRight: 0,
         orderBreaks: 0,
       });

@@ -160,9 +160,16 @@ const ABSENCES: readonly Absence[] = [
       await until('the quota has evicted entries', async () => {
         return ((await backlogsOf(stage.a, topic, SUBSCRIPTION)).get(0) ?? 30) < 30;
       });
+      await deleteLedgers(topic);
     },
     kept: undefined,
-    reported: expect.arrayContaining([['certain', undefined]]),
+    // The loss is certain if the broker remembers its last entry.
+    reported: expect.arrayContaining([
+      expect.toBeOneOf([
+        ['certain', undefined],
+        ['possible', expect.stringContaining('quota')],
+      ]),
+    ]),
   },
   {
     name: 'cleared',
@@ -258,7 +265,7 @@ describe.concurrent('while the program is stopped', () => {
     expect(await losses(topic)).toEqual(absence.reported);
     expect((await counted(topic)) > 0).toBe(isReported);
     const alarms = (await problems(topic)).filter((code) => code.endsWith('Lost'));
-    expect(alarms.length > 0).toBe(isReported && absence.name !== 'forgotten');
+    expect(alarms.length > 0).toBe(isReported);
     if (absence.kept !== undefined) await expectCopies(topic, 5 + absence.kept + 1);
   });
 });

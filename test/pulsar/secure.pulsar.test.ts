@@ -134,12 +134,12 @@ it('a cut-over takes the right to produce from a role that has it on the source,
   expect((await rights()).application?.sort()).toEqual(['consume', 'produce']);
 });
 
-it('a cut-over warns if its credentials may not read the rights on the source', async () => {
+it('a cut-over that has accepted unreadable rights warns that it takes none', async () => {
   const topic = `${SPACE}/moved-${Date.now().toString(36)}`;
   for (const { broker } of [stage.a, stage.b]) await rest(broker, 'PUT', `persistent/${topic}/partitions`, 2);
   await rest(stage.a.broker, 'PUT', `persistent/${topic}/subscription/app`);
   await stage.a.java.classicSend(`persistent://${topic}`, { count: 20 });
-  const moves = { [topic]: { from: 'a', to: 'b' } };
+  const moves = { [topic]: { from: 'a', to: 'b', accept: ['unknown'] } };
   const isthmus = await replicate(topic, files('worker', ''), { topics: [], moves });
   await isthmus.until('all is copied', isCaughtUp);
 
@@ -152,14 +152,16 @@ it('a cut-over warns if its credentials may not read the rights on the source', 
 it('without permission to change layouts, the layouts stay different and batches are re-batched', async () => {
   const topic = await freshTopic('data');
   const replicator = await replicate(topic, files('worker', ''), { defaults: { convergeLayouts: false } });
-  const writing = write(stage.a, topic, { count: 1_500, seed: 3, ratePerSecond: 300 });
+  await write(stage.a, topic, { count: 500, seed: 3 });
   await untilCopied(replicator);
   expectOk(await stage.b.admin.split(topic, 0));
-  const written = await writing;
+  const written = await write(stage.a, topic, { count: 1_000, seed: 4 });
   await settle(stage, topic, replicator);
   expect(expectOk(await stage.a.admin.scalableLayout(topic)).epoch).toBe(0);
-  const { topics } = await replicator.status();
-  expect(topics[0]?.directions[0]?.counters.rebatchedEntries).toBeGreaterThan(0);
+  await replicator.until(
+    'batches are re-batched',
+    ({ topics }) => (topics[0]?.directions[0]?.counters.rebatchedEntries ?? 0) > 0,
+  );
   await expectEqual(stage, topic, [written], 1_500);
 });
 

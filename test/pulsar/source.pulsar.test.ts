@@ -27,7 +27,8 @@ let cluster: Cluster;
 const ends: (() => unknown)[] = [];
 
 beforeAll(async () => {
-  clusters = await openClusters(1);
+  // With transactions, a broker of 5.0.1 does not report which messages of a batch are acknowledged.
+  clusters = await openClusters(1, { transactions: false });
   cluster = clusters.all[0] as Cluster;
 });
 afterAll(() => clusters?.stop());

@@ -8,7 +8,8 @@ import { CHECK, expectOk, type Side, Stage } from './stage.js';
 
 let stage: Stage;
 beforeAll(async () => {
-  stage = await Stage.open();
+  // With transactions, a batch that is partly acknowledged is repeated whole.
+  stage = await Stage.open({ transactions: false });
 });
 afterAll(() => stage?.close());
 

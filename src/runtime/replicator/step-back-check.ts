@@ -56,7 +56,8 @@ export class StepBackCheck {
     const stored = this.record();
     if (withSource && !(await this.sourceHolds()))
       return own(await this.fromSubscription(this.evidence.addTo(this.record())));
-    if (stored.drained && !(await this.hasEnded(stored))) {
+    // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
+    if (stored.drained && !this.signal.aborted && !(await this.hasEnded(stored))) {
       const step = stepBack('source', this.nowMs, stored.settled, stored.settled);
       return own({ ...stored, drained: false, stepBack: step });
     }

@@ -17,9 +17,10 @@ const BUFFER_BYTES = 1024 * 1024;
 /** See `EntrySource.holds`. Returns undefined if the broker has an entry there, and does not deliver it. */
 export async function hasEntry(place: ProbePlace, { position, checksum }: Evidence): Promise<boolean | undefined> {
   const end = await lastPositionOf(place.client, place.topic, place.readerName);
-  if (isAfter(position, end)) return false;
-  if (checksum === undefined) return true;
   const isDeleted = async () => !isAfter(position, await deletedUpTo(place));
+  // A topic whose ledgers are all deleted reports its last entry as its end, although its empty ledger comes later.
+  if (isAfter(position, end)) return isDeleted();
+  if (checksum === undefined) return true;
   if (entryAt(end) === undefined && (await isDeleted())) return true;
   const { ledgerId, entryId } = position;
   const before = entryId > 0n ? { ledgerId, entryId: entryId - 1n } : { ledgerId: ledgerId - 1n, entryId: LAST_ID };

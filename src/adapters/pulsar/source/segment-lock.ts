@@ -127,7 +127,7 @@ export class SegmentLock implements FeedGuard {
     const from = later(evidence.position, boundAt(cursor));
     if (holds !== true || !isAfter(upTo, from)) return holds;
     const end = await lastPositionOf(options.client, options.topic, options.readerName);
-    if (isAfter(upTo, end)) return false;
+    if (isAfter(upTo, end)) return !isAfter(upTo, await this.deletedUpTo());
     const last = await entryUpTo(options, end);
     if (last === undefined || !isAfter(last, from)) return true;
     const next = await firstEntry(options, from, isAfter(last, upTo) ? upTo : last);

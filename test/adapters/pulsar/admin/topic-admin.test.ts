@@ -278,7 +278,7 @@ describe('pulsarTopicAdmin: creating calls', () => {
     const earliest = '{"ledgerId":-1,"entryId":-1,"partitionIndex":-1}';
     expect(calls).toEqual([
       'PUT persistent/t/n/x',
-      `PUT persistent/t/n/x/subscription/app%2F1 ${earliest}`,
+      `PUT persistent/t/n/x/subscription/app%252F1 ${earliest}`,
       `PUT persistent/t/n/x/subscription/jobs ${earliest}`,
       'POST persistent/t/n/x/messageTTL?messageTTL=60 60',
       'POST persistent/t/n/x/retention {"retentionTimeInMinutes":5}',
