@@ -33,12 +33,12 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
     'nowMs - known.lastSeenMs < LINGER_MS',
     'true',
   ],
-  ['a loss is not reported', 'core/health/direction-conditions.ts', 'yield* losses(direction, nowMs);', ''],
+  ['a loss is not reported', 'core/health/direction-conditions.ts', 'yield* lossConditions(direction, nowMs);', ''],
   [
     'a loss is reported that did not happen',
-    'core/health/direction-conditions.ts',
-    'losses = [] }',
-    "losses = [{ segmentId: 0, certainty: 'certain', atMs: Infinity }] }",
+    'core/health/loss-conditions.ts',
+    'to, losses, stepBacks',
+    "to, losses = [{ segmentId: 0, certainty: 'certain', atMs: Infinity }], stepBacks",
   ],
 ];
 

@@ -46,7 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a segment does not wait for its parents to drain',
     file: 'runtime/replicator.ts',
-    from: 'if (!areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;',
+    from: 'if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;',
     to: '',
     breaks: ['order', 'reading'],
     seeds: 200,
@@ -288,7 +288,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a sealed segment does not pass its dedup state to its successors (R13, inherited dedup)',
     file: 'core/dedup/window.ts',
-    from: 'if (watermark !== undefined) child.producers.set(producer, { watermark, sourceRange });',
+    from: 'if (watermark !== undefined) child.producers.set(producer, { watermark, sourceRange, checksum });',
     to: '',
     breaks: ['duplicates'],
     seeds: 400,
@@ -767,6 +767,13 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
     from: "state === 'upToDate'",
     to: "state !== 'behind'",
     test: 'cli/health.test.ts',
+  },
+  {
+    what: 'chunked messages of different source segments are mixed in a remote segment',
+    file: 'runtime/chunk-turns.ts',
+    from: '(leavesIncomplete && !this.takeTurn(lane))',
+    to: 'false',
+    test: 'runtime/chunk-turns.test.ts',
   },
   {
     what: 'a producer is permitted without a new look-up of the topic',

@@ -26,7 +26,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: a drained segment is not read again when the source has forgotten its seal',
     file: CHECK,
-    from: 'if (stored.drained && !(await this.hasEnded(stored))) {',
+    from: 'if (stored.drained && !this.signal.aborted && !(await this.hasEnded(stored))) {',
     to: 'if (false) {',
   }),
   withRestores('readBack', {
