@@ -1,7 +1,9 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
-import type { SourcePosition } from '../../core/entry/index.js';
+import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { isLegacy, type Layout } from '../../core/layout/index.js';
 import { causeOf, hasReached, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
+import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
 import { isRebuilt } from '../rebuilt-source.js';
 import { rulesOf } from './losses.js';
@@ -14,13 +16,20 @@ export interface SegmentStart {
   readonly isUnexplained?: boolean;
 }
 
+interface StartPorts {
+  readonly source: EntrySource;
+  readonly cursors: CursorStore;
+  sourceLayout(): Layout | undefined;
+}
+
 /** Rejects if the source cannot be read. */
 export async function segmentStart(
-  { source, cursors }: { readonly source: EntrySource; readonly cursors: CursorStore },
+  ports: StartPorts,
   { segmentId, legacy }: SourceSegment,
   record: CursorRecord,
   signal: AbortSignal,
 ): Promise<SegmentStart> {
+  const { source, cursors } = ports;
   const acknowledged = await source.acknowledged(segmentId);
   const isNew = legacy && (await isRebuilt(source, segmentId, record, acknowledged, signal));
   const from = readFromOf(record);
@@ -31,6 +40,7 @@ export async function segmentStart(
   }
   const deletedUpTo = source.deletedUpTo === undefined ? acknowledged : await source.deletedUpTo(segmentId);
   if (hasReached(deletedUpTo, acknowledged)) return { event };
+  if (from === undefined && (await hasLeftovers(ports, segmentId, signal))) return { event };
   // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
   const lostUpTo = deletedUpTo?.entryId === LAST_ENTRY_ID ? undefined : deletedUpTo;
   const isExplained =
@@ -39,4 +49,22 @@ export async function segmentStart(
     // The previous owner of the segment may have stored a later cursor since this one was loaded.
     hasReached((await cursors.load()).get(segmentId)?.settled, acknowledged);
   return { event: { ...event, acknowledged: lostUpTo }, resendsUpTo: acknowledged, isUnexplained: !isExplained };
+}
+
+/** True if a first segment begins with a message that is older than its topic. A broker can keep those of a deleted topic. */
+async function hasLeftovers(
+  { source, sourceLayout }: StartPorts,
+  segmentId: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const segment = sourceLayout()?.segments.get(segmentId);
+  if (segment === undefined || segment.createdAtEpoch > 0 || isLegacy(segment)) return false;
+  const limits = { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true };
+  const read = await source.read(segmentId, undefined, limits);
+  const [first] = (read.gap ? await source.read(segmentId, read.gap.upTo, limits) : read).entries;
+  const metadata = first && (await orUndefined(async () => parseEntry(first.bytes).metadata));
+  // A copy keeps the publish time of its original.
+  return (
+    metadata !== undefined && metadata.replicatedFrom === undefined && metadata.publishTimeMs < segment.createdAtMs
+  );
 }

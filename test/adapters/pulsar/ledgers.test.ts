@@ -21,6 +21,8 @@ class World {
   written = 0;
   /** The time to live of the source, in milliseconds. */
   ttlMs: number | undefined;
+  /** The topic was created at 1. */
+  publishTimeMs = 1;
   private startAt: 'earliest' | 'latest' = 'earliest';
   private layout = createLayout({ segments: 1, nowMs: 1 });
   private readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
@@ -124,8 +126,13 @@ class World {
     return this.running?.replicator.status().losses ?? [];
   }
 
+  /** True if the replicator believes that the source has gone back in time. This broker never does. */
+  get doubtsSource(): boolean {
+    return this.running?.replicator.status().stepBacks?.some(({ side }) => side === 'source') === true;
+  }
+
   private entry(id: number, markerType?: number): Uint8Array {
-    const outer = { producerName: 'p', sequenceId: BigInt(id), publishTimeMs: 1, markerType };
+    const outer = { producerName: 'p', sequenceId: BigInt(id), publishTimeMs: this.publishTimeMs, markerType };
     return joinBuffers(encodeMessage(new Uint8Array(100), { outer }));
   }
 
@@ -183,6 +190,7 @@ async function outcomeOf(story: string) {
   const world = new World();
   // The last restart shows that reports are stored, and are not repeated.
   await world.play(`${story} start resume stop start`);
+  expect(world.doubtsSource, story).toBe(false);
   const outcome = { missing: world.missing, reports: world.losses.map(gradeOf) };
   await world.play('stop');
   return outcome;
@@ -200,6 +208,18 @@ it.each([
   await world.play('stop');
 });
 
+it.each(['write', 'write marker', 'write unload'])(
+  'a segment that was sealed before the start is acknowledged to its end: %s',
+  async (story) => {
+    const world = new World();
+    await world.play(`retain ${story}`);
+    await world.seal(true);
+    await world.play('start resume resume');
+    expect([world.missing, world.broker.backlog]).toEqual([0, 0]);
+    await world.play('stop');
+  },
+);
+
 it.each([
   ['the last entries of a sealed segment', 'write', 'end', 6],
   ['the end of a sealed segment', 'retain', 'end', 3],
@@ -207,6 +227,19 @@ it.each([
   ['a barrier', 'marker', { ledgerId: 5n, entryId: 3n }, 3],
 ] as const)('a read-back ends, although the broker keeps %s from the reader', async (_, story, through, entries) => {
   expect(await new World().readBack(`forgetReaders ${story}`, through)).toBe(entries);
+});
+
+it.each([
+  ['are sent', 1, 0],
+  ['are left out and reported if they belong to a deleted topic of the same name', 0, 3],
+])('acknowledged entries that no cursor knows %s', async (_, publishTimeMs, missing) => {
+  const world = Object.assign(new World(), { publishTimeMs });
+  world.broker.subscribe();
+  await world.play('retain write clear');
+  world.publishTimeMs = 2;
+  await world.play('start write');
+  expect([world.missing, world.losses.length]).toEqual([missing, Math.sign(missing)]);
+  await world.play('stop');
 });
 
 describe('a source that deletes ledgers', () => {
@@ -273,9 +306,12 @@ describe('a source that deletes ledgers', () => {
     expect(await outcomeOf('longTtl start write stop unload write')).toEqual({ missing: 0, reports: ['possible'] });
   });
 
-  it('entries that were deleted before the first start are not reported', async () => {
-    expect(await outcomeOf('shortTtl write roll write')).toEqual({ missing: 3, reports: [] });
-  });
+  it.each(['write roll write', 'write roll'])(
+    'entries that were deleted before the first start are not reported: %s',
+    async (story) => {
+      expect(await outcomeOf(`shortTtl ${story}`)).toEqual({ missing: 3, reports: [] });
+    },
+  );
 
   it.each(['write', 'roll write', 'unload write'])(
     'with startAt latest, the old entries are left out, and the new ones are not: %s',
@@ -309,7 +345,7 @@ describe('a source that deletes ledgers', () => {
       const { missing, losses } = world;
       if (missing > 0) expect(losses, story).not.toEqual([]);
       if (!/expire|clear/.test(story)) expect([missing, losses.filter(isAlarming)], story).toEqual([0, []]);
-      expect(world.broker.backlog, story).toBe(0);
+      expect([world.broker.backlog, world.doubtsSource], story).toEqual([0, false]);
       if (missing > 0) lossy++;
       await world.play('stop');
     }
