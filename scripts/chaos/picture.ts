@@ -51,7 +51,7 @@ export function drawRun(title: string, history: History, outcomes: readonly Outc
     ...kinds.map((kind, row) => text(LEFT - 8, rowTop(row) + 11, 'end', kind)),
     ...done.map(({ fault, startMs, endMs, text: description }) => {
       const left = x(secondOf(startMs));
-      const top = rowTop(kinds.indexOf(fault.kind)) + 4 * CLUSTERS.findIndex((one) => one === fault.cluster);
+      const top = rowTop(kinds.indexOf(fault.kind)) + 4 * (CLUSTERS as readonly string[]).indexOf(fault.cluster);
       const size = `width="${Math.max(4, x(secondOf(endMs)) - left)}" height="5"`;
       return `<rect x="${left}" y="${top}" ${size} fill="${COLOURS[fault.cluster]}"><title>${escaped(description)}</title></rect>`;
     }),

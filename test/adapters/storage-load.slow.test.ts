@@ -63,5 +63,7 @@ it('a message of 6 MB is replicated if only the two brokers allow it, and one be
   for (const size of [6e6, 9e6]) await producer.send([{ payload: Buffer.alloc(size) }]);
   expect((await consumer.receive()).messages[0]?.payload).toHaveLength(6e6);
   const held = () => east.supervisor.status().topics[0]?.directions[0]?.status.segments[0]?.held;
-  await expect.poll(() => held()?.message).toContain('the limit is 8386560 (`maxCopyBytes` of createHttpExchangeHandler on the destination)');
+  await expect
+    .poll(() => held()?.message)
+    .toContain('the limit is 8386560 (`maxCopyBytes` of createHttpExchangeHandler on the destination)');
 });
