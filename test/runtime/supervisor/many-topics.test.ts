@@ -70,7 +70,8 @@ it.each([
     const atStart = exchanges() ?? Number.NaN;
     await advance(afterMs - 3_000);
     expect(exchanges()).toBe(atStart);
-    await advance(3_000);
+    // An unchanged layout waits up to 5 s for those of other topics.
+    await advance(3_000 + 5_000);
     expect(exchanges()).toBe(atStart + 1);
     await supervisor.stop();
   },
