@@ -241,7 +241,10 @@ public final class Clients {
                             lastMs = System.currentTimeMillis();
                             log(subscription, message.data(), message.key().orElse(null),
                                     message.replicatedFrom().orElse(null), message.id());
-                            consumer.acknowledgeCumulative(message.id());
+                            // A closed cluster writes no history, so its consumer must get the message again.
+                            if (!isClosed) {
+                                consumer.acknowledgeCumulative(message.id());
+                            }
                         }
                     }
                 }
