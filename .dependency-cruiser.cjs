@@ -27,8 +27,31 @@ const MODULES = {
   'merge-rule': ['core/layout', 'core/convergence'],
 };
 
+/** The layers within the Pulsar adapter. Each may import those of its line, and what they may import. */
+const PULSAR = {
+  protocol: [],
+  admin: ['protocol'],
+  reading: ['protocol'],
+  state: ['admin'],
+  layout: ['admin'],
+  topic: ['state'],
+  source: ['topic', 'reading'],
+  remote: ['topic', 'reading'],
+  subscriptions: ['topic', 'reading'],
+  connection: ['layout', 'source', 'remote', 'subscriptions'],
+  move: ['connection'],
+  check: ['move'],
+  cluster: ['check'],
+};
+const below = (part) => PULSAR[part].flatMap((lower) => [lower, ...below(lower)]);
+const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
+  `adapters/pulsar/${part}`,
+  ['core', 'ports', 'platform', ...new Set(below(part).map((lower) => `adapters/pulsar/${lower}`))],
+]);
+
 const FOLDERS = {
   ...CORE,
+  ...Object.fromEntries(PULSAR_FOLDERS),
   ...MODULES,
   ports: ['core'],
   platform: ['core', 'ports'],
@@ -96,7 +119,7 @@ module.exports = {
       name: 'through-the-index',
       comment: 'A folder is imported through its index.ts.',
       severity: 'error',
-      from: { path: `^src/(${Object.keys(FOLDERS).join('|')})/`, pathNot: '^src/compat/pulsar\\.ts$' },
+      from: { path: `^src/(${Object.keys(FOLDERS).join('|')})/` },
       to: { path: '^src/', pathNot: ['^src/$1/', '^src/compat/', INDEX, BASICS] },
     },
     {

@@ -1,5 +1,5 @@
 /** Checks the configured clusters through the library. */
-import { allOperations } from '../adapters/pulsar/check/index.js';
+import { allOperations } from '../adapters/pulsar/cluster/index.js';
 import { type CheckResult, check as checkSelection } from '../runtime/operations/index.js';
 import type { Cluster } from './cluster.js';
 import type { Config } from './config/index.js';

@@ -16,4 +16,4 @@ export {
   topicRequests as adminPin,
   /** @deprecated Use `topicRequests`, and pass its result as the option `requests`. @hidden */
   topicRequests as adminSubscriptions,
-} from '../adapters/pulsar/requests.js';
+} from '../adapters/pulsar/topic/index.js';

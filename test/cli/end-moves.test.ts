@@ -1,7 +1,7 @@
 /** `isthmus end --lost` for a move whose records were lost with its destination. */
 import { expect, it } from 'vitest';
-import { directionNames } from '../../src/adapters/pulsar/direction-names.js';
 import type { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
+import { directionNames } from '../../src/adapters/pulsar/topic/direction-names.js';
 import { parseConfig } from '../../src/cli/config/index.js';
 import { adminOf, called, TOPIC, topicsOf, useClusters } from './operating.js';
 

@@ -1,8 +1,8 @@
 /** `isthmus switch`, with both clusters in memory. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { storeOf } from '../../src/adapters/pulsar/direction-names.js';
 import { PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
-import { segmentTopic } from '../../src/adapters/pulsar/remote/segment-topics.js';
+import { storeOf } from '../../src/adapters/pulsar/topic/direction-names.js';
+import { segmentTopic } from '../../src/adapters/pulsar/topic/segment-topics.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { replaceLost, switchConsumers, type TopicCluster } from '../../src/cli/switch.js';
 import { switchCommand } from '../../src/cli/switch-command.js';

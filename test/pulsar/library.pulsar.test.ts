@@ -12,9 +12,9 @@ import { testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthm
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
 import { expectOk, rest, subscribeCheck } from '../../scripts/pulsar/rest.js';
-import { auditedTopic } from '../../src/adapters/pulsar/cluster/audited.js';
 import { movePorts, PulsarConnection } from '../../src/adapters/pulsar/cluster/index.js';
-import { segmentTopic } from '../../src/adapters/pulsar/remote/segment-topics.js';
+import { auditedTopic } from '../../src/adapters/pulsar/connection/audited.js';
+import { segmentTopic } from '../../src/adapters/pulsar/topic/segment-topics.js';
 import { deferred } from '../../src/platform/index.js';
 
 const PATIENCE = { timeout: 90_000, interval: 200 };

@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
 import { JavaClients } from '../../scripts/pulsar/java-client.js';
 import { rest } from '../../scripts/pulsar/rest.js';
-import { PulsarAdmin, topicRequests } from '../../src/adapters/pulsar/index.js';
-import { pulsarRemote, type ReadBackWait } from '../../src/adapters/pulsar/remote/index.js';
+import { PulsarAdmin, type ReadBackWait, topicRequests } from '../../src/adapters/pulsar/index.js';
+import { pulsarRemote } from '../../src/adapters/pulsar/remote/index.js';
 import { chain, sendOf } from '../../src/testing/remote-lane.js';
 import { openLane, readBack, Stage, Topic, until } from './remote-stage.js';
 

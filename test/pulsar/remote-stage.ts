@@ -19,9 +19,9 @@ import type { Cluster } from '../../scripts/pulsar/brokers.js';
 import { rest } from '../../scripts/pulsar/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import { createPulsarClient, type EntryPosition, type PulsarClient } from '../../src/adapters/pulsar/protocol/index.js';
+import { lastPositionOf } from '../../src/adapters/pulsar/reading/probes.js';
 import { type PulsarRemote, type PulsarRemoteOptions, pulsarRemote } from '../../src/adapters/pulsar/remote/index.js';
-import { topicRequests } from '../../src/adapters/pulsar/requests.js';
-import { lastPositionOf } from '../../src/adapters/pulsar/source/index.js';
+import { topicRequests } from '../../src/adapters/pulsar/topic/requests.js';
 import { comparePositions } from '../../src/core/dedup/index.js';
 
 export const SOURCE = 's';

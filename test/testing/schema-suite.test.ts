@@ -5,7 +5,7 @@
 import { type SchemaTranslatorSetup, testSchemaTranslator } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { SERVER_ERROR, type TopicSchema } from '../../src/adapters/pulsar/protocol/index.js';
-import { schemaTranslator } from '../../src/adapters/pulsar/schema.js';
+import { schemaTranslator } from '../../src/adapters/pulsar/topic/schema.js';
 import type { SchemaTranslation, SchemaTranslator } from '../../src/ports/index.js';
 import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
 import { verdictOf } from '../support/verdict.js';

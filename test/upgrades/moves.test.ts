@@ -1,9 +1,9 @@
 /** Moves that release 851e82d6 has begun. test/fixtures/releases/write-moves.mjs has written their records with that release. */
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { directionNames, keeperOf } from '../../src/adapters/pulsar/direction-names.js';
 import { MoveRecords } from '../../src/adapters/pulsar/move/record.js';
 import { StateTopic } from '../../src/adapters/pulsar/state/index.js';
+import { directionNames, keeperOf } from '../../src/adapters/pulsar/topic/direction-names.js';
 import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';

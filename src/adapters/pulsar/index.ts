@@ -21,7 +21,14 @@ export {
   restoreSegments,
   type TopicSubscription,
 } from './admin/index.js';
-export { type PulsarClusterOptions, type PulsarConnectionOptions, pulsarCluster } from './cluster/index.js';
+export {
+  type LeaderOptions,
+  type Leadership,
+  leaderships,
+  type PulsarClusterOptions,
+  type PulsarConnectionOptions,
+  pulsarCluster,
+} from './cluster/index.js';
 export {
   allowAutomaticMerges,
   type PulsarHostOptions,
@@ -30,8 +37,6 @@ export {
   pulsarHost,
   stopAutomaticMerges,
 } from './layout/index.js';
-export { type LeaderOptions, type Leadership, leaderships } from './leader.js';
-export { type OAuth2Credentials, type OAuth2Options, oauth2Token } from './oauth2.js';
 export {
   type AckPosition,
   type AckType,
@@ -47,7 +52,10 @@ export {
   type GetSchemaResult,
   type LastMessageIdResult,
   type LayoutUpdate,
+  type OAuth2Credentials,
+  type OAuth2Options,
   type OpenProducerResult,
+  oauth2Token,
   type Producer,
   type ProducerEvents,
   type ProducerOptions,
@@ -69,17 +77,14 @@ export {
   type TopicsUpdate,
   type Unsupported,
 } from './protocol/index.js';
+export type { ReadBackWait } from './reading/index.js';
 export {
   type PulsarRemote,
   type PulsarRemoteOptions,
   pulsarRemote,
-  type ReadBackWait,
   readSegment,
   type SegmentAccess,
 } from './remote/index.js';
-export { SegmentTopics, segmentTopic } from './remote/segment-topics.js';
-export { RequestError, type TopicRequests, topicRequests } from './requests.js';
-export { type SchemaDestination, type SchemaSource, schemaTranslator } from './schema.js';
 export { type PulsarSource, type PulsarSourceOptions, pulsarSource } from './source/index.js';
 export {
   type Answerer,
@@ -106,8 +111,18 @@ export {
   type PulsarSubscriptionsOptions,
   type PulsarTopicOptions,
   pulsarSubscriptions,
+  TopicCounter,
 } from './subscriptions/index.js';
-export { TopicCounter } from './topic-counter.js';
+export {
+  RequestError,
+  type SchemaDestination,
+  type SchemaSource,
+  SegmentTopics,
+  schemaTranslator,
+  segmentTopic,
+  type TopicRequests,
+  topicRequests,
+} from './topic/index.js';
 
 // Helpers that a release exported by accident. They stay for programs that use them, and are left out of the reference.
 
@@ -119,9 +134,9 @@ export {
 } from './protocol/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
-  addEntry,
-} from './remote/index.js';
+  lastPositionOf,
+} from './reading/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
-  lastPositionOf,
-} from './source/index.js';
+  addEntry,
+} from './remote/index.js';

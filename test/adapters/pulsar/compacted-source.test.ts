@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
 import { hasPassedView, withCompactedView } from '../../../src/adapters/pulsar/move/compacted-source.js';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
-import { isAfter } from '../../../src/adapters/pulsar/source/positions.js';
+import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
 import {
   batchMessage,
   encodeBatch,

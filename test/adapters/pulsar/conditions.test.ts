@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { stateConditions } from '../../../src/adapters/pulsar/cluster/conditions.js';
+import { stateConditions } from '../../../src/adapters/pulsar/connection/conditions.js';
 import type { StateTopic } from '../../../src/adapters/pulsar/index.js';
 import { IsthmusError, NewerVersionError } from '../../../src/core/errors.js';
 import { defaultSettings, type Selection } from '../../../src/core/selection/index.js';

@@ -1,6 +1,6 @@
 /** Tests how processes elect a leader. The broker, which grants the leader lock to one of them, is simulated. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { type LeaderOptions, type Leadership, leaderships } from '../../../src/adapters/pulsar/leader.js';
+import { type LeaderOptions, type Leadership, leaderships } from '../../../src/adapters/pulsar/cluster/leader.js';
 import type {
   Closed,
   OpenProducerResult,

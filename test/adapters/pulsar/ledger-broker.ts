@@ -8,7 +8,7 @@ import type {
   SubscribeOptions,
   SubscribeResult,
 } from '../../../src/adapters/pulsar/protocol/index.js';
-import { isAfter } from '../../../src/adapters/pulsar/source/positions.js';
+import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
 import { MemoryBroker } from './memory-broker.js';
 
 interface Stored extends EntryPosition {

@@ -1,9 +1,9 @@
 /** The names and the stored records of a move, and the test for a source that has grown. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { directionNames, directionOf, keeperOf, storeOf } from '../../../src/adapters/pulsar/direction-names.js';
 import { type Begun, MoveRecords, type StoredCutover } from '../../../src/adapters/pulsar/move/record.js';
 import { hasOlderHistory } from '../../../src/adapters/pulsar/move/source-survey.js';
 import { StateTopic } from '../../../src/adapters/pulsar/state/index.js';
+import { directionNames, directionOf, keeperOf, storeOf } from '../../../src/adapters/pulsar/topic/direction-names.js';
 import type { SegmentPlace } from '../../../src/core/comparison/index.js';
 import { encodeMessage, joinBuffers } from '../../../src/core/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { askBrokerName, namesOf } from '../../../src/adapters/pulsar/cluster/names.js';
+import { askBrokerName, namesOf } from '../../../src/adapters/pulsar/connection/names.js';
 import { MemoryBroker } from './memory-broker.js';
 
 function ask(producerName: string, topic = 'state'): Promise<string> {

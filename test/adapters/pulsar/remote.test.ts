@@ -3,7 +3,7 @@ import { createLayout, type IsthmusError, type Layout, type Segment, type SendRe
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../src/adapters/pulsar/remote/index.js';
-import { RequestError, type TopicRequests } from '../../../src/adapters/pulsar/requests.js';
+import { RequestError, type TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
 import { chain, sendOf } from '../../../src/testing/remote-lane.js';
 import { HandClock } from '../../support/hand-clock.js';

@@ -1,7 +1,7 @@
 /** Tests the translation of schema versions between two Pulsar clusters. */
 import { describe, expect, it } from 'vitest';
 import type { GetSchemaResult, RegisterSchemaResult } from '../../../src/adapters/pulsar/protocol/index.js';
-import { schemaTranslator } from '../../../src/adapters/pulsar/schema.js';
+import { schemaTranslator } from '../../../src/adapters/pulsar/topic/schema.js';
 import { MemoryBroker } from './memory-broker.js';
 
 const SCHEMA = { name: 'x', type: 2, data: Uint8Array.of(1), properties: [] };

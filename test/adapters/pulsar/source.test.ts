@@ -4,13 +4,13 @@ import { encodeMessage, splitSegment } from 'isthmus/core';
 import { testEntrySource } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
-import type { TopicRequests } from '../../../src/adapters/pulsar/requests.js';
 import {
   type PulsarSource,
   type PulsarSourceOptions,
   pulsarSource,
 } from '../../../src/adapters/pulsar/source/index.js';
 import type { Members } from '../../../src/adapters/pulsar/state/index.js';
+import type { TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
 import { Notifier } from '../../../src/platform/index.js';
 import type { Clock } from '../../../src/ports/index.js';

@@ -6,7 +6,7 @@ import {
   pulsarSubscriptions,
   type StateTopic,
 } from '../../../src/adapters/pulsar/index.js';
-import { segmentTopic } from '../../../src/adapters/pulsar/remote/segment-topics.js';
+import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.js';
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
 import { FakeClient } from './fake-client.js';
 import { MemoryBroker } from './memory-broker.js';

@@ -1,11 +1,44 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
 export { objectOf } from './answers.js';
-export { isClassic } from './classic.js';
+export { isClassic, subscriptionInPath } from './classic.js';
+export { COMPACTION, durableOnly } from './durable.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
-export { type BacklogQuota, type Known, type NamespaceLimits, namespaceLimits, RANGES_SETTING } from './limits.js';
-export { nameObstacle, twinFilter } from './paths.js';
+export {
+  type BacklogQuota,
+  type Known,
+  limitOf,
+  limitsOf,
+  type NamespaceLimits,
+  namespaceLimits,
+  RANGES_SETTING,
+  readNamespace,
+  storedRanges,
+  type Values,
+  valuesOf,
+} from './limits.js';
+export {
+  nameObstacle,
+  namespacePath,
+  persistentPath,
+  plainName,
+  segmentSuffix,
+  topicPath,
+  twinFilter,
+} from './paths.js';
+export {
+  isEmpty,
+  POLICIES,
+  type Policy,
+  type PolicyCall,
+  policyCall,
+  policyNamed,
+  policyValue,
+  subscriptionRate,
+} from './policy-table.js';
 export { restoreSegments } from './restore.js';
-export { type NamespaceRules, namespaceRules } from './rules.js';
+export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
+export { TerminatedWatch } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';
+export { appliedPolicies, appliedRetention, type TopicPolicies, topicPolicies } from './topic-policies.js';
 export type { AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';

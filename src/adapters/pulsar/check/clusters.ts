@@ -9,13 +9,20 @@ import {
 import { ConcurrencyLimit } from '../../../platform/index.js';
 import type { CheckedClusters, Finding, PlacedFinding, PoliciesRead } from '../../../ports/index.js';
 import { nameObstacle } from '../admin/index.js';
-import { checkAccess, checkBrokersOf, checkCluster, checkTopicOn } from '../cluster/checks.js';
-import type { PulsarConnection } from '../cluster/connection.js';
-import { checkDistinct, checkUrlsByTopic } from '../cluster/identity.js';
-import { readPolicies, unknownName } from '../cluster/policies.js';
-import { checkRights } from '../cluster/rights.js';
-import { checkMoves } from '../move/check.js';
-import { placed } from './findings.js';
+import type { PulsarConnection } from '../connection/index.js';
+import {
+  checkAccess,
+  checkBrokersOf,
+  checkCluster,
+  checkDistinct,
+  checkRights,
+  checkTopicOn,
+  checkUrlsByTopic,
+  placed,
+  readPolicies,
+  unknownName,
+} from '../connection/index.js';
+import { checkMoves } from '../move/index.js';
 import { leftovers } from './leftovers.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { subscriptionFindings } from './subscriptions.js';

@@ -2,12 +2,11 @@
 import { messageOf, NewerVersionError, show } from '../../../core/errors.js';
 import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
-import { plainName } from '../admin/paths.js';
-import { isConfiguredMove } from '../cluster/conditions.js';
-import type { PulsarConnection } from '../cluster/connection.js';
-import { directionOf } from '../direction-names.js';
+import { plainName } from '../admin/index.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { isConfiguredMove, placed } from '../connection/index.js';
 import type { UnreadableRecord } from '../state/index.js';
-import { placed } from './findings.js';
+import { directionOf } from '../topic/index.js';
 
 export async function leftovers(
   { name: to, admin, state, stateTopic }: Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateTopic'>,

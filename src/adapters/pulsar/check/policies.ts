@@ -10,10 +10,9 @@ import {
 import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { type NamespaceRules, namespaceRules } from '../admin/index.js';
-import type { PulsarConnection } from '../cluster/connection.js';
-import { policyFindings, statePolicyFindings } from '../cluster/policy-findings.js';
-import { subscriptionsOf } from '../direction-names.js';
-import { placed } from './findings.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { placed, policyFindings, statePolicyFindings } from '../connection/index.js';
+import { subscriptionsOf } from '../topic/index.js';
 import type { ClusterSurvey } from './survey.js';
 
 const TRANSACTIONS = {

@@ -2,7 +2,7 @@
 import { type Selection, selectedAmong } from '../../../core/selection/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { Survey } from '../../../ports/index.js';
-import type { PulsarConnection } from '../cluster/connection.js';
+import type { PulsarConnection } from '../connection/index.js';
 
 export interface ClusterSurvey extends Survey {
   /** The clusters that can be used. */

@@ -2,10 +2,9 @@
 import { sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { Finding, Notify } from '../../../ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { checkAnswers, checkUrlsByState } from '../connection/index.js';
 import { prepareState } from '../state/index.js';
-import { checkAnswers } from './checks.js';
-import type { PulsarConnection } from './connection.js';
-import { checkUrlsByState } from './identity.js';
 
 const LOCK_TRIES = 5;
 const LOCK_RETRY_MS = 1_000;

@@ -1,11 +1,10 @@
 /** Finds out what a cluster has, for the commands of operators. */
 import { type Selection, settingsFor, type TopicSettings } from '../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
-import { directionOf, type NamedDirection } from '../direction-names.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { readPolicies } from '../connection/index.js';
 import { listTopics } from '../move/index.js';
-import { required } from '../requests.js';
-import type { PulsarConnection } from './connection.js';
-import { readPolicies } from './policies.js';
+import { directionOf, type NamedDirection, required } from '../topic/index.js';
 
 export type InventoryCluster = Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateNamespace' | 'stateTopic'>;
 

@@ -1,14 +1,16 @@
 /** Verify, reset and end on Pulsar. They reach the running processes through the state topics, so they work from any machine. */
+
 import { IsthmusError } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { DirectionOperations, NamedDirection, StoredDirection } from '../../../ports/index.js';
-import { directionNames } from '../direction-names.js';
+import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/index.js';
+import { checkClusters } from '../check/index.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { auditPorts, repairPorts } from '../connection/index.js';
 import { allowAutomaticMerges } from '../layout/index.js';
 import { movePorts } from '../move/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
-import { auditPorts, repairPorts } from './audited.js';
-import type { PulsarConnection } from './connection.js';
+import { directionNames } from '../topic/index.js';
 import { directionsTo, type InventoryCluster, moveSubscriptions } from './inventory.js';
 import { DirectionRecords } from './stored-direction.js';
 
@@ -141,4 +143,11 @@ export async function askMembers(
     }
   });
   return (await Promise.all(answers)).flat();
+}
+
+export function allOperations(clusters: ReadonlyMap<string, PulsarConnection>, subscriptionPrefix: string): Operations {
+  return {
+    ...pulsarOperations(clusters, subscriptionPrefix),
+    check: (selection) => checkClusters(selection, clusters),
+  };
 }

@@ -3,18 +3,14 @@ import { resetChanges } from '../../../core/replication/index.js';
 import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic } from '../admin/index.js';
-import { directionNames, keeperOf } from '../direction-names.js';
+import type { PulsarConnection } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
-import { MoveRecords } from '../move/record.js';
-import { setProducing } from '../move/rights.js';
-import { quotaFaults } from '../move/source-faults.js';
-import { findTopic } from '../move/topics.js';
+import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
 import { reasonOf } from '../protocol/index.js';
-import { required, topicRequests } from '../requests.js';
 import { pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
-import { segmentTopicsOf } from '../subscriptions/segments.js';
-import type { PulsarConnection } from './connection.js';
+import { segmentTopicsOf } from '../subscriptions/index.js';
+import { directionNames, keeperOf, required, topicRequests } from '../topic/index.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
 

@@ -3,21 +3,24 @@ import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
 import { deferred, orAborted, systemClock } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
-import { twinFilter } from '../admin/index.js';
-import { TerminatedWatch } from '../admin/terminated-watch.js';
-import { allOperations } from '../check/index.js';
-import { leaderships } from '../leader.js';
+import { TerminatedWatch, twinFilter } from '../admin/index.js';
+import {
+  checkAccess,
+  checkTopicOn,
+  PulsarConnection,
+  type PulsarConnectionOptions,
+  readPolicies,
+  retain,
+  stateConditions,
+} from '../connection/index.js';
 import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
-import { pulsarSubscriptions } from '../subscriptions/cluster.js';
+import { pulsarSubscriptions } from '../subscriptions/index.js';
 import { Admission } from './admission.js';
-import { checkAccess, checkTopicOn } from './checks.js';
-import { stateConditions } from './conditions.js';
-import { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
 import { prepareCluster } from './internal-topics.js';
-import { readPolicies } from './policies.js';
-import { retain } from './retain.js';
+import { leaderships } from './leader.js';
+import { allOperations } from './operations.js';
 import { PulsarTopic } from './topic.js';
 
 /** The options of `pulsarCluster`. */

@@ -2,14 +2,12 @@
 import type { Caps } from '../../../core/convergence/index.js';
 import type { Layout } from '../../../core/layout/index.js';
 import type { AuditPorts, DirectionConnection, LayoutHost, Notify, SupervisedTopic } from '../../../ports/index.js';
+import type { TerminatedWatch } from '../admin/index.js';
 import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
-import type { TerminatedWatch } from '../admin/terminated-watch.js';
-import { directionNames, subscriptionsOf } from '../direction-names.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { auditPorts, backlogsOf, connectTopics, namesOf, type OpenTopic } from '../connection/index.js';
 import { PulsarLayouts, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
-import { auditPorts } from './audited.js';
-import { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
-import type { PulsarConnection } from './connection.js';
-import { namesOf } from './names.js';
+import { directionNames, subscriptionsOf } from '../topic/index.js';
 
 export class PulsarTopic implements SupervisedTopic {
   /** The name of the topic with `topic://`. */

@@ -1,10 +1,8 @@
 /** Finds the policies of the two topics that can stop a move, or make consumers miss or repeat messages after it. */
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { policyNamed } from '../admin/policy-table.js';
-import { type NamespaceRules, rulesOf } from '../admin/rules.js';
-import { appliedPolicies } from '../admin/topic-policies.js';
-import { policyFindings } from '../cluster/policy-findings.js';
+import { appliedPolicies, type NamespaceRules, policyNamed, rulesOf } from '../admin/index.js';
+import { policyFindings } from '../connection/index.js';
 import { type Attributes, type Facts, idleSeconds, levelsOf } from './inventory/index.js';
 
 type Note = Omit<Finding, 'where'>;

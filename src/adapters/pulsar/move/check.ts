@@ -15,8 +15,8 @@ import {
 } from '../../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PatternCount, PlacedFinding, PlannedMove } from '../../../ports/index.js';
-import { placed } from '../check/findings.js';
-import type { PulsarConnection } from '../cluster/connection.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { placed } from '../connection/index.js';
 import { moveAdvice } from './advice.js';
 import { inspectMove } from './inspect.js';
 import { itemOf, Survey, takeInventory } from './inventory/index.js';

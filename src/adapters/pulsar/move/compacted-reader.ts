@@ -5,8 +5,7 @@ import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
-import { entryAt, isAfter, readerStart } from '../source/positions.js';
+import { entryAt, isAfter, newReaderName, readerStart } from '../reading/index.js';
 
 /** The reader asks for about this many bytes at once, judged by the size of the last entry. */
 const PREFETCH_BYTES = 4 * 1024 * 1024;

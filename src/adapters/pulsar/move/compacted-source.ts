@@ -6,7 +6,7 @@ import { isSameEntry } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { isAfter, later } from '../source/positions.js';
+import { isAfter, later } from '../reading/index.js';
 import { CompactedReader } from './compacted-reader.js';
 
 export interface CompactedPartition {

@@ -2,12 +2,12 @@
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../core/entry/index.js';
 import { IsthmusError, isRecord } from '../../../core/errors.js';
 import type { DirectionConnection } from '../../../ports/index.js';
-import { COMPACTION } from '../admin/durable.js';
-import { isClassic } from '../admin/index.js';
-import { type AuditedCluster, beforeOldest } from '../cluster/audited.js';
-import type { DirectionNames } from '../direction-names.js';
-import { required, topicRequests } from '../requests.js';
+import { COMPACTION, isClassic } from '../admin/index.js';
+import type { AuditedCluster } from '../connection/index.js';
+import { deletedUpTo } from '../reading/index.js';
 import { segmentTopicsOf } from '../subscriptions/index.js';
+import type { DirectionNames } from '../topic/index.js';
+import { required, topicRequests } from '../topic/index.js';
 import { type CompactedPartition, hasPassedView, withCompactedView } from './compacted-source.js';
 import { type FoundTopic, firstPages } from './topics.js';
 
@@ -41,7 +41,7 @@ export class CompactedView {
     for await (const _ of firstPages(to.cluster, destination, readerName)) return;
     const ends: Record<number, string> = {};
     for (const [segmentId, partition] of await segmentTopicsOf(clientsOf(from))) {
-      const end = await beforeOldest(from.cluster, partition, readerName);
+      const end = await deletedUpTo({ client: from.cluster.client, topic: partition, readerName });
       if (end !== undefined) ends[segmentId] = formatSourcePosition(end);
     }
     await to.cluster.state.writeMove(this.names.store, RECORD, { ends });

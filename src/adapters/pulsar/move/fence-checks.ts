@@ -1,11 +1,9 @@
 /** Asks the brokers of a source whether a fence can be set, and whether it holds. */
 import type { Layout, Segment } from '../../../core/layout/index.js';
-import { isClassic, objectOf, type PulsarAdmin } from '../admin/index.js';
-import { persistentPath, plainName } from '../admin/paths.js';
-import type { AuditedCluster } from '../cluster/audited.js';
+import { isClassic, objectOf, type PulsarAdmin, persistentPath, plainName } from '../admin/index.js';
+import type { AuditedCluster } from '../connection/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
-import { segmentTopic } from '../remote/segment-topics.js';
-import { required } from '../requests.js';
+import { required, segmentTopic } from '../topic/index.js';
 import { fenceNamePrefix, tryToProduce } from './fence-producer.js';
 import { segmentStatistics } from './topics.js';
 

@@ -4,12 +4,11 @@
  */
 import { isApplicationSubscription } from '../../../core/inventory/index.js';
 import { systemClock } from '../../../platform/index.js';
-import { durableOnly } from '../admin/durable.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
-import { isClassic, objectOf } from '../admin/index.js';
+import { durableOnly, isClassic, objectOf } from '../admin/index.js';
 import type { Consumer } from '../protocol/index.js';
-import type { SegmentTopics } from '../remote/segment-topics.js';
-import { required } from '../requests.js';
+import type { SegmentTopics } from '../topic/index.js';
+import { required } from '../topic/index.js';
 import type { Fenced } from './fence-checks.js';
 
 /** The interval between two searches for consumers and for new subscriptions, in milliseconds. */

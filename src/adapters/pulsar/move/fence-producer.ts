@@ -13,7 +13,7 @@ import {
   reasonOf,
   SERVER_ERROR,
 } from '../protocol/index.js';
-import { openLink } from '../remote/producer.js';
+import { openLink } from '../remote/index.js';
 
 /** The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored. */
 const TRIALS_MS = [10, 40, 100, 250, 600, 1_500, 3_000];

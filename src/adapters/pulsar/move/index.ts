@@ -1,4 +1,9 @@
 /** Moves a classic or a scalable topic into another one: the checks before it begins, its fence, and the ports of its cut-over. */
+
+export { checkMoves } from './check.js';
 export { movePorts } from './cutover.js';
 export { openMove } from './open.js';
-export { describeTopic, listTopics } from './topics.js';
+export { MoveRecords } from './record.js';
+export { setProducing } from './rights.js';
+export { quotaFaults } from './source-faults.js';
+export { describeTopic, findTopic, listTopics } from './topics.js';

@@ -2,11 +2,10 @@
 import type { Move } from '../../../core/selection/index.js';
 import type { Finding, MoveContext, OpenedMove, SupervisedTopic } from '../../../ports/index.js';
 import { isClassic, type PulsarAdmin } from '../admin/index.js';
-import { backlogsOf, connectTopics, type OpenTopic } from '../cluster/connect.js';
-import type { PulsarConnection } from '../cluster/connection.js';
-import { directionNames, keeperOf } from '../direction-names.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { backlogsOf, connectTopics, type OpenTopic } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
-import { required, topicRequests } from '../requests.js';
+import { directionNames, keeperOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
 import { Fence } from './fence.js';

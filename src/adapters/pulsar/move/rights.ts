@@ -1,9 +1,8 @@
 /** Takes the right to produce from the roles that have it on a classic source itself. Unlike a producer, that fence outlasts an unload. */
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { valuesOf } from '../admin/limits.js';
-import { plainName } from '../admin/paths.js';
-import { required } from '../requests.js';
+import { plainName, valuesOf } from '../admin/index.js';
+import { required } from '../topic/index.js';
 import type { TakenRight } from './record.js';
 
 /** Returns undefined if the credentials may not read the policies. */

@@ -2,10 +2,18 @@
 import { parseEntry } from '../../../core/entry/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { isClassic, namespaceLimits, objectOf, type PulsarAdmin } from '../admin/index.js';
-import { type BacklogQuota, limitOf, valuesOf } from '../admin/limits.js';
-import { persistentPath, plainName } from '../admin/paths.js';
-import type { AuditedCluster } from '../cluster/audited.js';
+import {
+  type BacklogQuota,
+  isClassic,
+  limitOf,
+  namespaceLimits,
+  objectOf,
+  type PulsarAdmin,
+  persistentPath,
+  plainName,
+  valuesOf,
+} from '../admin/index.js';
+import type { AuditedCluster } from '../connection/index.js';
 import { type FoundTopic, firstPages, segmentStatistics } from './topics.js';
 
 type Fault = Pick<Finding, 'what' | 'remedy'>;

@@ -3,8 +3,8 @@ import { type Entry, parseEntry } from '../../../core/entry/index.js';
 import { HashSurvey } from '../../../core/routing/index.js';
 import type { SourceFlaw } from '../../../core/selection/index.js';
 import { defaultCodecs } from '../../../platform/index.js';
-import type { AuditedCluster } from '../cluster/audited.js';
-import { required } from '../requests.js';
+import type { AuditedCluster } from '../connection/index.js';
+import { required } from '../topic/index.js';
 import { type FoundTopic, firstPages } from './topics.js';
 
 export interface SourceSurvey {

@@ -3,10 +3,9 @@ import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.
 import { partitionCountOf } from '../../../core/routing/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { isClassic, nameObstacle, objectOf, type PulsarAdmin } from '../admin/index.js';
-import { plainName } from '../admin/paths.js';
-import { type AuditedCluster, auditedTopic } from '../cluster/audited.js';
-import { required } from '../requests.js';
+import { isClassic, nameObstacle, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';
+import { type AuditedCluster, auditedTopic } from '../connection/index.js';
+import { required } from '../topic/index.js';
 
 export interface FoundTopic {
   /** The name with `topic://` or `persistent://`. */

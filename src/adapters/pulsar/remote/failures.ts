@@ -1,11 +1,9 @@
 /** Converts the error codes of brokers to the failures that a `RemoteTopic` returns. */
 import type { OpenResult, SendResult } from '../../../ports/index.js';
-import { type Refusal, reasonOf, SERVER_ERROR, type SendError } from '../protocol/index.js';
+import { isClientLimit, type Refusal, reasonOf, SERVER_ERROR, type SendError } from '../protocol/index.js';
 
 export type OpenFailure = Exclude<OpenResult, { readonly type: 'opened' }>;
 
-/** Brokers use one error code for both "too many clients" and "name in use". Only the error message tells them apart. */
-const IS_LIMIT = /reached max (producers|consumers) limit/i;
 /** This refusal has the error code for failures of the metadata store. */
 const IS_NOT_ENCRYPTED = /must be encrypted/i;
 
@@ -13,11 +11,6 @@ export function openFailure(refusal: Refusal): OpenFailure {
   if (refusal.type === 'unreachable') return { type: 'unavailable', reason: refusal.reason };
   const { code, message } = refusal;
   return { type: classOf(code, message) ?? 'unavailable', reason: reasonOf(refusal) };
-}
-
-/** True if the broker refused a consumer because the exclusive subscription is in use, not because of a consumer limit. */
-export function isTaken(refusal: Refusal): boolean {
-  return refusal.type === 'refused' && refusal.code === SERVER_ERROR.consumerBusy && !IS_LIMIT.test(refusal.message);
 }
 
 export function sendFailure(error: SendError): SendResult {
@@ -47,11 +40,11 @@ function classOf(code: number, message: string): OpenFailure['type'] | undefined
     case SERVER_ERROR.authorization:
       return 'unauthorized';
     case SERVER_ERROR.producerBusy:
-      return IS_LIMIT.test(message) ? 'throttled' : 'fenced';
+      return isClientLimit(message) ? 'throttled' : 'fenced';
     case SERVER_ERROR.producerFenced:
       return 'fenced';
     case SERVER_ERROR.consumerBusy:
-      return IS_LIMIT.test(message) ? 'throttled' : undefined;
+      return isClientLimit(message) ? 'throttled' : undefined;
     default:
       return undefined;
   }

@@ -1,4 +1,5 @@
 /** Writes replicated entries to a topic of a Pulsar cluster. Duplicates are found by reading the stored entries. */
-export type { ReadBackWait } from './read-back.js';
+
+export { openLink } from './producer.js';
 export { type PulsarRemote, type PulsarRemoteOptions, pulsarRemote } from './remote.js';
 export { addEntry, readSegment, type SegmentAccess } from './segment-access.js';

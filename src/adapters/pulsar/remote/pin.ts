@@ -11,13 +11,11 @@ import type { SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { orUndefined } from '../../../platform/index.js';
 import type { Clock, RemotePin } from '../../../ports/index.js';
-import { type Consumer, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
-import { RequestError, type TopicRequests } from '../requests.js';
-import { entryAt, isAfter } from '../source/positions.js';
-import { lastEntryOf, lastPositionOf } from '../source/probes.js';
-import { isTaken, type OpenFailure, openFailure } from './failures.js';
-import type { SegmentTopics } from './segment-topics.js';
+import { type Consumer, isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
+import type { SegmentTopics } from '../topic/index.js';
+import { RequestError, type TopicRequests } from '../topic/index.js';
+import { type OpenFailure, openFailure } from './failures.js';
 
 export interface PinPlace {
   readonly client: PulsarClient;
@@ -102,17 +100,7 @@ export class TopicPin implements RemotePin {
 
   async retains(segmentId: number, position: SourcePosition): Promise<boolean> {
     const { client, subscription } = this.place;
-    const topic = await this.topicOf(segmentId);
-    // A reader stands just before its start position, or before the first entry after it that the broker still has.
-    const reader = await client.subscribe(
-      { topic, subscription: newReaderName(subscription), durable: false, from: position },
-      { onEntry: () => undefined, onClosed: () => undefined },
-    );
-    if (reader.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(reader)}`);
-    const answer = await reader.consumer.lastMessageId();
-    await reader.consumer.close();
-    if (answer.type !== 'answered') throw new Error(`reading ${topic}: ${reasonOf(answer)}`);
-    return !isAfter(answer.markDelete, position);
+    return keeps({ client, topic: await this.topicOf(segmentId), readerName: subscription }, position);
   }
 
   /**

@@ -19,12 +19,11 @@ import type {
   WatermarkResult,
 } from '../../../ports/index.js';
 import { CHUNK_PADDING_BYTES, type PulsarClient } from '../protocol/index.js';
-import type { TopicRequests } from '../requests.js';
-import { hasEntry } from '../source/evidence.js';
+import { hasEntry, type ReadBackWait, readBack } from '../reading/index.js';
+import type { TopicRequests } from '../topic/index.js';
+import { SegmentTopics } from '../topic/index.js';
 import { TopicPin } from './pin.js';
 import { openProducer } from './producer.js';
-import { type ReadBackWait, readBack } from './read-back.js';
-import { SegmentTopics } from './segment-topics.js';
 
 /** The options of `pulsarRemote`. */
 export interface PulsarRemoteOptions {

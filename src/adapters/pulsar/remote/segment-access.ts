@@ -5,11 +5,9 @@ import type { Segment } from '../../../core/layout/index.js';
 import { deferred, systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
-import { lastPositionOf } from '../source/index.js';
+import { lastPositionOf, newReaderName, type ReadBackWait, readBack } from '../reading/index.js';
+import { segmentTopic } from '../topic/index.js';
 import { openProducer } from './producer.js';
-import { type ReadBackWait, readBack } from './read-back.js';
-import { segmentTopic } from './segment-topics.js';
 
 /** Names one Pulsar segment, and the client that reads it or appends to it directly. */
 export interface SegmentAccess {

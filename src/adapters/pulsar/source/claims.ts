@@ -6,8 +6,7 @@
 import { backoffMs } from '../../../core/backoff.js';
 import { after, callHost, deferred, Notifier } from '../../../platform/index.js';
 import type { Clock, SegmentClaim } from '../../../ports/index.js';
-import { type Refusal, reasonOf } from '../protocol/index.js';
-import { isTaken } from '../remote/failures.js';
+import { isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import type { Members } from '../state/index.js';
 import { SegmentLock } from './segment-lock.js';
 

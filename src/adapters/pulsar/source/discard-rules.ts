@@ -2,9 +2,7 @@
 import type { DiscardRule } from '../../../core/replication/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { limitsOf, readNamespace } from '../admin/limits.js';
-import { policyNamed } from '../admin/policy-table.js';
-import { appliedPolicies, topicPolicies } from '../admin/topic-policies.js';
+import { appliedPolicies, limitsOf, policyNamed, readNamespace, topicPolicies } from '../admin/index.js';
 
 const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subscriptionExpirationTime'];
 

@@ -1,3 +1,5 @@
 /** Reads the entries of a topic of a Pulsar cluster for replication, and acknowledges them. */
-export { lastEntryOf, lastPositionOf } from './probes.js';
+
+export { discardRulesOf, missingRule } from './discard-rules.js';
 export { type PulsarSource, type PulsarSourceOptions, pulsarSource } from './source.js';
+export { SourceSubscription } from './subscription.js';

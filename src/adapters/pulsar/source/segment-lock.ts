@@ -12,10 +12,21 @@ import { type Evidence, entryChecksum, type SourceGap } from '../../../core/repl
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
-import { firstEntry, hasEntry } from './evidence.js';
-import { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
-import { boundAt, entryAt, isAfter, later } from './positions.js';
-import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
+import {
+  boundAt,
+  deletedUpTo,
+  entryAt,
+  entryUpTo,
+  Feed,
+  type FeedGuard,
+  type FeedOptions,
+  firstEntry,
+  hasEntry,
+  isAfter,
+  lastPositionOf,
+  later,
+  type Read,
+} from '../reading/index.js';
 
 export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;

@@ -10,14 +10,13 @@ import type { Layout } from '../../../core/layout/index.js';
 import type { DiscardRule, Evidence } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim } from '../../../ports/index.js';
-import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { isTaken } from '../remote/failures.js';
-import { SegmentTopics } from '../remote/segment-topics.js';
-import type { TopicRequests } from '../requests.js';
+import { isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { entryAt, isAfter, LAST_ID } from '../reading/index.js';
 import type { Members } from '../state/index.js';
+import type { TopicRequests } from '../topic/index.js';
+import { SegmentTopics } from '../topic/index.js';
 import { Claims, type SegmentKind } from './claims.js';
 import { missingRule } from './discard-rules.js';
-import { entryAt, isAfter, LAST_ID } from './positions.js';
 import { lockSegment, SegmentLock } from './segment-lock.js';
 import { SourceSubscription } from './subscription.js';
 

@@ -3,8 +3,7 @@
  * subscription is registered on the topic.
  */
 import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import type { SegmentTopics } from '../remote/segment-topics.js';
-import type { TopicRequests } from '../requests.js';
+import type { SegmentTopics, TopicRequests } from '../topic/index.js';
 
 export interface SourceSubscriptionOptions {
   readonly client: PulsarClient;

@@ -1,12 +1,12 @@
 /** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
 import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
 import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
-import { storedRanges } from '../admin/limits.js';
-import { storeOf } from '../direction-names.js';
+import { storedRanges } from '../admin/index.js';
+import { openReader } from '../reading/index.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
+import { storeOf } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
 import { observeSubscription, statisticsOf } from './observe.js';
-import { openReader } from './reader.js';
 import { boundsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
 /** The options of `pulsarSubscriptions`. */

@@ -3,3 +3,4 @@ export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.
 export { lockSubscription } from './locked.js';
 export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
 export { endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
+export { TopicCounter } from './topic-counter.js';

@@ -7,11 +7,9 @@ import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { type AckPosition, type AckType, type Consumer, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { topicRequests } from '../requests.js';
-import { lastPositionOf } from '../source/index.js';
-import { boundAt, entryAt, isAfter } from '../source/positions.js';
+import { boundAt, entryAt, isAfter, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
+import { topicRequests } from '../topic/index.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
-import { openReader, SILENCE_MS } from './reader.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
 import { pendingAcknowledgements } from './transactions.js';
 

@@ -1,4 +1,5 @@
 /** Finds out how far a subscription is acknowledged, without disturbing its consumers. */
+
 import { checkInteger, IsthmusError, isRecord } from '../../../core/errors.js';
 import type {
   ObservedSegment,
@@ -7,9 +8,9 @@ import type {
   SegmentBacklogs,
 } from '../../../core/subscriptions/index.js';
 import type { TopicSubscription } from '../admin/index.js';
-import { topicPath } from '../admin/paths.js';
+import { topicPath } from '../admin/index.js';
 import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
-import { boundAt } from '../source/positions.js';
+import { askConsumer, boundAt } from '../reading/index.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
 /** Names one subscription of a scalable topic on a Pulsar cluster. */
@@ -86,11 +87,7 @@ function parseSegment(value: unknown, subscription: string) {
 
 /** Asks for the mark-delete position through a shared consumer without permits. Undefined if the broker refuses that consumer. */
 async function acknowledgedUpTo(client: PulsarClient, topic: string, subscription: string) {
-  const events = { onEntry: () => undefined, onClosed: () => undefined };
-  const result = await client.subscribe({ topic, subscription, durable: true, isShared: true }, events);
-  if (result.type !== 'subscribed') return undefined;
-  const answer = await result.consumer.lastMessageId();
-  await result.consumer.close();
+  const answer = await askConsumer(client, { topic, subscription, durable: true, isShared: true });
   return answer.type === 'answered' ? boundAt(answer.markDelete) : undefined;
 }
 

@@ -1,11 +1,10 @@
 /** The segments of a scalable topic: their names and their ends. */
 import type { SourcePosition } from '../../../core/entry/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { plainName } from '../admin/paths.js';
+import { plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { segmentTopic } from '../remote/segment-topics.js';
-import { lastEntryOf, lastPositionOf } from '../source/index.js';
-import { boundAt, entryAt } from '../source/positions.js';
+import { boundAt, entryAt, lastEntryOf, lastPositionOf } from '../reading/index.js';
+import { segmentTopic } from '../topic/index.js';
 
 /** Names a scalable topic, and the clients of its cluster. */
 export interface PulsarTopicOptions {

@@ -3,8 +3,7 @@
  * a part of a batch. They look acknowledged, but come again if the transaction is aborted.
  */
 import { checkInteger, isRecord } from '../../../core/errors.js';
-import { isClassic, type PulsarAdmin } from '../admin/index.js';
-import { plainName, topicPath } from '../admin/paths.js';
+import { isClassic, type PulsarAdmin, plainName, topicPath } from '../admin/index.js';
 
 export interface PendingAcknowledgements {
   /** The Pulsar topics on which an open transaction has acknowledged messages. */

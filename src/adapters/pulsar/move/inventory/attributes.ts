@@ -1,10 +1,16 @@
 /** The fates of the rights and properties of a source, and of the members of its namespace that are no policies. */
 import { show } from '../../../../core/errors.js';
 import { namespaceOf } from '../../../../core/selection/index.js';
-import { type Values, valuesOf } from '../../admin/limits.js';
-import { namespacePath, persistentPath } from '../../admin/paths.js';
-import { isEmpty, POLICIES, type PolicyCall } from '../../admin/policy-table.js';
-import { labelOf } from '../../direction-names.js';
+import {
+  isEmpty,
+  namespacePath,
+  POLICIES,
+  type PolicyCall,
+  persistentPath,
+  type Values,
+  valuesOf,
+} from '../../admin/index.js';
+import { labelOf } from '../../topic/index.js';
 import { type Attributes, COPY, CREATED_FROM, type Entry, type Facts, left } from './facts.js';
 
 /**

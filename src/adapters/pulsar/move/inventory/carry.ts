@@ -2,15 +2,18 @@
 import { namespaceOf } from '../../../../core/selection/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../../platform/index.js';
 import type { PulsarAdmin } from '../../admin/index.js';
-import { valuesOf } from '../../admin/limits.js';
-import { namespacePath, persistentPath, plainName } from '../../admin/paths.js';
-import { type PolicyCall, policyCall, policyNamed } from '../../admin/policy-table.js';
-import { topicPolicies } from '../../admin/topic-policies.js';
-import { labelOf } from '../../direction-names.js';
+import {
+  namespacePath,
+  type PolicyCall,
+  persistentPath,
+  plainName,
+  policyCall,
+  policyNamed,
+  topicPolicies,
+  valuesOf,
+} from '../../admin/index.js';
 import { reasonOf, SERVER_ERROR, type TopicSchema } from '../../protocol/index.js';
-import { segmentTopic } from '../../remote/segment-topics.js';
-import { required } from '../../requests.js';
-import { newerSchemas, schemaHistory } from '../../schema.js';
+import { labelOf, newerSchemas, required, schemaHistory, segmentTopic } from '../../topic/index.js';
 import { CREATED_FROM, type Facts } from './facts.js';
 import { type End, readTenant, tenantPath } from './read.js';
 

@@ -1,7 +1,6 @@
 /** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics, replicators and sequence ids. */
-import { RANGES_SETTING, storedRanges, valuesOf } from '../../admin/limits.js';
-import { policyNamed } from '../../admin/policy-table.js';
-import { newerSchemas, placesOf } from '../../schema.js';
+import { policyNamed, RANGES_SETTING, storedRanges, valuesOf } from '../../admin/index.js';
+import { newerSchemas, placesOf } from '../../topic/index.js';
 import { type Entry, type Facts, left, type SubscriptionFacts } from './facts.js';
 import { levelsOf } from './policies.js';
 

@@ -1,9 +1,7 @@
 /** What the brokers report about the two ends of a move, and the form in which the inventory gives each thing a fate. */
 import type { InventoryItem } from '../../../../core/inventory/index.js';
 import type { InventoryKind, Move } from '../../../../core/selection/index.js';
-import type { Values } from '../../admin/limits.js';
-import type { Policy, PolicyCall } from '../../admin/policy-table.js';
-import type { TopicPolicies } from '../../admin/topic-policies.js';
+import type { Policy, PolicyCall, TopicPolicies, Values } from '../../admin/index.js';
 import type { TopicSchema } from '../../protocol/index.js';
 
 /** The attributes of one end. A destination that does not exist yet has those of its namespace only. */

@@ -1,5 +1,5 @@
 /** The fates of what a broker derives from the log of a source: its compacted view, and its order in time. */
-import { policyNamed } from '../../admin/policy-table.js';
+import { policyNamed } from '../../admin/index.js';
 import { keepsPartitions } from './clients.js';
 import { type Entry, type Facts, left } from './facts.js';
 import { levelsOf } from './policies.js';

@@ -2,13 +2,9 @@
 import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
 import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { sharedAbortController, systemClock } from '../../../../platform/index.js';
-import { subscriptionInPath } from '../../admin/classic.js';
-import { type Values, valuesOf } from '../../admin/limits.js';
-import { persistentPath, plainName } from '../../admin/paths.js';
-import type { AuditedCluster } from '../../cluster/audited.js';
-import { directionOf, storeOf } from '../../direction-names.js';
-import { segmentTopic } from '../../remote/segment-topics.js';
-import { required } from '../../requests.js';
+import { persistentPath, plainName, subscriptionInPath, type Values, valuesOf } from '../../admin/index.js';
+import type { AuditedCluster } from '../../connection/index.js';
+import { directionOf, required, segmentTopic, storeOf } from '../../topic/index.js';
 import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
 import { APPLY_MS, carrySchemas, createNamespace, registerSchemas, send } from './carry.js';

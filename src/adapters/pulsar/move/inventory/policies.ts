@@ -1,7 +1,6 @@
 /** The fates of the policies that apply to a source. A policy of a topic overrides that of its namespace, and that the broker's. */
 import type { InventoryKind } from '../../../../core/selection/index.js';
-import { valuesOf } from '../../admin/limits.js';
-import { POLICIES, type Policy, policyCall, policyValue, subscriptionRate } from '../../admin/policy-table.js';
+import { POLICIES, type Policy, policyCall, policyValue, subscriptionRate, valuesOf } from '../../admin/index.js';
 import { contains, describeValue, ONLY_NAMESPACE, ownsNamespace, pathsOf } from './attributes.js';
 import { type Attributes, COPY, type Entry, type Facts, left } from './facts.js';
 

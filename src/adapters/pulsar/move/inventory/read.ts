@@ -2,18 +2,24 @@
 import { parseEntry } from '../../../../core/entry/index.js';
 import { isApplicationSubscription } from '../../../../core/inventory/index.js';
 import { namespaceOf } from '../../../../core/selection/index.js';
-import { COMPACTION, durableOnly } from '../../admin/durable.js';
-import { type AdminResult, isClassic, objectOf, type PulsarAdmin } from '../../admin/index.js';
-import { type Values, valuesOf } from '../../admin/limits.js';
-import { persistentPath, plainName } from '../../admin/paths.js';
-import type { Policy } from '../../admin/policy-table.js';
-import { topicPolicies } from '../../admin/topic-policies.js';
-import { type AuditedCluster, auditedTopic } from '../../cluster/audited.js';
+import type { Policy } from '../../admin/index.js';
+import {
+  type AdminResult,
+  COMPACTION,
+  durableOnly,
+  isClassic,
+  objectOf,
+  type PulsarAdmin,
+  persistentPath,
+  plainName,
+  topicPolicies,
+  type Values,
+  valuesOf,
+} from '../../admin/index.js';
+import { type AuditedCluster, auditedTopic } from '../../connection/index.js';
 import { CLIENT_VERSION } from '../../protocol/index.js';
-import { segmentTopic } from '../../remote/segment-topics.js';
-import { required } from '../../requests.js';
-import { schemaHistory } from '../../schema.js';
-import { boundAt, isAfter } from '../../source/positions.js';
+import { boundAt, isAfter } from '../../reading/index.js';
+import { required, schemaHistory, segmentTopic } from '../../topic/index.js';
 import type { Attributes, Clients, SubscriptionFacts } from './facts.js';
 
 export interface End {

@@ -1,10 +1,8 @@
 /** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
 import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
-import type { PulsarAdmin } from '../../admin/index.js';
-import type { Policy } from '../../admin/policy-table.js';
-import { storeOf } from '../../direction-names.js';
-import { RequestError } from '../../requests.js';
+import type { Policy, PulsarAdmin } from '../../admin/index.js';
+import { RequestError, storeOf } from '../../topic/index.js';
 import { listTopics } from '../topics.js';
 import type { Facts } from './facts.js';
 import { policiesOf } from './policies.js';

@@ -1,6 +1,6 @@
 /** The names of the subscriptions and the cursor store for one replication direction of a topic, or for one move. */
-import { hashKey } from '../../core/ring/index.js';
-import type { StoreName } from './state/index.js';
+import { hashKey } from '../../../core/ring/index.js';
+import type { StoreName } from '../state/index.js';
 
 /** One direction of a topic, `tenant/namespace/name`. */
 export interface NamedDirection {

@@ -16,8 +16,8 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
-import { isAfter, isNext, readerStart } from './positions.js';
+import { boundAt, isAfter, isNext, readerStart } from './positions.js';
+import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
 
 export interface FeedOptions {
@@ -30,6 +30,8 @@ export interface FeedOptions {
   readonly bufferBytes: number;
   /** True if the layout shows the segment as sealed. Only then is its last position final. */
   isSealed(): Promise<boolean>;
+  /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
+  readonly patienceMs?: number;
 }
 
 /** Finds the entries that a reader misses. A time to live or the deletion of a ledger moves a reader without any message. */
@@ -57,8 +59,7 @@ const REFILL_BELOW = 0.75;
 const POLL = { initialMs: 10, maxMs: 500 };
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
-/** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
-const STUCK_MS = 15_000;
+const PATIENCE_MS = 15_000;
 
 export class Feed {
   /** The position of the last received entry. Before the first one arrives, the start position of the reader. */
@@ -80,7 +81,7 @@ export class Feed {
   private endPolls = 0;
   /** Since when a read is known to wait for something that the broker has stored. */
   private waitingSinceMs: number | undefined;
-  private patienceMs = STUCK_MS;
+  private patienceMs: number;
   /** The range after `at` that the next read reports instead of entries. */
   private gap: SourceGap | undefined;
   /** True until the reader has returned an entry. The guard has checked its start, so it has missed nothing before that. */
@@ -98,6 +99,7 @@ export class Feed {
     private readonly guard?: FeedGuard,
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
+    this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
 
   /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
@@ -134,6 +136,11 @@ export class Feed {
     this.changed.wake();
   }
 
+  /** Opens the reader after a position, so that the broker keeps the entries from there on. A read does that too. */
+  openAfter(after: SourcePosition | undefined): Promise<void> {
+    return this.reads.run(() => this.standAt(after));
+  }
+
   /** Returns the next entries after a position, see `EntrySource.read`. Concurrent calls run one after the other. */
   read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
     return withSignals([options.signal, this.closing.signal], (signal) =>
@@ -164,6 +171,11 @@ export class Feed {
     // If the reader's position advanced although no entry arrived, the broker skipped only undeliverable entries (markers).
     if (answer.type !== 'answered' || isAfter(this.newest, settled)) return undefined;
     return isAfter(answer.markDelete, settled) ? answer.markDelete : undefined;
+  }
+
+  /** True if the reads have returned all entries up to a position, which may be the end of a ledger. */
+  async hasPassed(position: SourcePosition): Promise<boolean> {
+    return !isAfter(position, boundAt(await this.cursor()));
   }
 
   async close(): Promise<void> {

@@ -2,8 +2,8 @@
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
 import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';
-import { directionOf, type NamedDirection } from '../direction-names.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
+import { directionOf, type NamedDirection } from '../topic/index.js';
 
 /** @internal */
 export function* stateConditions(

@@ -1,6 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
-import { isLegacy } from '../../core/layout/index.js';
-import { systemClock } from '../../platform/index.js';
+import { isLegacy } from '../../../core/layout/index.js';
+import { systemClock } from '../../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
@@ -9,7 +9,7 @@ import {
   type PulsarAdmin,
   restoreSegments,
   type TopicSubscription,
-} from './admin/index.js';
+} from '../admin/index.js';
 
 /** The admin REST operations on one topic. If a promise rejects, the operation may or may not have taken effect. */
 export interface TopicRequests {

@@ -3,9 +3,9 @@
  * has granted this access, and this number is the term of the leader. If the leader receives no data from the broker for too
  * long, it resigns before the broker gives the lock to another process.
  */
-import { checkInteger } from '../../core/errors.js';
-import { Backoff, callHost, deferred, sleepOrAbort, systemClock } from '../../platform/index.js';
-import type { Clock } from '../../ports/index.js';
+import { checkInteger } from '../../../core/errors.js';
+import { Backoff, callHost, deferred, sleepOrAbort, systemClock } from '../../../platform/index.js';
+import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
   type Producer,
@@ -14,7 +14,7 @@ import {
   type Refusal,
   reasonOf,
   SERVER_ERROR,
-} from './protocol/index.js';
+} from '../protocol/index.js';
 
 /** The options of `leaderships`. */
 export interface LeaderOptions {

@@ -7,9 +7,9 @@
 import { deferred, withSignals } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
 import { isAfter } from './positions.js';
 import { lastPositionOf } from './probes.js';
+import { newReaderName } from './reader-name.js';
 
 /** Timeout (milliseconds) and flow permits of the temporary reader that probes whether a segment has more entries. */
 const PROBE_MS = 10_000;

@@ -1,22 +1,13 @@
 /** Reads and appends to the segments of a topic, for a comparison with another cluster. */
 
-import type { SourcePosition } from '../../../core/entry/index.js';
 import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
-import { isClassic } from '../admin/index.js';
-import { plainName } from '../admin/paths.js';
-import { appliedRetention } from '../admin/topic-policies.js';
-import { storeOf } from '../direction-names.js';
-import { reasonOf } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
+import { appliedRetention, isClassic, plainName } from '../admin/index.js';
+import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';
 import { addEntry } from '../remote/index.js';
-import { readBack } from '../remote/read-back.js';
-import { segmentTopic } from '../remote/segment-topics.js';
-import { schemaTranslator } from '../schema.js';
-import { lastPositionOf } from '../source/index.js';
-import { boundAt, FIRST } from '../source/positions.js';
+import { schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 import { namesOf } from './names.js';
 
@@ -86,7 +77,9 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
       // The partitions of a migrated topic have no real creation time.
       const isKept =
         (isClassic(given) || !isLegacy(segment)) && Math.max(0, Date.now() - segment.createdAtMs) < (await retentionMs);
-      return isKept ? undefined : beforeOldest(cluster, segmentTopic(topic, segment), name);
+      return isKept
+        ? undefined
+        : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });
     },
     read(segment, range, signal) {
       const place = { client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name };
@@ -102,22 +95,4 @@ async function retentionOf({ admin }: AuditedCluster, topic: string): Promise<nu
   const { retentionSizeInMB: megabytes, retentionTimeInMinutes: minutes } = policy;
   if (megabytes !== -1 || typeof minutes !== 'number') return 0;
   return minutes < 0 ? Number.POSITIVE_INFINITY : minutes * 60_000;
-}
-
-/** Returns the position before the oldest entry that a Pulsar topic keeps. A new reader at its beginning stands there. */
-export async function beforeOldest(
-  { client }: AuditedCluster,
-  topic: string,
-  name: string,
-): Promise<SourcePosition | undefined> {
-  const result = await client.subscribe(
-    { topic, subscription: newReaderName(name), durable: false, from: FIRST },
-    { onEntry: () => undefined, onClosed: () => undefined },
-  );
-  if (result.type !== 'subscribed') throw new Error(reasonOf(result));
-  const answer = await result.consumer.lastMessageId();
-  await result.consumer.close();
-  if (answer.type !== 'answered') throw new Error(reasonOf(answer));
-  if (answer.markDelete === undefined) throw new Error('the broker does not report its oldest position');
-  return boundAt(answer.markDelete);
 }

@@ -4,8 +4,8 @@
  */
 import type { Direction } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { subscriptionsOf } from '../direction-names.js';
 import { SERVER_ERROR } from '../protocol/index.js';
+import { subscriptionsOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 
 const NO_SEGMENT = `0000-0000-${Number.MAX_SAFE_INTEGER}`;

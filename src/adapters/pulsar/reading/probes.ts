@@ -2,8 +2,8 @@
 
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { newReaderName } from '../reader-name.js';
-import { boundAt, entryAt, FIRST, LATEST, later } from './positions.js';
+import { boundAt, entryAt, FIRST, isAfter, LATEST, later } from './positions.js';
+import { newReaderName } from './reader-name.js';
 
 interface Place {
   readonly client: PulsarClient;
@@ -48,14 +48,22 @@ export async function deletedUpTo({ client, topic, readerName }: Place): Promise
   return boundAt(markDelete);
 }
 
-async function askReader(client: PulsarClient, topic: string, readerName: string, from: EntryPosition) {
-  const result = await client.subscribe(
-    { topic, subscription: newReaderName(readerName), durable: false, from },
-    { onEntry: () => undefined, onClosed: () => undefined },
-  );
-  if (result.type !== 'subscribed') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(result)}`);
+/** True if the topic still has the entry at a position. A new reader stands just before it, or before the next one that is left. */
+export async function keeps({ client, topic, readerName }: Place, position: SourcePosition): Promise<boolean> {
+  return !isAfter((await askReader(client, topic, readerName, position)).markDelete, position);
+}
+
+/** Connects a consumer that takes no entries, asks for its position and for the end of the topic, and closes it. */
+export async function askConsumer(client: PulsarClient, options: Parameters<PulsarClient['subscribe']>[0]) {
+  const result = await client.subscribe(options, { onEntry: () => undefined, onClosed: () => undefined });
+  if (result.type !== 'subscribed') return result;
   const answer = await result.consumer.lastMessageId();
   await result.consumer.close();
+  return answer;
+}
+
+async function askReader(client: PulsarClient, topic: string, readerName: string, from: EntryPosition) {
+  const answer = await askConsumer(client, { topic, subscription: newReaderName(readerName), durable: false, from });
   if (answer.type !== 'answered') throw new Error(`the end of ${topic} cannot be read: ${reasonOf(answer)}`);
   return answer;
 }

@@ -1,12 +1,10 @@
 /** Builds the ports of a replicator between two topics. */
 import type { DirectionConnection, LayoutReader, Notify } from '../../../ports/index.js';
-import { plainName } from '../admin/paths.js';
-import type { DirectionNames } from '../direction-names.js';
+import { plainName } from '../admin/index.js';
 import { pulsarRemote } from '../remote/index.js';
-import { SegmentTopics } from '../remote/segment-topics.js';
-import { topicRequests } from '../requests.js';
-import { schemaTranslator } from '../schema.js';
 import { pulsarSource } from '../source/index.js';
+import type { DirectionNames } from '../topic/index.js';
+import { SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 import { discardRules } from './retain.js';
 

@@ -2,12 +2,9 @@
 import { isLegacy, type Layout } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { subscriptionsOf } from '../direction-names.js';
 import { PulsarLayouts } from '../layout/index.js';
-import { SegmentTopics } from '../remote/segment-topics.js';
-import { topicRequests } from '../requests.js';
-import { discardRulesOf, missingRule } from '../source/discard-rules.js';
-import { SourceSubscription } from '../source/subscription.js';
+import { discardRulesOf, missingRule, SourceSubscription } from '../source/index.js';
+import { SegmentTopics, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 
 /** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */

@@ -1,9 +1,9 @@
 /** Gets tokens from an OAuth2 server with the client credentials grant, as Pulsar's own clients do. */
 
-import { messageOf } from '../../core/errors.js';
-import { parseUrl, systemClock } from '../../platform/index.js';
-import type { Clock } from '../../ports/index.js';
-import type { TokenProvider } from './protocol/index.js';
+import { messageOf } from '../../../core/errors.js';
+import { parseUrl, systemClock } from '../../../platform/index.js';
+import type { Clock } from '../../../ports/index.js';
+import type { TokenProvider } from './index.js';
 
 /** The options of `oauth2Token`. */
 export interface OAuth2Options {

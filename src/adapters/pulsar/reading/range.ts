@@ -6,8 +6,8 @@ import type { SourcePosition } from '../../../core/entry/index.js';
 import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { Feed } from '../source/feed.js';
-import { isAfter } from '../source/positions.js';
+import { Feed } from './feed.js';
+import { isAfter } from './positions.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {

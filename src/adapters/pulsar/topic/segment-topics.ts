@@ -3,7 +3,7 @@ import { IsthmusError, messageOf, show } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { isReplaced } from '../../../core/replication/index.js';
 import type { LayoutReader } from '../../../ports/index.js';
-import { segmentSuffix } from '../admin/paths.js';
+import { segmentSuffix } from '../admin/index.js';
 
 const TOPIC = /^(?:topic|persistent):\/\/([^/]+\/[^/]+\/.+)$/;
 

@@ -1,0 +1,14 @@
+/** The connections to a cluster, the checks of that cluster alone, and the ports that are built on a connection. */
+
+export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
+export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
+export { isConfiguredMove, stateConditions } from './conditions.js';
+export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
+export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
+export { placed } from './findings.js';
+export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
+export { namesOf } from './names.js';
+export { readPolicies, unknownName } from './policies.js';
+export { policyFindings, statePolicyFindings } from './policy-findings.js';
+export { retain } from './retain.js';
+export { checkRights } from './rights.js';

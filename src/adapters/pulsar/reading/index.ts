@@ -1,0 +1,9 @@
+/** Reads segments without a durable subscription. Only this folder knows how brokers treat ends, markers and empty ledgers. */
+
+export { firstEntry, hasEntry } from './evidence.js';
+export { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
+export { boundAt, entryAt, isAfter, LAST_ID, later, readerStart } from './positions.js';
+export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastPositionOf } from './probes.js';
+export { type ReadBackWait, readBack } from './range.js';
+export { newReaderName } from './reader-name.js';
+export { openReader, SILENCE_MS, VisitingReader } from './segment-reader.js';
