@@ -1,4 +1,4 @@
-import { copyFileSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'tsup';
 
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -20,5 +20,5 @@ export default defineConfig({
   // Entry points share their code in chunks, so that `instanceof IsthmusError` holds across them.
   splitting: true,
   clean: true,
-  onSuccess: async () => copyFileSync('src/cli/status/page.html', 'dist/cli/page.html'),
+  onSuccess: async () => cpSync('src/cli/status/page', 'dist/cli/page', { recursive: true }),
 });

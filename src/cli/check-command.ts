@@ -1,6 +1,7 @@
 /** The command `check`. */
+import { isFault, problemsOfFindings } from '../core/health/index.js';
 import { check } from './check.js';
-import { problemsOf, summaryOf } from './check-findings.js';
+import { summaryOf } from './check-findings.js';
 import { moveText, verdictOf } from './check-moves.js';
 import { narrowed } from './check-narrowed.js';
 import { type Invocation, withClusters } from './invocation.js';
@@ -8,14 +9,14 @@ import { type Invocation, withClusters } from './invocation.js';
 export async function checkCommand(invocation: Invocation): Promise<number> {
   const { call, print } = invocation;
   const { findings, patterns, selected, moves = [] } = narrowed(await withClusters(invocation, check), call);
-  const isReady = findings.every(({ severity }) => severity !== 'fault');
+  const isReady = !findings.some(isFault);
   if (call.json) {
     print.log(
       JSON.stringify({
         isReady,
         patterns,
         ...(moves.length > 0 && { moves }),
-        problems: problemsOf(findings, Date.now()),
+        problems: problemsOfFindings(findings, Date.now()),
       }),
     );
     return isReady ? 0 : 1;

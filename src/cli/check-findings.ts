@@ -1,18 +1,7 @@
-/** The findings of `check`, and their forms: problems for programs, and groups for people. */
-import { compareProblems, type Problem, problemOf } from '../core/health/index.js';
-import type { Finding, PlacedFinding } from '../ports/index.js';
+import type { Finding } from '../ports/index.js';
 
 /** A group of findings names this many places. */
 const MAX_PLACES = 10;
-
-/** Returns the findings as the status lists its problems. A fault is critical, and advice is a warning. */
-export function problemsOf(findings: readonly PlacedFinding[], nowMs: number): readonly Problem[] {
-  const problems = findings.map(({ severity, code, place, what, remedy, command }): Problem => {
-    const problem = problemOf({ code, place, cause: what, remedy, ...(command && { command }) }, nowMs);
-    return { ...problem, severity: severity === 'fault' ? 'critical' : 'warning' };
-  });
-  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()].sort(compareProblems);
-}
 
 /** Groups findings that describe the same problem. Faults come last, so that they stay visible in a terminal. */
 export function summaryOf<F extends Finding>(findings: readonly F[]): readonly F[] {

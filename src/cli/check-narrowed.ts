@@ -1,4 +1,5 @@
 /** Limits the result of `check` to the topics that the call names. */
+import { isFault } from '../core/health/index.js';
 import { namespaceOf } from '../core/selection/index.js';
 import type { PlacedFinding } from '../ports/index.js';
 import type { CheckResult } from '../runtime/operations/index.js';
@@ -22,7 +23,7 @@ export function narrowed(result: Listed, call: Call): Listed {
     topic === undefined ? namespace === undefined || namespaces.has(namespace) : topics.has(topic),
   );
   // A cluster that cannot be used may have the topic.
-  if (selected.length > 0 || findings.some(({ severity }) => severity === 'fault')) {
+  if (selected.length > 0 || findings.some(isFault)) {
     return { findings, patterns: [], selected, moves: result.moves?.filter(({ topic }) => topics.has(topic)) ?? [] };
   }
   const none: PlacedFinding = {

@@ -11,6 +11,7 @@ export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';
 export * from './parse-url.js';
 export * from './promises.js';
+export * from './retry.js';
 export * from './similar.js';
 export * from './split-hosts.js';
 export * from './tasks.js';

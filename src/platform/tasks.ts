@@ -1,4 +1,3 @@
-import type { Clock } from '../ports/index.js';
 import { sharedAbortController } from './with-signals.js';
 
 /** The tasks that an object runs in the background until it is stopped. */
@@ -8,8 +7,6 @@ export class Tasks {
   /** Aborts when `stop` is called, to cancel all background tasks. */
   readonly signal: AbortSignal = this.stopping.signal;
 
-  constructor(private readonly clock: Clock) {}
-
   /** Runs a background task, and passes its error to `failed`. Errors caused by `stop` are ignored. */
   run(task: Promise<void>, failed: (error: unknown) => void): void {
     const guarded = task
@@ -18,24 +15,6 @@ export class Tasks {
       })
       .finally(() => this.running.delete(guarded));
     this.running.add(guarded);
-  }
-
-  /** Repeats a call until it succeeds, and calls `failed` after each failure. Rejects if the signal aborts. */
-  async retry<T>(
-    call: () => Promise<T>,
-    delayMs: number,
-    failed: (error: unknown) => void,
-    signal: AbortSignal = this.signal,
-  ): Promise<T> {
-    for (;;) {
-      try {
-        return await call();
-      } catch (error) {
-        signal.throwIfAborted();
-        failed(error);
-      }
-      await this.clock.sleep(delayMs, signal);
-    }
   }
 
   /** Aborts the signal, and waits until all tasks have ended. */

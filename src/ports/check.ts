@@ -1,11 +1,6 @@
-/** What a check of the clusters and the settings finds. */
-import type { Condition } from '../core/health/index.js';
 import type { Selection } from '../core/selection/index.js';
-import type { Finding } from './finding.js';
+import type { PlacedFinding } from './finding.js';
 import type { PlannedMove } from './planned-move.js';
-
-/** A finding, with the code, the place and the command that it would have as a problem. */
-export type PlacedFinding = Finding & Pick<Condition, 'code' | 'place' | 'command'>;
 
 /** How many topics a pattern of the settings selects. */
 export interface PatternCount {

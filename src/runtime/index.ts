@@ -12,7 +12,7 @@ export * from './metrics.js';
 export type { ChangedDirection, CheckResult } from './operations/index.js';
 export * from './replicator.js';
 export * from './replicator-run.js';
-export type { SegmentStatus } from './segment.js';
+export type { SegmentStatus } from './segment/driver.js';
 export * from './shared-limit.js';
 export * from './subscriptions/index.js';
 export { createSupervisor } from './supervisor/index.js';

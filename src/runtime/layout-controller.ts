@@ -6,8 +6,6 @@
 import {
   type ControllerEffect,
   type ControllerEvent,
-  type ControllerOptions,
-  type ControllerReport,
   type ControllerState,
   type ControllerStatus,
   controllerStatus,
@@ -15,84 +13,27 @@ import {
   effectiveCaps,
   heardStates,
   joinedBase,
-  type LocalPolicy,
   type ManualOperation,
   NO_MARKS,
   type PeerState,
   startController,
   stepController,
 } from '../core/convergence/index.js';
-import { IsthmusError, messageOf, show } from '../core/errors.js';
+import { IsthmusError, show } from '../core/errors.js';
 import { hasShape, type Layout } from '../core/layout/index.js';
-import { EventStream, Notifier, systemClock, Tasks, Timer } from '../platform/index.js';
-import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../ports/index.js';
+import { EventStream, Notifier, RETRY, retry, systemClock, systemRandom, Tasks, Timer } from '../platform/index.js';
+import type { Clock, Random } from '../ports/index.js';
 import { commitLayout, healSegments } from './layout-change.js';
+import { isAtomic, orFailure } from './layout-controller/host-calls.js';
+import { Pushes } from './layout-controller/pushes.js';
+import type {
+  LayoutController,
+  LayoutControllerEvent,
+  LayoutControllerOptions,
+  LayoutControllerPorts,
+} from './layout-controller/types.js';
 
-/** What a layout controller needs from its host: the layout of the topic, and a channel to the other clusters. */
-export interface LayoutControllerPorts {
-  readonly host: LayoutHost;
-  readonly channel: PeerChannel;
-  /** Splits and merges segments by their load. Without it, only other clusters and operators change the layout. */
-  readonly policy?: { readonly policy: LocalPolicy; readonly loads: LoadSource } | undefined;
-  /**
-   * Returns true if a sealed segment is fully replicated to a peer, like `Replicator.hasDrained`. Without this function, the
-   * status compares only the layouts, and reports a range as converged while its older entries are still being replicated.
-   */
-  readonly hasDrained?: (peer: string, segmentId: number) => boolean | undefined;
-  /** The clock for timers and timestamps; default: the system clock. */
-  readonly clock?: Clock;
-  readonly random?: Random;
-}
-
-/** The options of `createLayoutController`. */
-export interface LayoutControllerOptions extends Omit<ControllerOptions, 'operations'> {
-  /** The topic's name, the same on every cluster. */
-  readonly topic: string;
-  /** The clusters between which the topic is replicated. Listing the local cluster is optional. */
-  readonly members: readonly string[];
-  /** The leadership term; must grow with each new controller. Needed if the topic can be recreated or has several controllers. */
-  readonly term?: number;
-  /** Delay between two attempts while the layout store cannot be reached, in milliseconds; default 1,000. */
-  readonly retryDelayMs?: number;
-}
-
-/** What a layout controller reports to a `for await` loop over it. */
-export type LayoutControllerEvent =
-  /** The topic's layout has changed, whether or not this controller made the change. */
-  | { readonly type: 'layout'; readonly layout: Layout }
-  | { readonly type: 'report'; readonly report: ControllerReport }
-  /** A call to an adapter has failed. The controller keeps running and retries. */
-  | { readonly type: 'failed'; readonly error: unknown };
-
-/** Keeps the layout of one topic equal to that on other clusters. Iterating over it yields the events that occur from then on. */
-export interface LayoutController extends AsyncIterable<LayoutControllerEvent> {
-  readonly topic: string;
-  /**
-   * Loads the layout, repairs a change that a crash has interrupted, and sends the layout to every peer. If a classic topic is
-   * still being migrated to a scalable one, `start` returns immediately, and the controller starts after the migration.
-   */
-  start(): Promise<void>;
-  /** Ends the exchange with the peers, and waits until a layout change in progress is finished. */
-  stop(): Promise<void>;
-  /** The status of the controller; undefined until the layout has been loaded. */
-  status(): ControllerStatus | undefined;
-  /** The numbers of successful and failed requests to each peer since the controller was created. */
-  exchanges(): ReadonlyMap<string, { readonly succeeded: number; readonly failed: number }>;
-  /**
-   * Handles a layout received from another cluster. Resolves with the local layout, once any resulting change is stored. `from`
-   * is the authenticated name of the calling cluster.
-   */
-  receive(from: string, state: PeerState): Promise<ExchangeResult>;
-  /**
-   * Splits or merges segments, or changes their buckets, for an operator. If this is not possible, throws `invalidOperation` or
-   * `invalidArgument`, and changes nothing.
-   */
-  operate(operation: ManualOperation): void;
-  /** Replaces the list of clusters between which the topic is replicated. */
-  changeMembers(members: readonly string[]): void;
-  /** Evaluates the load policy, which decides on splits and merges, immediately instead of at the next interval. */
-  evaluatePolicy(): Promise<void>;
-}
+export type * from './layout-controller/types.js';
 
 /**
  * Creates the layout controller of one topic. It does nothing until it is started. Throws `invalidArgument`.
@@ -132,7 +73,7 @@ class TopicController implements LayoutController {
   private readonly tasks: Tasks;
   private readonly requests = new Map<number, (result: Omit<ExchangeResult, 'topic'>) => void>();
   private nextRequestId = 1;
-  private readonly exchangeCounts = new Map<string, { succeeded: number; failed: number }>();
+  private readonly pushes: Pushes;
   private readonly timer: Timer;
   private readonly happened = new Notifier();
   /** The epoch of this controller's latest layout write, which may still be in flight. */
@@ -144,9 +85,10 @@ class TopicController implements LayoutController {
     private readonly options: LayoutControllerOptions,
   ) {
     this.clock = ports.clock ?? systemClock;
-    this.random = ports.random ?? { next: Math.random };
+    this.random = ports.random ?? systemRandom;
     this.members = options.members;
-    this.tasks = new Tasks(this.clock);
+    this.pushes = new Pushes(ports.channel, options.topic, this.clock, this.random);
+    this.tasks = new Tasks();
     this.timer = new Timer(this.clock, () => this.dispatch({ type: 'tick', nowMs: this.clock.now() }));
   }
 
@@ -207,13 +149,7 @@ class TopicController implements LayoutController {
   }
 
   exchanges(): ReturnType<LayoutController['exchanges']> {
-    return new Map(this.exchangeCounts);
-  }
-
-  private countExchange(peer: string, hasSucceeded: boolean): void {
-    const { succeeded, failed } = this.exchangeCounts.get(peer) ?? { succeeded: 0, failed: 0 };
-    const [success, failure] = hasSucceeded ? [1, 0] : [0, 1];
-    this.exchangeCounts.set(peer, { succeeded: succeeded + success, failed: failed + failure });
+    return new Map(this.pushes.counts);
   }
 
   async receive(from: string, state: PeerState): Promise<ExchangeResult> {
@@ -311,7 +247,7 @@ class TopicController implements LayoutController {
           this.run(this.operateHost(effect));
           break;
         case 'push':
-          this.run(this.push(effect));
+          this.run(this.pushes.push(effect, this.tasks.signal).then((event) => this.dispatch(event)));
           break;
         case 'answer':
           this.requests.get(effect.requestId)?.(effect.result);
@@ -359,26 +295,6 @@ class TopicController implements LayoutController {
     const layout = await this.retrying(() => this.load());
     const random = this.random.next();
     this.dispatch({ type: 'changeFailed', reason: result.reason, layout, nowMs: this.clock.now(), random });
-  }
-
-  private async push({ peer, pushId, state }: Extract<ControllerEffect, { type: 'push' }>): Promise<void> {
-    const { channel } = this.ports;
-    const { signal } = this.tasks;
-    const reply = await orFailure(() => channel.exchange(peer, [{ topic: this.topic, state }], signal));
-    const nowMs = this.clock.now();
-    const random = this.random.next();
-    const [result] = reply.type === 'answered' ? reply.results : [];
-    const isAnswer = result !== undefined && result.topic === this.topic;
-    this.countExchange(peer, isAnswer && result.error === undefined);
-    if (reply.type !== 'answered') {
-      const unsupported = reply.type === 'unsupported';
-      return this.dispatch({ type: 'pushFailed', peer, pushId, reason: reply.reason, unsupported, nowMs, random });
-    }
-    if (!isAnswer) {
-      const reason = 'the answer holds no result for the topic';
-      return this.dispatch({ type: 'pushFailed', peer, pushId, reason, unsupported: false, nowMs, random });
-    }
-    this.dispatch({ type: 'answered', peer, pushId, result, nowMs, random });
   }
 
   private async reload(): Promise<void> {
@@ -433,7 +349,9 @@ class TopicController implements LayoutController {
   }
 
   private retrying<T>(ask: () => Promise<T>): Promise<T> {
-    return this.tasks.retry(ask, this.options.retryDelayMs ?? 1_000, this.failed);
+    const { clock, random, failed } = this;
+    const { retryDelayMs: ms = RETRY.call.initialMs } = this.options;
+    return retry(ask, { initialMs: ms, maxMs: ms }, { clock, random, failed, signal: this.tasks.signal });
   }
 
   private run(task: Promise<void>): void {
@@ -441,18 +359,4 @@ class TopicController implements LayoutController {
   }
 
   private readonly failed = (error: unknown) => this.events.emit({ type: 'failed', error });
-}
-
-function isAtomic(
-  host: LayoutHost,
-): host is Extract<LayoutHost, { segments: { supports: { atomicLayoutChange: true } } }> {
-  return host.segments.supports.atomicLayoutChange;
-}
-
-async function orFailure<T>(ask: () => Promise<T>): Promise<T | { readonly type: 'failed'; readonly reason: string }> {
-  try {
-    return await ask();
-  } catch (error) {
-    return { type: 'failed', reason: messageOf(error) };
-  }
 }

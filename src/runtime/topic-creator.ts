@@ -148,7 +148,7 @@ class RunningTopicCreator implements TopicCreator {
     this.random = random;
     this.local = new ClusterAdmin(ports.local, clock, callLimitMs);
     this.remote = new ClusterAdmin(ports.remote, clock, callLimitMs);
-    this.tasks = new Tasks(clock);
+    this.tasks = new Tasks();
     this.timer = new Timer(clock, () => this.dispatch({ type: 'tick' }));
     const { state, effects } = startCreation(options);
     this.state = state;

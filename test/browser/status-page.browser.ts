@@ -159,7 +159,14 @@ it('the status page flags a segment in the layout diagram if its replication to 
 
 it('the status page shows why a cluster or a topic is not replicated, and the remedy', async () => {
   const where = 'topic orders on cluster b';
-  const obstacle = { severity: 'fault', where, what: 'it does not exist', remedy: 'create it' } as const;
+  const obstacle = {
+    step: 'createTopic',
+    place: {},
+    severity: 'fault',
+    where,
+    what: 'it does not exist',
+    remedy: 'create it',
+  } as const;
   const { page } = await shown({ ...statusView([]), obstacles: [obstacle] });
   expect(await page.locator('.problems li').textContent()).toBe(`${where}: it does not existWhat to do: create it`);
 });

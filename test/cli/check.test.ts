@@ -1,7 +1,9 @@
 /** Tests the parts of `check` that need no cluster. */
+
 import { expect, it } from 'vitest';
-import { problemsOf, summaryOf } from '../../src/cli/check-findings.js';
+import { summaryOf } from '../../src/cli/check-findings.js';
 import { parseConfig } from '../../src/cli/config/index.js';
+import { problemsOfFindings } from '../../src/core/health/index.js';
 import type { PlacedFinding, Survey } from '../../src/ports/index.js';
 import { directionFindings, idleTopicFindings, patternFindings } from '../../src/runtime/operations/check-selection.js';
 
@@ -50,7 +52,7 @@ it('a finding for 1,000 topics is one line that names ten of them', () => {
 
 it('as problems, faults are critical and come first, advice is a warning, and repeated findings count once', () => {
   const problem = { code: 'topicMissing', cause: 'it is missing', remedy: 'create it', sinceMs: 5 };
-  expect(problemsOf([missing('x', 'advice'), missing('y', 'fault'), missing('y', 'fault')], 5)).toEqual([
+  expect(problemsOfFindings([missing('x', 'advice'), missing('y', 'fault'), missing('y', 'fault')], 5)).toEqual([
     { ...problem, severity: 'critical', place: { topic: 'y' } },
     { ...problem, severity: 'warning', place: { topic: 'x' } },
   ]);

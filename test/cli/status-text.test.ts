@@ -10,7 +10,9 @@ import { convergedTopic, divergedTopic, nowMs, statusView } from './status-view.
 describe('with few topics', () => {
   const topics = ['orders', 'rest'].map((name) => divergedTopic(`public/default/${name}`));
   const where = 'topic public/default/later on cluster b';
-  const obstacles = [{ severity: 'fault', where, what: 'it does not exist', remedy: 'create it' }] as const;
+  const obstacles = [
+    { step: 'createTopic', place: {}, severity: 'fault', where, what: 'it does not exist', remedy: 'create it' },
+  ] as const;
   const status = statusDocument({ ...measured(topics), obstacles });
   const textFor = (topic: string) => statusText(statusOf(topic, status) ?? expect.unreachable(), { isDetailed: true });
 

@@ -6,7 +6,7 @@ it('many tasks can wait at the same time without a warning about a memory leak',
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
   const clock = new HandClock();
-  const tasks = new Tasks(clock);
+  const tasks = new Tasks();
   for (let i = 0; i < 20; i++) tasks.run(clock.sleep(1_000, tasks.signal), () => undefined);
   await tasks.stop();
   expect(warn).not.toHaveBeenCalled();

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Send } from '../../src/ports/index.js';
-import { type ChunkTurns, TurnQueue, type TurnTaker } from '../../src/runtime/chunk-turns.js';
+import { type ChunkTurns, TurnQueue, type TurnTaker } from '../../src/runtime/segment/chunk-turns.js';
 import { HandClock } from '../support/hand-clock.js';
 
 const messages = fc.array(fc.record({ segmentId: fc.nat(2), chunks: fc.integer({ min: 1, max: 3 }) }), {

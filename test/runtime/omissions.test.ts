@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { MemoryTopic } from '../../src/adapters/memory/index.js';
 import { writeEntry } from '../../src/core/entry/index.js';
 import { createLayout, pruneSegment, splitSegment } from '../../src/core/layout/index.js';
-import { Cursor } from '../../src/core/replication/cursor.js';
+import { Cursor } from '../../src/core/replication/cursor/cursor.js';
 import { formatCursor, parseCursor } from '../../src/core/replication/index.js';
 import { omissionsOf } from '../../src/core/subscriptions/index.js';
 import { createReplicator, planTransfer, type ReplicatorOptions } from '../../src/runtime/index.js';

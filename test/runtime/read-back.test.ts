@@ -16,8 +16,8 @@ import { encodeMessage, parseEntry, splitSegment } from 'isthmus/core';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { SourcePosition } from '../../src/core/entry/index.js';
 import type { CursorRecord, RemotePin, RemoteTopic } from '../../src/ports/index.js';
-import { PinKeeper } from '../../src/runtime/pin-keeper.js';
-import { readBackSegment } from '../../src/runtime/read-back.js';
+import { PinKeeper } from '../../src/runtime/recovery/pin-keeper.js';
+import { readBackSegment } from '../../src/runtime/recovery/search.js';
 import { until } from '../support/until.js';
 
 const codecs = await defaultCodecs();

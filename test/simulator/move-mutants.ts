@@ -8,14 +8,14 @@ const CUTOVER = 'runtime/cutover/cutover.ts';
 const OF_MOVES: readonly Change[] = [
   {
     what: 'a part in a partition counts for the keys of all partitions',
-    file: 'core/replication/found.ts',
+    file: 'core/replication/recovery/found.ts',
     from: 'rectangle: { ...rectangle, residue } }',
     to: 'rectangle }',
     breaks: ['cursor', 'order'],
   },
   {
     what: 'a part in a partition is not recognised when it is read back',
-    file: 'core/replication/found.ts',
+    file: 'core/replication/recovery/found.ts',
     from: 'return residue && {',
     to: 'return undefined && {',
     breaks: ['duplicates', 'checkpoint'],
@@ -71,7 +71,7 @@ const OF_MOVES: readonly Change[] = [
   },
   {
     what: 'a partition whose entries are all deleted waits for a new one before it starts',
-    file: 'runtime/rebuilt-source.ts',
+    file: 'runtime/segment/rebuilt-source.ts',
     from: 'reportsGaps: true',
     to: 'reportsGaps: false',
     breaks: ['reports'],
@@ -151,7 +151,7 @@ const OF_CUTOVERS: readonly Change[] = [
   },
   {
     what: 'the pin stays after the source is terminated',
-    file: 'core/replication/pin-places.ts',
+    file: 'core/replication/recovery/pin-places.ts',
     from: 'mayTerminate && isTerminated',
     to: 'false && isTerminated',
     breaks: ['garbage'],

@@ -17,7 +17,7 @@ it('every file of src/runtime except index.ts has a mutant', () => {
 
 it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {
   const broken = await buildSimulator({
-    file: 'core/replication/planner.ts',
+    file: 'core/replication/planning/planner.ts',
     from: 'this.lanes.enqueue(lane, laneSend);',
     to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
   });

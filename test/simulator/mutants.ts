@@ -45,7 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   // Mutants that reorder entries, or send entries that should wait.
   {
     what: 'a segment does not wait for its parents to drain',
-    file: 'runtime/replicator.ts',
+    file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;',
     to: '',
     breaks: ['order', 'reading'],
@@ -53,7 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a producer is opened on a new segment before those on its ancestors are closed (R12, order)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: "if (lane.state === 'gated' && this.isGateOpen(segment)) this.open(lane);",
     to: "if (lane.state === 'gated') this.open(lane);",
     breaks: ['order', 'cursor', 'duplicates', 'progress', 'garbage'],
@@ -79,7 +79,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'after a restart of a send queue, the first send still names a previous one (R12b, previous send)',
-    file: 'core/replication/lane.ts',
+    file: 'core/replication/lanes/lane.ts',
     from: 'for (const send of waiting) this.queue.push(send);\n    }\n    this.previous = undefined;',
     to: 'for (const send of waiting) this.queue.push(send);\n    }',
     breaks: ['progress', 'order', 'cursor', 'consumers'],
@@ -88,7 +88,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'replicators that start together choose the same session (R15, read-back)',
-    file: 'runtime/session.ts',
+    file: 'runtime/recovery/fencing.ts',
     from: ' + Math.floor(random.next() * MAX_SESSION_STEP)',
     to: '',
     breaks: ['progress', 'cursor', 'duplicates', 'checkpoint'],
@@ -96,7 +96,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a cursor that the store has refused is taken for stored',
-    file: 'runtime/segment.ts',
+    file: 'runtime/segment/driver.ts',
     from: "if (result.type === 'fenced') return this.dispatch({ type: 'writeFenced', session: result.session });",
     to: '',
     breaks: ['cursor', 'order', 'progress'],
@@ -104,7 +104,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a process does not release its claim on a segment',
-    file: 'runtime/claims.ts',
+    file: 'runtime/replicator/claims.ts',
     from: "await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);",
     to: '',
     breaks: ['progress'],
@@ -112,7 +112,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the copies of chunks keep their uuid, which another segment may use too',
-    file: 'core/replication/chunking.ts',
+    file: 'core/replication/planning/chunking.ts',
     from: 'return copiedUuid(chunk.uuid, start.sourceCluster, start.source.segmentId);',
     to: 'return undefined;',
     breaks: ['verbatim'],
@@ -121,7 +121,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the sends of a producer that throws an error get no result',
-    file: 'runtime/segment-producers.ts',
+    file: 'runtime/segment/producers.ts',
     from: 'this.onResult(laneId, failure);',
     to: '',
     breaks: ['progress'],
@@ -129,7 +129,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the cursor of a deleted topic is applied to the topic that replaces it',
-    file: 'core/replication/cursor.ts',
+    file: 'core/replication/cursor/cursor.ts',
     from: '(record.createdAtMs ?? createdAtMsOf(segment)) !== createdAtMsOf(segment)',
     to: 'false',
     breaks: ['cursor', 'drained', 'progress', 'loss', 'order'],
@@ -137,7 +137,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
-    file: 'runtime/replicator.ts',
+    file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (before === undefined || !isReplaced(before, layout)) return false;',
     to: 'if (before === undefined || layout !== undefined) return false;',
     breaks: ['order', 'cursor', 'loss', 'progress', 'duplicates'],
@@ -146,7 +146,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a checkpoint in a remote that was rebuilt is applied to the new one (R12c, rebuilt source)',
-    file: 'core/replication/cursor.ts',
+    file: 'core/replication/cursor/cursor.ts',
     from: 'return createdAtMs === createdAtMsOf(remote) ? record?.checkpoints',
     to: 'return createdAtMs >= 0 ? record?.checkpoints',
     breaks: ['checkpoint', 'duplicates', 'progress'],
@@ -155,7 +155,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a classic topic is taken for rebuilt although it has the entry at the cursor (R12c, rebuilt source)',
-    file: 'runtime/rebuilt-source.ts',
+    file: 'runtime/segment/rebuilt-source.ts',
     from: 'comparePositions(last, settled) < 0',
     to: 'comparePositions(last, settled) >= 0',
     breaks: ['duplicates', 'cursor', 'progress'],
@@ -174,7 +174,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'new entries expire after the system clock was ahead and is corrected',
-    file: 'runtime/segment.ts',
+    file: 'runtime/segment/driver.ts',
     from: 'const timeOfDayMs = clock.timeOfDay?.();',
     to: 'const timeOfDayMs = clock.now();',
     breaks: ['cursor', 'loss'],
@@ -184,7 +184,7 @@ export const MUTANTS: readonly Mutant[] = [
   // Mutants that wrongly treat entries as settled.
   {
     what: 'an entry is settled when it is sent',
-    file: 'core/replication/planner.ts',
+    file: 'core/replication/planning/planner.ts',
     from: 'this.lanes.enqueue(lane, laneSend);',
     to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
     breaks: ['cursor', 'loss'],
@@ -192,7 +192,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a send with an unknown result is taken for stored',
-    file: 'core/replication/send-results.ts',
+    file: 'core/replication/lanes/send-results.ts',
     from: 'return this.takeFailure(lane, send, result);',
     to: "return result.type === 'ambiguous' ? this.stored(send, 'duplicate') : this.takeFailure(lane, send, result);",
     breaks: ['cursor', 'order'],
@@ -200,7 +200,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'an entry is taken for stored when one part of it is stored (R11, parts)',
-    file: 'core/replication/send-results.ts',
+    file: 'core/replication/lanes/send-results.ts',
     from: 'return this.takePartial(lane, send, result.partial);',
     to: "return this.stored(send, 'duplicate');",
     breaks: ['cursor', 'loss'],
@@ -220,7 +220,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the stored parts of an entry are forgotten when the layout changes',
-    file: 'core/replication/send-results.ts',
+    file: 'core/replication/lanes/send-results.ts',
     from: 'record.done.push(rectangle);',
     to: '',
     breaks: ['duplicates', 'order', 'progress'],
@@ -228,7 +228,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'messages are sent again while they are in flight to another segment',
-    file: 'core/replication/planner.ts',
+    file: 'core/replication/planning/planner.ts',
     from: 'return [...(record.done ?? []), ...onTheirWay, ...elsewhere];',
     to: 'return [...(record.done ?? []), ...elsewhere];',
     breaks: ['duplicates', 'order'],
@@ -236,7 +236,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the cursor passes an unsettled entry when a later one is settled',
-    file: 'core/replication/entry-window.ts',
+    file: 'core/replication/segment/entry-window.ts',
     from: 'this.records[this.head]?.settled',
     to: 'this.records[this.records.length - 1]?.settled',
     breaks: ['cursor', 'loss', 'order'],
@@ -244,7 +244,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the source gets an acknowledgement before the cursor is durable',
-    file: 'core/replication/segment-replicator.ts',
+    file: 'core/replication/segment/segment-replicator.ts',
     from: "if (record !== undefined) this.state.emit({ type: 'write', record });",
     to: "if (record?.settled !== undefined) this.state.emit({ type: 'acknowledge', position: record.settled }); if (record !== undefined) this.state.emit({ type: 'write', record });",
     breaks: ['cursor'],
@@ -252,7 +252,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a segment is taken for drained as soon as all its entries are read',
-    file: 'core/replication/segment-replicator.ts',
+    file: 'core/replication/segment/segment-replicator.ts',
     from: 'this.reading.ended && this.state.window.size === 0 && this.lanes.isIdle',
     to: 'this.reading.ended && this.lanes.isIdle',
     breaks: ['cursor', 'drained', 'order', 'loss'],
@@ -260,7 +260,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment is pruned before all replicators have drained it',
-    file: 'core/replication/gc-gate.ts',
+    file: 'core/replication/cursor/gc-gate.ts',
     from: 'if (isDrained !== true) return false;',
     to: '',
     breaks: ['loss', 'cursor', 'progress', 'duplicates'],
@@ -296,7 +296,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment passes on positions after an incomplete chunked message (R6, chunks)',
-    file: 'core/replication/chunking.ts',
+    file: 'core/replication/planning/chunking.ts',
     from: 'return message.before ?? null;',
     to: 'return undefined;',
     breaks: ['cursor', 'order', 'progress', 'duplicates'],
@@ -305,7 +305,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment does not pass on positions after a complete chunked message (R6, chunks)',
-    file: 'core/replication/chunking.ts',
+    file: 'core/replication/planning/chunking.ts',
     from: 'if (last === undefined || comparePositions(last.position, position) > 0) return',
     to: 'return',
     breaks: ['duplicates'],
@@ -314,7 +314,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a repeated send reports a chunked message as incomplete that was given up (R6, chunks)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'else if (send.completeTo !== undefined) delete send.completeTo;',
     to: '',
     breaks: ['duplicates'],
@@ -323,7 +323,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a chunked message is not sent again if its segment was sealed in the middle of it (R6, chunks)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'this.chunking.closed(segmentId);',
     to: '',
     breaks: ['cursor', 'progress', 'duplicates'],
@@ -331,7 +331,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'chunks of an incomplete message are taken for stored when they are read back (R6, chunks)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'this.state.found.addCopies(completeCopies(copies), segmentId);',
     to: 'this.state.found.addCopies(copies, segmentId);',
     breaks: ['cursor', 'progress', 'order'],
@@ -340,7 +340,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the highest stored position settles messages outside the range of its segment (R13, inherited dedup)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'this.state.found.addWatermark(segment.range, watermark);',
     to: 'this.state.found.addWatermark({ start: 0, end: 0xffff }, watermark);',
     breaks: ['cursor', 'loss'],
@@ -349,7 +349,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a replicator does not find out what a sealed segment has stored',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'if (isKnown) return this.forget(lane.segmentId);',
     to: 'return this.forget(lane.segmentId);',
     breaks: ['duplicates', 'order', 'garbage', 'checkpoint'],
@@ -357,7 +357,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'copies that are found when a producer is opened are ignored (R15, read-back)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'this.state.found.addCopies(copies, lane.segmentId);',
     to: '',
     breaks: ['duplicates', 'order'],
@@ -366,7 +366,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the highest copy that is read back is taken as proof for all earlier ones (R15, read-back)',
-    file: 'core/replication/lanes.ts',
+    file: 'core/replication/lanes/lanes.ts',
     from: 'this.state.found.addCopies(copies, lane.segmentId);',
     to: 'for (const { position } of copies) this.state.found.addWatermark({ start: 0, end: 0xffff }, position);',
     breaks: ['cursor', 'order', 'duplicates'],
@@ -375,7 +375,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the checkpoint is the position of the last stored copy (R15, read-back)',
-    file: 'core/replication/lane.ts',
+    file: 'core/replication/lanes/lane.ts',
     from: 'this.candidates.push({ at, until: position });',
     to: 'this.settledAt = at;',
     breaks: ['checkpoint'],
@@ -384,7 +384,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a checkpoint is higher than copies of unsettled entries (R15, read-back)',
-    file: 'core/replication/lane.ts',
+    file: 'core/replication/lanes/lane.ts',
     from: 'if (!hasReached(position, first.until)) return;',
     to: 'if (position === undefined && first.until !== undefined) return;',
     breaks: ['checkpoint'],
@@ -393,7 +393,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'copies that are read back are ignored (R15, read-back)',
-    file: 'runtime/read-back.ts',
+    file: 'runtime/recovery/search.ts',
     from: 'request.onPiece(copies.filter(isWanted), lastPosition, entries);',
     to: '',
     breaks: ['duplicates', 'order'],
@@ -402,7 +402,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the subscription for reading back is moved to the end of a segment (R15, read-back)',
-    file: 'runtime/pin-keeper.ts',
+    file: 'runtime/recovery/pin-keeper.ts',
     from: 'await this.pin.move(segmentId, place);',
     to: 'await this.pin.move(segmentId, (await this.pin.end(segmentId)) ?? place);',
     breaks: ['progress', 'duplicates', 'garbage'],
@@ -411,7 +411,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the pin is released although a segment sends (R17, only while sending)',
-    file: 'core/replication/pin-places.ts',
+    file: 'core/replication/recovery/pin-places.ts',
     from: "record?.readBack === 'nothing' && !record.drained",
     to: 'record !== undefined',
     breaks: ['checkpoint'],
@@ -420,7 +420,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a lane closes before its copies are settled (R17, only while sending)',
-    file: 'core/replication/lane.ts',
+    file: 'core/replication/lanes/lane.ts',
     from: ' && this.candidates.size === 0 && hasReached(settled, this.lastSent)',
     to: '',
     breaks: ['checkpoint', 'duplicates'],
@@ -429,7 +429,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the pin waits for a producer that its quota refuses (R18, the pin gives way)',
-    file: 'core/replication/lane-checkpoints.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: "if (lane?.failure?.type === 'throttled') table.letPinPass(segmentId, end);",
     to: '',
     breaks: ['progress'],
@@ -438,7 +438,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'copies that were found without a producer are forgotten (R18, the pin gives way)',
-    file: 'runtime/segment-searches.ts',
+    file: 'runtime/recovery/segment-searches.ts',
     from: 'if (early?.until !== undefined) onPiece(early.copies, early.until, 0);',
     to: '',
     breaks: ['duplicates', 'checkpoint'],
@@ -447,7 +447,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a refused entry is not tried again (R5, held entries)',
-    file: 'core/replication/segment-state.ts',
+    file: 'core/replication/segment/segment-state.ts',
     from: 'REFUSALS.has(reason) ?',
     to: 'false ?',
     breaks: ['progress'],
@@ -456,7 +456,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the pin keeps the entries of other producers while the replicator sends nothing (R15, read-back)',
-    file: 'runtime/segment-searches.ts',
+    file: 'runtime/recovery/segment-searches.ts',
     from: 'await endOf(segmentId)',
     to: 'undefined',
     breaks: ['garbage'],
@@ -465,7 +465,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a process with an outdated layout removes the cursor of a newer segment',
-    file: 'core/replication/cursor.ts',
+    file: 'core/replication/cursor/cursor.ts',
     from: 'if (segmentId < nextSegmentId) return !segments.has(segmentId);',
     to: 'if (nextSegmentId > 0) return !segments.has(segmentId);',
     breaks: ['cursor'],
@@ -474,7 +474,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a process that has missed a reset takes a replicated segment for a new one',
-    file: 'core/replication/resume.ts',
+    file: 'core/replication/recovery/resume.ts',
     from: 'if (resetSessionOf(stored) > this.resetSession) {',
     to: 'if (resetSessionOf(stored) < 0) {',
     breaks: ['reports'],
@@ -483,7 +483,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a new source segment searches remote segments to which it has never sent (R16, bounded read-back)',
-    file: 'core/replication/resume.ts',
+    file: 'core/replication/recovery/resume.ts',
     from: ': segmentId >= firstNewSegmentId);',
     to: ': false);',
     breaks: ['reading'],
@@ -492,7 +492,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a remote segment without a checkpoint is searched from its start (R16, bounded read-back)',
-    file: 'core/replication/lane-checkpoints.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: 'return this.table.get(segmentId) === undefined && this.state.touchesSource(segment);',
     to: 'return false;',
     breaks: ['reading'],
@@ -501,7 +501,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment is not searched although a send to it has an unknown outcome (R16, bounded read-back)',
-    file: 'core/replication/lane-checkpoints.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: "return lane.state === 'recovering' && !lane.hasUnknownOutcome;",
     to: "return lane.state === 'recovering';",
     breaks: ['duplicates', 'order', 'checkpoint'],
@@ -535,7 +535,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a payload is opened without asking the budget',
-    file: 'core/replication/planner.ts',
+    file: 'core/replication/planning/planner.ts',
     from: 'if (cost === 0) return true;',
     to: 'return true;',
     breaks: ['budget'],
@@ -770,7 +770,7 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'chunked messages of different source segments are mixed in a remote segment',
-    file: 'runtime/chunk-turns.ts',
+    file: 'runtime/segment/chunk-turns.ts',
     from: '(leavesIncomplete && !this.takeTurn(lane))',
     to: 'false',
     test: 'runtime/chunk-turns.test.ts',
@@ -798,14 +798,14 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'the lag stays 0 while the source has entries that it does not deliver',
-    file: 'runtime/segment-backlog.ts',
+    file: 'runtime/segment/backlog.ts',
     from: 'Math.max(waitedMs, Math.min(',
     to: 'Math.max(0, Math.min(',
     test: 'runtime/figures.test.ts',
   },
   {
     what: 'a process that stops with unsettled copies leaves nothing to read back (R16, bounded read-back)',
-    file: 'core/replication/lane-checkpoints.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: ' && hasReached(cursor.settled, this.highestSent)',
     to: '',
     test: 'runtime/bounded-read-back.test.ts',

@@ -1,7 +1,7 @@
 /** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
 import type { Mutant, SourceChange } from './mutants.js';
 
-const CHECK = 'runtime/replicator/step-back-check.ts';
+const CHECK = 'runtime/step-backs/check.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
@@ -19,7 +19,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
-    file: 'runtime/replicator/evidence.ts',
+    file: 'runtime/step-backs/evidence.ts',
     from: 'this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes) };',
     to: 'this.lastRead = { position: last.position };',
   }),
@@ -31,19 +31,19 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: nobody asks whether a remote that is read back still has its last copy',
-    file: 'runtime/replicator/lost-copies.ts',
+    file: 'runtime/step-backs/lost-copies.ts',
     from: "(await remote.holds?.(segmentId, copy)) === false ? 'lost' : 'kept'",
     to: "'kept'",
   }),
   withRestores('window', {
     what: 'restore: a watermark before the last confirmed copy is not noticed',
-    file: 'runtime/replicator/lost-copies.ts',
+    file: 'runtime/step-backs/lost-copies.ts',
     from: "hasReached(watermark?.position, copy.position) ? 'kept' : 'lost'",
     to: "true ? 'kept' : 'lost'",
   }),
   withRestores('window', {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
-    file: 'runtime/replicator/witnessed-producers.ts',
+    file: 'runtime/step-backs/witnessed-producers.ts',
     from: '? LOST : answer',
     to: '? answer : answer',
   }),
@@ -61,19 +61,19 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: a cursor that has gone back with the remote skips to the subscription',
-    file: 'runtime/replicator/segment-start.ts',
+    file: 'runtime/segment/start.ts',
     from: 'if (hasReached(deletedUpTo, acknowledged)) return { event };',
     to: 'return { event };',
   }),
   withRestores('readBack', {
     what: 'restore: an earlier layout of the source is taken for a later one',
-    file: 'runtime/replicator.ts',
+    file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();',
     to: '',
   }),
   withRestores('readBack', {
     what: 'restore: an earlier layout of the remote is taken for a later one',
-    file: 'runtime/replicator.ts',
+    file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
     to: '',
   }),

@@ -24,7 +24,7 @@ import {
   resultText,
   sendText as textOfSend,
   timeText,
-} from '../../src/core/replication/transcript.js';
+} from '../../src/core/replication/trace/transcript.js';
 import { FULL_RANGE } from '../../src/core/ring/index.js';
 import type { SourceSegment } from '../../src/core/routing/index.js';
 import type {
@@ -38,7 +38,7 @@ import type {
   SendResult,
   StoredEntry,
 } from '../../src/ports/index.js';
-import { readBackSegment } from '../../src/runtime/read-back.js';
+import { readBackSegment } from '../../src/runtime/recovery/search.js';
 import { codecs } from './codecs.js';
 import { nameKey, waitText } from './stage-text.js';
 

@@ -2,7 +2,7 @@
 import type { MemoryTopic } from '../../src/adapters/memory/index.js';
 import { type Entry, parseEntry, SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
 import type { SegmentWait } from '../../src/core/replication/index.js';
-import * as transcript from '../../src/core/replication/transcript.js';
+import * as transcript from '../../src/core/replication/trace/transcript.js';
 import { formatRange, hashKey } from '../../src/core/ring/index.js';
 import { codecs } from './codecs.js';
 

@@ -2,9 +2,10 @@
  * Notifies the other processes of changed records, with LISTEN and NOTIFY on a connection of its own. Notifications are sent
  * after the commit, because PostgreSQL commits all transactions that contain one in turn. Polling makes up for lost ones.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { Client } from 'pg';
-import { Backoff, Notifier, orAborted, systemClock, Tasks } from '../../platform/index.js';
+import { Backoff, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../platform/index.js';
 
 /** The shortest time between two notifications of a process, in milliseconds. Changes in between are sent together. */
 const PAUSE_MS = 5;
@@ -15,7 +16,7 @@ export class Notifications {
   private readonly watchers: ((key: string) => void)[] = [];
   private readonly unsent = new Set<string>();
   private readonly happened = new Notifier();
-  private readonly tasks = new Tasks(systemClock);
+  private readonly tasks = new Tasks();
 
   /** `channel` must consist of letters, digits and underscores. */
   constructor(
@@ -40,7 +41,7 @@ export class Notifications {
   }
 
   private async stayConnected(signal: AbortSignal): Promise<void> {
-    const backoff = new Backoff(systemClock, { initialMs: 100, maxMs: 5_000 });
+    const backoff = new Backoff(systemClock, RETRY.connection);
     while (!signal.aborted) {
       const client = this.newClient();
       const failed = new Promise<never>((_, reject) => client.on('error', reject));

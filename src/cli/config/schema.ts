@@ -1,10 +1,11 @@
 /**
- * All settings of the configuration file. The types, the defaults, the JSON Schema, the file of `isthmus init` and the tables in
- * docs/reference/settings.md come from here. After a change: `UPDATE_DOCS=1 npx vitest run project/reference`.
+ * All settings of the configuration file; those of a topic are in `TOPIC_SETTINGS`. The types, the defaults, the JSON Schema,
+ * the file of `isthmus init` and the tables in docs/reference/settings.md come from here. After a change:
+ * `UPDATE_DOCS=1 npx vitest run project/reference`.
  */
 import { hostname } from 'node:os';
 import { z } from 'zod';
-import { defaultSettings, type GivenSettings } from '../../core/selection/index.js';
+import { type GivenSettings, type SettingRow, type SettingValues, TOPIC_SETTINGS } from '../../core/selection/index.js';
 import { ADMIN_URL, fileIn, HOST_NAME, LISTEN_HOST, SERVICE_URL, SNI_PROXY_URL } from './addresses.js';
 import { isGroup } from './document.js';
 import { movesSchema } from './move-schema.js';
@@ -58,73 +59,36 @@ const RATE = group({
 
 const POLICY = word((given) => given === 'policy', 'policy', { const: 'policy' });
 
-function topicSchema({ clusters, warn }: Surroundings) {
-  const usual = defaultSettings([]);
-  const simple = <Schema extends z.ZodType>(name: keyof GivenSettings, schema: Schema, about: string) =>
-    optional(schema, { about, absent: `\`${usual[name]}\``, example: String(usual[name]) });
-  const shape = {
-    directions: optional(z.union([POLICY, several(direction(clusters), { mayBeEmpty: true })]), {
-      about:
-        "From which cluster to which: `[east -> west]`. With `[]`, the topic is not replicated. With `policy`, the clusters' own policies decide",
-      absent: 'between all clusters, both ways',
-      example: '[east -> west]',
+function valuesSchema(values: SettingValues, { clusters, warn }: Surroundings): z.ZodType {
+  switch (values.kind) {
+    case 'flag':
+      return one(FLAG);
+    case 'choice':
+      return one(choice(...values.choices));
+    case 'seconds':
+      return one(seconds(values.least, values.most));
+    case 'bytes':
+      return one(BYTES);
+    case 'rate':
+      return RATE;
+    case 'subscriptions':
+      return several(subscriptionName(warn), { mayBeEmpty: true });
+    case 'directions':
+      return z.union([POLICY, several(direction(clusters), { mayBeEmpty: true })]);
+  }
+}
+
+function topicSchema(surroundings: Surroundings) {
+  const rows = Object.entries<SettingRow>(TOPIC_SETTINGS).map(([name, { values, usual, about, words }]) => [
+    name,
+    optional(valuesSchema(values, surroundings), {
+      about,
+      ...(words ?? { absent: `\`${usual}\``, example: String(usual) }),
     }),
-    startAt: simple(
-      'startAt',
-      one(choice('earliest', 'latest')),
-      'Where a topic starts that was never replicated: `earliest`, or `latest` for messages sent after both clusters were first reached',
-    ),
-    createTopics: simple(
-      'createTopics',
-      one(FLAG),
-      'Create the topic where it is missing on a destination. Otherwise, replication waits for it',
-    ),
-    copyAttributes: simple(
-      'copyAttributes',
-      one(FLAG),
-      'Give a created topic the subscriptions, properties and policies that it has on the source',
-    ),
-    convergeLayouts: simple(
-      'convergeLayouts',
-      one(FLAG),
-      'Split and merge segments until they are equal on all clusters. If `false`, entries that do not fit are always re-batched',
-    ),
-    compressParts: simple(
-      'compressParts',
-      one(FLAG),
-      'Compress the parts of a re-batched entry with its codec. If `false`, they are sent uncompressed, which needs less CPU',
-    ),
-    unkeyedBatches: simple(
-      'unkeyedBatches',
-      one(choice('inspect', 'trust')),
-      'While layouts differ, `inspect` opens batches that seem to have no keys. `trust` saves this work if no message of the topic has a key',
-    ),
-    messageTtlSeconds: optional(one(seconds(0)), {
-      about: 'Older messages are not replicated. With 0, all are',
-      absent: 'the time to live of the namespace on the source',
-      example: '1h',
-    }),
-    subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
-      about: 'Subscriptions whose consumers can continue on another cluster after the loss of theirs',
-      example: '[billing]',
-    }),
-    rate: optional(RATE, {
-      about: 'The limit for each topic and direction: `bytesPerSecond`, `messagesPerSecond`, or both',
-      absent: 'unlimited',
-      example: '{ messagesPerSecond: 1000 }',
-    }),
-    audit: simple('audit', one(FLAG), 'Compare the messages with their copies continuously'),
-    auditIntervalSeconds: simple(
-      'auditIntervalSeconds',
-      one(seconds(1, 86_400)),
-      'The pause between two comparisons of the audit, at most a day',
-    ),
-    auditBytesPerSecond: simple(
-      'auditBytesPerSecond',
-      one(BYTES),
-      'The limit for what the audit of one direction reads from both clusters together',
-    ),
-  } satisfies { readonly [Name in keyof GivenSettings]-?: z.ZodType<GivenSettings[Name]> };
+  ]);
+  const shape = Object.fromEntries(rows) as {
+    readonly [Name in keyof GivenSettings]-?: z.ZodExactOptional<z.ZodType<GivenSettings[Name]>>;
+  };
   // An empty `rate` lifts the limit of a pattern. An empty `directions` could mean all or none, and is refused.
   return group(shape, { blank: ['rate', 'directions'] });
 }

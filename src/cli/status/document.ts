@@ -8,6 +8,8 @@ import {
   type DirectionAudit,
   type DirectionLag,
   type LossFacts,
+  listedAmong,
+  type ObstacleFacts,
   type Problem,
   remedyForStop,
   type StoppedPlace,
@@ -110,12 +112,17 @@ export interface StatusDocument {
   readonly budget?: BudgetLine;
   readonly topics: readonly TopicLine[];
   /** The problems that keep clusters and topics from being replicated. The program rechecks them periodically. */
-  readonly obstacles: readonly Pick<Finding, 'where' | 'what' | 'remedy'>[];
+  readonly obstacles: readonly ObstacleLine[];
+}
+
+export interface ObstacleLine extends Pick<Finding, 'where' | 'what' | 'remedy'> {
+  /** True if it is also in `problems`. */
+  readonly isProblem?: boolean;
 }
 
 export type StatusView = Omit<StatusDocument, 'topics' | 'obstacles'> & {
   readonly topics: readonly TopicView[];
-  readonly obstacles?: readonly Finding[];
+  readonly obstacles?: readonly (Finding & ObstacleFacts)[];
 };
 
 /** The resource limit for re-batching, and its current usage. */
@@ -208,6 +215,7 @@ export function statusDocument(
   { topics, obstacles = [], ...status }: StatusView,
   suggest = suggester(),
 ): StatusDocument {
+  const isListed = listedAmong(status.problems ?? []);
   return {
     formatVersion: STATUS_FORMAT,
     version: VERSION,
@@ -217,7 +225,10 @@ export function statusDocument(
     }),
     members: status.members.map((one) => (one.name === status.process ? { ...one, version: VERSION } : one)),
     topics: topics.map((topic) => topicLine(topic, status.process, suggest)),
-    obstacles: obstacles.map(({ where, what, remedy }) => ({ where, what, remedy })),
+    obstacles: obstacles.map((one) => {
+      const { where, what, remedy } = one;
+      return { where, what, remedy, ...(isListed(one) && { isProblem: true }) };
+    }),
   };
 }
 

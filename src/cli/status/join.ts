@@ -30,7 +30,7 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
     obstacles: obstacles.map((same) => {
       const [{ where, what, remedy }] = same;
       const some = same.length === all.length ? '' : ` (only on ${same.map(({ process }) => process).join(', ')})`;
-      return { where, what: `${what}${some}`, remedy };
+      return { where, what: `${what}${some}`, remedy, ...(same.some((one) => one.isProblem) && { isProblem: true }) };
     }),
   };
   return { ...joined, ...joinHealth(joined, all) };

@@ -8,7 +8,12 @@ export function readableStatus(status: StatusDocument): StatusDocument {
   const { process, version, formatVersion } = status;
   try {
     checkVersion('its status', formatVersion, STATUS_FORMAT);
-    return status;
+    // Release 851e82d6 does not say which obstacles are problems.
+    const causes = new Set(status.problems?.map(({ cause }) => cause));
+    return {
+      ...status,
+      obstacles: status.obstacles.map((one) => (causes.has(one.what) ? { ...one, isProblem: true } : one)),
+    };
   } catch (error) {
     const remedy = 'upgrade this process to see what the other one replicates';
     return {
@@ -18,7 +23,7 @@ export function readableStatus(status: StatusDocument): StatusDocument {
       members: [{ name: process, lastSeenMsAgo: 0, ...(version === undefined ? {} : { version }) }],
       problems: [problemOf({ code: 'newerVersion', place: { process }, cause: messageOf(error), remedy }, Date.now())],
       topics: [],
-      obstacles: [{ where: `process ${process}`, what: messageOf(error), remedy }],
+      obstacles: [{ where: `process ${process}`, what: messageOf(error), remedy, isProblem: true }],
     };
   }
 }

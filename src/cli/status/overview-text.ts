@@ -37,8 +37,7 @@ export function* problemLines(status: StatusDocument, suggest: Suggest, isShort:
     }
     if (same.length > shown.length) yield `and ${plural(same.length - shown.length, 'more problem')} ${same[0].code}`;
   }
-  const causes = new Set(problems.map(({ cause }) => cause));
-  const others = obstacles.filter(({ what }) => !causes.has(what));
+  const others = obstacles.filter(({ isProblem }) => !isProblem);
   const shown = isShort ? others.slice(0, SHORT.problemsOfCode) : others;
   for (const { where, what, remedy } of shown) yield* ['', `${where}: ${what}`, `    to do: ${remedy}`];
   if (others.length > shown.length) yield `and ${plural(others.length - shown.length, 'more obstacle')}`;

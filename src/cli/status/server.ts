@@ -1,15 +1,10 @@
-/**
- * The HTTP server of the program: status page, status document, metrics and health checks. It is read-only and has no login, and
- * listens on loopback by default. It blocks requests that foreign websites make through a browser.
- */
-import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
 import { messageOf } from '../../core/errors.js';
 import type { StatusDocument } from './document.js';
 import { METRICS_CONTENT_TYPE } from './metrics.js';
 import { withOldMembers } from './other-versions.js';
+import { statusPage } from './page.js';
 
 export interface StatusServerOptions {
   /** The port to listen at. With 0, the system selects a free one. */
@@ -51,7 +46,7 @@ const CLOSE_MS = 1_000;
 /** Starts the status server. Rejects if it cannot listen, for example because the port is in use. */
 export async function startStatusServer(options: StatusServerOptions): Promise<StatusServer> {
   const { port, host = '127.0.0.1', names = [] } = options;
-  const page = pageAnswer(await readFile(new URL('./page.html', import.meta.url), 'utf8'));
+  const page = { status: 200, type: 'text/html; charset=utf-8', ...(await statusPage()) };
   const allowed = new Set(['localhost', ...names.map((name) => name.toLowerCase())]);
   const server = createServer(async (request, response) =>
     send(request, response, await answer(request, allowed, page, options)),
@@ -126,30 +121,6 @@ function isAllowedHost(host: string | undefined, allowed: ReadonlySet<string>): 
 
 function text(status: number, body: string): Answer {
   return { status, type: TEXT, body: `${body}\n` };
-}
-
-function pageAnswer(html: string): Answer {
-  const policy = [
-    "default-src 'none'",
-    `script-src ${hashOf(html, 'script')}`,
-    `style-src ${hashOf(html, 'style')}`,
-    "connect-src 'self'",
-    'img-src data:',
-    "base-uri 'none'",
-    "form-action 'none'",
-    "frame-ancestors 'none'",
-  ];
-  return {
-    status: 200,
-    type: 'text/html; charset=utf-8',
-    body: html,
-    headers: { 'content-security-policy': policy.join('; ') },
-  };
-}
-
-function hashOf(html: string, element: 'script' | 'style'): string {
-  const content = html.split(`<${element}>`)[1]?.split(`</${element}>`)[0] ?? '';
-  return `'sha256-${createHash('sha256').update(content).digest('base64')}'`;
 }
 
 function send({ method }: IncomingMessage, response: ServerResponse, { status, type, body, headers }: Answer): void {

@@ -1,29 +1,15 @@
-/** Finds everything that is wrong at one moment. */
-import type { ProblemCode } from './codes.js';
 import { directionConditions } from './direction-conditions.js';
-import type { DirectionFacts, HealthFacts, ObstacleFacts, TopicFacts } from './facts.js';
+import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
+import { conditionOfObstacle } from './findings.js';
 import { commandFor } from './remedies.js';
 import type { Condition } from './types.js';
-
-const STEP_CODES: Readonly<Record<string, ProblemCode>> = {
-  prepare: 'clusterUnusable',
-  readPolicies: 'namespaceUnreadable',
-  watchTopics: 'namespaceUnreadable',
-  findTopic: 'topicUnusable',
-  createTopic: 'topicMissing',
-  openTopic: 'topicUnusable',
-  openMove: 'moveRefused',
-  // A failed call does not show that the subscription is missing, so this is not `messagesNotKept`.
-  retain: 'sourceUnreadable',
-  control: 'layoutRefused',
-};
 
 const LAYOUT_UNKNOWN_MS = 300_000;
 
 /** Several conditions can have the same code and place. The first one then names the cause. */
 export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
   yield* facts.reported;
-  for (const obstacle of facts.obstacles) if (obstacle.severity === 'fault') yield obstacleCondition(obstacle);
+  for (const obstacle of facts.obstacles) if (obstacle.severity === 'fault') yield conditionOfObstacle(obstacle);
   for (const { cluster, isReady } of facts.clusters) {
     const cause = 'it has not passed its checks since the start';
     if (!isReady) yield { code: 'clusterUnreachable', place: { cluster }, cause };
@@ -36,11 +22,6 @@ export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
 export function hasConditions(topic: TopicFacts, directions: readonly DirectionFacts[], nowMs: number): boolean {
   const isAny = (conditions: Iterable<Condition>) => conditions[Symbol.iterator]().next().done !== true;
   return isAny(topicConditions(topic)) || directions.some((one) => isAny(directionConditions(one, nowMs)));
-}
-
-/** An obstacle of an unknown step counts as one that blocks replication. */
-function obstacleCondition({ step, code, place, what, remedy }: ObstacleFacts): Condition {
-  return { code: code ?? STEP_CODES[step] ?? 'directionBlocked', place, cause: what, remedy };
 }
 
 function* topicConditions(facts: TopicFacts): Iterable<Condition> {

@@ -1,8 +1,8 @@
 /** What a supervisor knows, without any judgement. */
 import type { ControllerStatus } from '../convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
-import type { ProblemCode } from './codes.js';
-import type { Condition, DirectionAudit, DirectionLag, ProblemPlace } from './types.js';
+import type { ObstacleFacts } from './findings.js';
+import type { Condition, DirectionAudit, DirectionLag } from './types.js';
 
 export interface HealthFacts {
   /** The time of day, in milliseconds since the epoch. */
@@ -13,16 +13,6 @@ export interface HealthFacts {
   readonly topics: readonly TopicFacts[];
   /** The conditions that adapters and the host have found themselves. */
   readonly reported: readonly Condition[];
-}
-
-/** A step of the supervisor that fails. */
-export interface ObstacleFacts {
-  readonly step: string;
-  readonly severity: 'fault' | 'advice';
-  readonly place: ProblemPlace;
-  readonly what: string;
-  readonly remedy: string;
-  readonly code?: ProblemCode;
 }
 
 export interface DirectionFacts {

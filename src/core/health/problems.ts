@@ -1,7 +1,9 @@
 /** Turns conditions into the list of problems. A problem begins once and ends once, even if its condition flickers. */
+
 import { PROBLEM_KINDS, type ProblemCode } from './codes.js';
 import { conditionsOf } from './conditions.js';
 import type { HealthFacts } from './facts.js';
+import { conditionOf, conditionOfObstacle, isFault, type ObstacleFacts, type PlacedFinding } from './findings.js';
 import type { Condition, Problem, ProblemPlace } from './types.js';
 
 /** The conditions of the previous judgement, by code and place. Start with an empty map. */
@@ -60,6 +62,23 @@ export function judgeHealth(before: HealthState, facts: HealthFacts, nowMs: numb
 export function problemOf(condition: Condition, sinceMs: number): Problem {
   const { severity, remedy } = PROBLEM_KINDS[condition.code];
   return { severity, remedy, ...condition, sinceMs };
+}
+
+/** Returns the findings of a check as the status lists its problems. A fault is critical, and advice is a warning. */
+export function problemsOfFindings(findings: readonly PlacedFinding[], nowMs: number): readonly Problem[] {
+  const problems = findings.map((finding): Problem => {
+    return { ...problemOf(conditionOf(finding), nowMs), severity: isFault(finding) ? 'critical' : 'warning' };
+  });
+  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()].sort(compareProblems);
+}
+
+/** Returns a test for the obstacles that are the cause of one of these problems, so that a status can show them once. */
+export function listedAmong(problems: readonly Problem[]): (obstacle: ObstacleFacts) => boolean {
+  const causes = new Map(problems.map((problem) => [problemKey(problem), problem.cause]));
+  return (obstacle) => {
+    const condition = conditionOfObstacle(obstacle);
+    return causes.get(problemKey(condition)) === condition.cause;
+  };
 }
 
 /** Equal for two reports of the same problem. */

@@ -18,27 +18,27 @@ export {
   newRecord,
   recordAfter,
   recordOf,
-} from './cursor.js';
-export * from './cursor-json.js';
-export * from './cursor-record.js';
-export { type Evidence, entryChecksum } from './evidence.js';
-export * from './failures.js';
-export { Fifo } from './fifo.js';
-export type { Decoding } from './fingerprint.js';
-export { firstEntries } from './first-entries.js';
-export { type FoundCopy, isCopyOf, readCopy, sourceOf } from './found.js';
-export * from './gc-gate.js';
-export * from './losses.js';
-export { areParentsDrained } from './parent-gate.js';
-export * from './pin-places.js';
-export { type Plan, type PlanInput, type PlannedSend, planSends } from './plan-sends.js';
+} from './cursor/cursor.js';
+export * from './cursor/cursor-json.js';
+export * from './cursor/cursor-record.js';
+export { type Evidence, entryChecksum } from './cursor/evidence.js';
+export * from './cursor/gc-gate.js';
+export * from './cursor/losses.js';
+export { areParentsDrained } from './cursor/parent-gate.js';
+export * from './cursor/reset.js';
+export * from './cursor/step-backs.js';
+export * from './lanes/failures.js';
+export { Fifo } from './lanes/fifo.js';
+export { type Plan, type PlanInput, type PlannedSend, planSends } from './planning/plan-sends.js';
 export * from './rate-limit.js';
+export type { Decoding } from './recovery/fingerprint.js';
+export { type FoundCopy, isCopyOf, readCopy, sourceOf } from './recovery/found.js';
+export * from './recovery/pin-places.js';
+export { FirstNewSegment, resumedRecord } from './recovery/resume.js';
 export type * from './remote-values.js';
-export * from './reset.js';
-export { FirstNewSegment, resumedRecord } from './resume.js';
-export * from './segment-events.js';
-export * from './segment-replicator.js';
-export * from './step-backs.js';
+export { firstEntries } from './segment/first-entries.js';
+export * from './segment/segment-events.js';
+export * from './segment/segment-replicator.js';
 export * from './stop-reasons.js';
-export * from './trace.js';
-export type { NameKey, Wording } from './transcript.js';
+export * from './trace/trace.js';
+export type { NameKey, Wording } from './trace/transcript.js';

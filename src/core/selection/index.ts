@@ -3,4 +3,5 @@ export { selectedAmong } from './listed.js';
 export * from './moves.js';
 export { isPattern, matches } from './patterns.js';
 export * from './settings.js';
+export * from './topic-settings.js';
 export type * from './types.js';

@@ -1,24 +1,6 @@
 import { isPattern, matches, PatternIndex } from './patterns.js';
-import type { Direction, GivenSettings, Selection, TopicSettings } from './types.js';
-
-/** The settings of a topic for which the user has given none. By default, every cluster replicates to every other one. */
-export function defaultSettings(clusters: readonly string[]): TopicSettings {
-  return {
-    directions: clusters.flatMap((from) => clusters.filter((to) => to !== from).map((to): Direction => [from, to])),
-    startAt: 'earliest',
-    createTopics: false,
-    copyAttributes: false,
-    convergeLayouts: true,
-    compressParts: true,
-    unkeyedBatches: 'inspect',
-    messageTtlSeconds: undefined,
-    rate: {},
-    subscriptions: [],
-    audit: false,
-    auditIntervalSeconds: 30,
-    auditBytesPerSecond: 5_000_000,
-  };
-}
+import type { Direction, GivenSettings, TopicSettings } from './topic-settings.js';
+import type { Selection } from './types.js';
 
 /**
  * Resolves the settings of a topic. Settings for the exact topic name override those of patterns, longer patterns override shorter

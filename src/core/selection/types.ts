@@ -1,50 +1,5 @@
 import type { PartitionHash } from '../ring/index.js';
-
-/** Limits on the rate of replication. An absent member means no limit. */
-export interface Rate {
-  readonly bytesPerSecond?: number;
-  readonly messagesPerSecond?: number;
-}
-
-/** The names of the source cluster and of the destination cluster. */
-export type Direction = readonly [from: string, to: string];
-
-/** How one topic is replicated, with all defaults applied. */
-export interface TopicSettings {
-  /** The (source, destination) cluster pairs of the topic. If empty, the topic is not replicated. */
-  readonly directions: readonly Direction[];
-  /** Where replication begins if the topic was never replicated before. */
-  readonly startAt: 'earliest' | 'latest';
-  /** If true, the topic is created where it is missing on a destination cluster. If false, replication waits for it. */
-  readonly createTopics: boolean;
-  /** If true, topics that isthmus creates get the subscriptions, properties and policies that they have on the source. */
-  readonly copyAttributes: boolean;
-  /**
-   * If true, the layouts of all clusters are made equal. If false, they stay different, and every batch whose messages belong to
-   * several remote segments has to be divided.
-   */
-  readonly convergeLayouts: boolean;
-  /** If true, the parts of a divided batch are compressed like the batch. If false, they are sent uncompressed. */
-  readonly compressParts: boolean;
-  readonly unkeyedBatches: 'inspect' | 'trust';
-  /** Messages older than this are not replicated. 0: no limit. Undefined: the TTL of the source cluster applies. */
-  readonly messageTtlSeconds: number | undefined;
-  /** The rate limit for each direction of the topic. Unlimited if not set. */
-  readonly rate: Rate;
-  /** The subscriptions to prepare for failover, so that their consumers can resume on another cluster if one is lost. */
-  readonly subscriptions: readonly string[];
-  /** If true, the messages are compared with their copies continuously. */
-  readonly audit: boolean;
-  /** The pause between two comparisons of the audit. */
-  readonly auditIntervalSeconds: number;
-  /** The limit for what the audit of one direction reads from both clusters together. */
-  readonly auditBytesPerSecond: number;
-}
-
-/** Topic settings as the user gives them. The directions `policy` take the directions from Pulsar's `replication_clusters`. */
-export type GivenSettings = Omit<TopicSettings, 'directions'> & {
-  readonly directions: readonly Direction[] | 'policy';
-};
+import type { GivenSettings, Rate } from './topic-settings.js';
 
 /**
  * Why the copy of a source can be wrong:

@@ -18,7 +18,7 @@ import type { Codecs } from '../../core/entry/index.js';
 import type { Segment } from '../../core/layout/index.js';
 import { recordOf } from '../../core/replication/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
-import { positionBefore } from '../rebuilt-source.js';
+import { positionBefore } from '../segment/rebuilt-source.js';
 import { type ReaderOptions, type Snapshot, TopicReader } from './reader.js';
 
 export type ComparedPorts = Omit<AuditPorts, 'store'>;

@@ -1,5 +1,7 @@
 /** Checks clusters through their ports: whether they answer, have the selected topics, and have the ports that these need. */
+
 import { messageOf } from '../../core/errors.js';
+import { isFault } from '../../core/health/index.js';
 import {
   isPattern,
   namespaceOf,
@@ -30,8 +32,6 @@ interface Context {
 
 const ANSWER_MS = 15_000;
 const AT_ONCE = 16;
-
-const isFault = ({ severity }: Finding) => severity === 'fault';
 
 export async function checkOnPorts(given: Selection, context: Context): Promise<CheckedClusters> {
   const policies = new Map(given.policies);

@@ -1,4 +1,5 @@
 /** Does what a supervisor will do, as far as that changes nothing. Each finding names the place, the problem and the remedy. */
+import { isFault } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
 import type { Operations, SupervisedCluster } from '../../ports/index.js';
 import { creationFindings } from './check-creation.js';
@@ -23,7 +24,7 @@ export async function check(operations: Operations, selection: Selection, contex
     ...placementFindings(found, [context.nearCluster ?? [], nearClusters].flat()),
   ];
   return {
-    isReady: findings.every(({ severity }) => severity !== 'fault'),
+    isReady: !findings.some(isFault),
     findings,
     patterns: [...(isListed ? patternCounts(found) : []), ...(moved?.patterns ?? [])],
     selected,

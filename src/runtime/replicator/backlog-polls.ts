@@ -8,7 +8,7 @@ import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
 import { getOrCreate, timeOfDay } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
-import type { BacklogStatus } from '../segment-backlog.js';
+import type { BacklogStatus } from '../segment/backlog.js';
 import type { OwnershipHost } from './ownership.js';
 
 /** If the source has not answered within this time, its earlier answers no longer count, in milliseconds. */

@@ -1,8 +1,8 @@
 /** How a process comes to replicate a segment: it owns the whole topic, or it shares the segments with other processes. */
 import type { Layout, Segment } from '../../core/layout/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import type { ClaimHost } from '../claims.js';
-import type { SegmentDriver } from '../segment.js';
+import type { SegmentDriver } from '../segment/driver.js';
+import type { ClaimHost } from './claims.js';
 import type { Pacing } from './pacing.js';
 
 export interface Ownership {

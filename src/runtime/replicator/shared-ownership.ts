@@ -3,8 +3,8 @@ import type { Segment } from '../../core/layout/index.js';
 import { ACCEPTED_ID, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
-import { type ClaimHost, shareSegment } from '../claims.js';
-import { claimedSessionOf, claimIdOf } from '../session.js';
+import { claimedSessionOf, claimIdOf } from '../recovery/fencing.js';
+import { type ClaimHost, shareSegment } from './claims.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 /** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */

@@ -8,7 +8,7 @@ import type {
   StepBack,
 } from '../../core/replication/index.js';
 import type { Clock, CursorStore, EntrySource, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
-import type { SegmentStatus } from '../segment.js';
+import type { SegmentStatus } from '../segment/driver.js';
 import type { SharedLimit } from '../shared-limit.js';
 
 /** What a replicator needs from its host: the topic to read, the topic to write, and a store for its progress. */

@@ -5,7 +5,7 @@ import type { Layout } from '../../core/layout/index.js';
 import { hasReached } from '../../core/replication/index.js';
 import { orAborted, withSignals } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
-import type { SegmentStatus } from '../segment.js';
+import type { SegmentStatus } from '../segment/driver.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 
 const POLL = { initialMs: 5, maxMs: 200 };

@@ -4,7 +4,7 @@ import type { SourcePosition } from '../../core/entry/index.js';
 import { type Evidence, entryChecksum, hasReached, recordOf } from '../../core/replication/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
-import { positionBefore } from '../rebuilt-source.js';
+import { positionBefore } from '../segment/rebuilt-source.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
 export function cursorsOf(

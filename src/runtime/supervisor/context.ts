@@ -20,9 +20,6 @@ export interface Context {
   emit(event: SupervisorEvent): void;
 }
 
-/** The backoff after a failed call to a cluster. */
-export const RETRY = { initialMs: 1_000, maxMs: 30_000 };
-
 /** Makes a call that is not repeated, and reports its failure as an event. Never rejects. */
 export async function reportFailure(context: Context, place: Place, call: () => unknown): Promise<void> {
   try {

@@ -1,6 +1,6 @@
 /** Explains why a topic has not been created yet. */
+import { placeText } from '../../core/health/index.js';
 import { CREATION_REASONS, CREATION_RIGHTS, type CreationDecision } from '../../core/topic-creation/index.js';
-import { placeText } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
 interface CheckedDirection {

@@ -16,10 +16,7 @@ export interface DirectionPlan extends AuditPlan {
   readonly runsHere: boolean;
   readonly rate: Rate;
   readonly subscriptions: readonly string[];
-  readonly options: Pick<
-    ReplicatorOptions,
-    'startAt' | 'keepCodec' | 'unkeyedBatches' | 'ttlMs' | 'move' | 'chunkExpiryMs'
-  >;
+  readonly options: Partial<ReplicatorOptions>;
 }
 
 export interface DirectionOwner {

@@ -12,10 +12,9 @@ import {
 } from '../../core/health/index.js';
 import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { Context } from './context.js';
-import { placeText } from './obstacles.js';
 import { StandbyGauges } from './standby-gauges.js';
 import type { Topics } from './topics.js';
-import type { Obstacle, SupervisedTopicStatus, SupervisorEvent, SupervisorStatus } from './types.js';
+import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus } from './types.js';
 
 const JUDGE_MS = 5_000;
 /** The least time between two judgements, however many events there are. */
@@ -111,8 +110,7 @@ export class HealthMonitor {
     const { clock, emit } = this.context;
     this.judgements++;
     this.gauges.sweep();
-    const obstacles = facts.obstacles.map(withWhere);
-    const all = { ...facts, obstacles, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
+    const all = { ...facts, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
     const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
     this.state = state;
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
@@ -162,10 +160,4 @@ export class HealthMonitor {
       };
     });
   }
-}
-
-/** Keeps the place that an adapter has named, if it differs from that of the step. */
-function withWhere(obstacle: Obstacle): Obstacle {
-  const { place, where, what } = obstacle;
-  return where === placeText(place) ? obstacle : { ...obstacle, what: `${where}: ${what}` };
 }

@@ -1,6 +1,7 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
+
 import { checkInteger, messageOf } from '../../core/errors.js';
-import { Backoff, ConcurrencyLimit, deferred, orAborted } from '../../platform/index.js';
+import { Backoff, ConcurrencyLimit, deferred, orAborted, RETRY } from '../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 
@@ -31,12 +32,11 @@ export interface Candidate {
 /** The number of controller terms of one lease. Each start of a layout controller, of any topic, uses the next one. */
 const CONTROLLERS_PER_LEASE = 2 ** 20;
 const STARTS_AT_ONCE = 32;
-const RETRY = { initialMs: 500, maxMs: 10_000 };
 
 /** Leads the cluster whenever this process gets its lease, until the supervisor stops. Never rejects. */
 export async function competeFor(cluster: SupervisedCluster, candidate: Candidate, context: Context): Promise<void> {
   const { stopping, clock } = context;
-  const backoff = new Backoff(clock, RETRY, context.random);
+  const backoff = new Backoff(clock, RETRY.lock, context.random);
   let failure: string | undefined;
   const onFailure = (reason: string) => {
     if (reason !== failure && !stopping.aborted) context.emit({ type: 'cannotLead', cluster: cluster.name, reason });

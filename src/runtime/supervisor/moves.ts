@@ -1,4 +1,5 @@
 /** Keeps the set of moved topics: those that the settings name, those that a pattern finds, and the retry topics of both. */
+import { placeText } from '../../core/health/index.js';
 import {
   isPattern,
   type Move,
@@ -15,7 +16,7 @@ import type { Finding, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
 import { MovedTopic } from './moved-topic.js';
-import { placeText, Step } from './obstacles.js';
+import { Step } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
 /** Brokers do not announce new classic topics to every client, so their lists are polled. */

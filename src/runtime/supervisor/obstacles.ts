@@ -1,11 +1,12 @@
 /** The reasons why steps of the supervisor do not succeed. */
+
 import { messageOf } from '../../core/errors.js';
-import { Backoff } from '../../platform/index.js';
+import { isFault, placeText } from '../../core/health/index.js';
+import { Backoff, RETRY } from '../../platform/index.js';
 import type { Finding } from '../../ports/index.js';
-import { type Context, RETRY } from './context.js';
+import type { Context } from './context.js';
 import type { Obstacle, Place } from './types.js';
 
-/** One step at one place, which is repeated until it succeeds. */
 /** Ends an attempt with faults that an adapter has described itself. */
 export class Refused extends Error {
   constructor(readonly findings: readonly Finding[]) {
@@ -13,6 +14,7 @@ export class Refused extends Error {
   }
 }
 
+/** One step at one place, which is repeated until it succeeds. */
 export class Step {
   /** The faults of the latest attempt. */
   obstacles: readonly Obstacle[] = [];
@@ -27,9 +29,7 @@ export class Step {
   record(findings: readonly Finding[]): void {
     const { step, place } = this;
     const known = new Set(this.obstacles.map((obstacle) => JSON.stringify(obstacle)));
-    this.obstacles = findings
-      .filter(({ severity }) => severity === 'fault')
-      .map((fault) => ({ ...fault, step, place }));
+    this.obstacles = findings.filter(isFault).map((fault) => ({ ...fault, step, place }));
     for (const obstacle of this.obstacles) {
       if (!known.has(JSON.stringify(obstacle))) this.context.emit({ type: 'obstacle', obstacle });
     }
@@ -46,7 +46,7 @@ export class Step {
 
   /** Repeats an attempt with backoff until it finds no fault. Returns false if the signal aborts first. Never rejects. */
   async repeat(attempt: () => Promise<readonly Finding[]>, signal: AbortSignal): Promise<boolean> {
-    const backoff = new Backoff(this.context.clock, RETRY, this.context.random);
+    const backoff = new Backoff(this.context.clock, RETRY.step, this.context.random);
     while (!signal.aborted) {
       const findings = await attempt().catch((error: unknown) => this.faultsOf(error));
       if (signal.aborted) break;
@@ -56,12 +56,4 @@ export class Step {
     }
     return false;
   }
-}
-
-export function placeText(place: Place): string {
-  if ('from' in place) return `topic ${place.topic} from ${place.from} to ${place.to}`;
-  if (!('cluster' in place)) return `topic ${place.topic}`;
-  const { cluster, namespace, topic } = place;
-  if (topic !== undefined) return `topic ${topic} on cluster ${cluster}`;
-  return namespace === undefined ? `cluster ${cluster}` : `namespace ${namespace} on cluster ${cluster}`;
 }

@@ -1,4 +1,5 @@
 /** Finds the selected topics on one cluster, and notices when they are deleted. A search serves one version of the settings. */
+
 import {
   isPattern,
   matches,
@@ -8,9 +9,9 @@ import {
   settingsFor,
   watchedNamespaces,
 } from '../../core/selection/index.js';
-import { Backoff, sharedAbortController } from '../../platform/index.js';
+import { Backoff, RETRY, sharedAbortController } from '../../platform/index.js';
 import type { SupervisedCluster, TopicListUpdate } from '../../ports/index.js';
-import { type Context, RETRY } from './context.js';
+import type { Context } from './context.js';
 import { Step } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
@@ -85,7 +86,7 @@ export class TopicSearch {
     const { signal } = this.stopping;
     const step = new Step(context, 'watchTopics', { cluster: cluster.name, namespace });
     this.watches.set(namespace, step);
-    const backoff = new Backoff(context.clock, RETRY, context.random);
+    const backoff = new Backoff(context.clock, RETRY.step, context.random);
     const onUpdate = (update: TopicListUpdate) => {
       if (signal.aborted) return;
       step.record([]);

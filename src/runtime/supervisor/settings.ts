@@ -12,6 +12,9 @@ import {
   moveConflict,
   type Rate,
   type Selection,
+  type SettingRow,
+  type SettingValues,
+  TOPIC_SETTINGS,
 } from '../../core/selection/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { SupervisorSettings } from './types.js';
@@ -89,33 +92,28 @@ function present(entry: string, own: Partial<GivenSettings>): Partial<GivenSetti
   return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
 }
 
-const FLAG = [true, false];
-const CHOICES: Partial<Record<keyof GivenSettings, readonly unknown[]>> = {
-  startAt: ['earliest', 'latest'],
-  unkeyedBatches: ['inspect', 'trust'],
-  createTopics: FLAG,
-  copyAttributes: FLAG,
-  convergeLayouts: FLAG,
-  compressParts: FLAG,
-  audit: FLAG,
-};
-
 function checkSettings(entry: string, settings: GivenSettings, clusters: Clusters): void {
-  const names = Object.keys(defaultSettings([]));
+  const rows = new Map(Object.entries<SettingRow>(TOPIC_SETTINGS));
   for (const [name, value] of Object.entries(settings)) {
-    if (!names.includes(name)) refuse(`${entry}: there is no setting ${show(name)}: use ${names.join(', ')}`);
-    const choices = CHOICES[name as keyof GivenSettings];
-    if (choices?.includes(value) === false)
-      refuse(`${entry}: ${name} is ${show(value)}: must be ${choices.join(' or ')}`);
+    const row =
+      rows.get(name) ?? refuse(`${entry}: there is no setting ${show(name)}: use ${[...rows.keys()].join(', ')}`);
+    if (value !== undefined) checkValue(`${entry}: ${name}`, value, row.values);
   }
-  const { messageTtlSeconds = 0, subscriptions, rate } = settings;
-  checkInteger(`${entry}: messageTtlSeconds`, messageTtlSeconds);
-  checkInteger(`${entry}: auditIntervalSeconds`, settings.auditIntervalSeconds, 1, 86_400);
-  checkInteger(`${entry}: auditBytesPerSecond`, settings.auditBytesPerSecond, 1);
-  checkRate(rate);
-  if (!Array.isArray(subscriptions))
-    refuse(`${entry}: subscriptions is ${show(subscriptions)}: must be a list of names`);
   checkDirections(entry, settings, clusters);
+}
+
+function checkValue(name: string, value: unknown, values: SettingValues): void {
+  const demand = (holds: boolean, rule: string) => holds || refuse(`${name} is ${show(value)}: must be ${rule}`);
+  if (values.kind === 'flag') demand(typeof value === 'boolean', 'true or false');
+  if (values.kind === 'choice')
+    demand(
+      values.choices.some((one) => one === value),
+      values.choices.join(' or '),
+    );
+  if (values.kind === 'seconds') checkInteger(name, value, values.least, values.most);
+  if (values.kind === 'bytes') checkInteger(name, value, 1);
+  if (values.kind === 'subscriptions') demand(Array.isArray(value), 'a list of names');
+  if (values.kind === 'rate') checkRate(value as Rate);
 }
 
 function checkDirections(

@@ -2,7 +2,7 @@
 import { ConcurrencyLimit } from '../../platform/index.js';
 import type { Clock, SupervisedTopic } from '../../ports/index.js';
 import { UnattendedBacklog } from '../replicator/backlog-polls.js';
-import type { BacklogStatus } from '../segment-backlog.js';
+import type { BacklogStatus } from '../segment/backlog.js';
 
 /** A direction normally starts within this time, so it is not measured earlier. In milliseconds. */
 const FIRST_MS = 5_000;

@@ -1,11 +1,11 @@
 /** Keeps the set of replicated topics: adds those that the clusters have, creates missing ones, and forgets those that are gone. */
+import { placeText } from '../../core/health/index.js';
 import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
 import { MovedTopics } from './moves.js';
-import { placeText } from './obstacles.js';
 import { Retention } from './retention.js';
 import { TopicSearch } from './search.js';
 import { ReplicatedTopic, type ResolvedSettings, type RunningTopic } from './topic.js';

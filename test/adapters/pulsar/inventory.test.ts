@@ -71,7 +71,7 @@ describe('the inventory', () => {
     const deleting = (isOn: boolean) => ({ broker: { brokerDeleteInactiveTopicsEnabled: String(isOn) } });
     const given = { source: deleting(false), destination: deleting(true) };
     expect(leftBehind(given)).toEqual(['expiry']);
-    expect(callsOf({ ...given, move: COPY }, 'cutover')).toEqual([expect.stringContaining('inactiveTopicPolicies')]);
+    expect(callsOf({ ...given, move: COPY }, 'start')).toEqual([expect.stringContaining('inactiveTopicPolicies')]);
     expect(
       leftBehind({ ...given, source: { ...given.source, ...withStatistics(subscribed(), subscribed()) } }),
     ).toEqual([]);

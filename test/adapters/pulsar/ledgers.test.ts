@@ -7,11 +7,12 @@ import { describe, expect, it } from 'vitest';
 import { readBack } from '../../../src/adapters/pulsar/reading/range.js';
 import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
 import type { TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
-import { joinBuffers } from '../../../src/core/entry/index.js';
+import { joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
 import { isAlarming, type SourceLoss } from '../../../src/core/replication/index.js';
 import { deferred, Notifier, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { cases } from '../../support/cases.js';
+import { classicLayout } from '../../support/moves.js';
 import { LedgerBroker } from './ledger-broker.js';
 
 const TTL = 'a time to live';
@@ -24,8 +25,9 @@ class World {
   /** The topic was created at 1. */
   publishTimeMs = 1;
   private startAt: 'earliest' | 'latest' = 'earliest';
-  private layout = createLayout({ segments: 1, nowMs: 1 });
-  private readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
+  layout = createLayout({ segments: 1, nowMs: 1 });
+  readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
+  remote = this.destination.remote('a');
   private readonly layoutChanged = new Notifier();
   private readonly timeline = new Timeline(true);
   private running: { readonly replicator: Replicator; stop(): Promise<void> } | undefined;
@@ -114,6 +116,11 @@ class World {
     return total;
   }
 
+  get copies(): number {
+    return this.destination.entries(0).filter(({ bytes }) => parseEntry(bytes).metadata.markerType === undefined)
+      .length;
+  }
+
   /** The number of messages that the destination lacks. */
   get missing(): number {
     const ids = this.destination
@@ -171,7 +178,7 @@ class World {
         },
       },
     });
-    const ports = { source, remote: destination.remote('a'), cursors: destination.cursors('a'), clock };
+    const ports = { source, remote: this.remote, cursors: destination.cursors('a'), clock };
     const replicator = createReplicator(ports, {
       codecs: {},
       startAt: this.startAt,
@@ -241,6 +248,19 @@ it.each([
   expect([world.missing, world.losses.length]).toEqual([missing, Math.sign(missing)]);
   await world.play('stop');
 });
+
+it.each(['retain write unload', 'write unload unload', 'retain write marker unload'])(
+  'a partition of a classic topic is not taken for a new topic after: %s',
+  async (story) => {
+    const world = new World();
+    Object.assign(world, { layout: classicLayout(1), remote: world.destination.remote('a', { dedup: 'readBack' }) });
+    await world.play(`start ${story.replace('unload', 'stop unload')} start resume`);
+    expect((await world.destination.cursors('a').load()).get(0)?.settled).toEqual({ ledgerId: 5n, entryId: 2n });
+    await world.play('write');
+    expect([world.copies, world.missing]).toEqual([6, 0]);
+    await world.play('stop');
+  },
+);
 
 describe('a source that deletes ledgers', () => {
   it.each([

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ChunkInfo, SourcePosition } from '../../../src/core/entry/index.js';
-import { Chunking } from '../../../src/core/replication/chunking.js';
-import type { EntryRecord, LaneSend } from '../../../src/core/replication/entry-record.js';
-import { EntryWindow } from '../../../src/core/replication/entry-window.js';
 import { DEFAULT_SEGMENT_OPTIONS, newCounters } from '../../../src/core/replication/index.js';
+import { Chunking } from '../../../src/core/replication/planning/chunking.js';
+import type { EntryRecord, LaneSend } from '../../../src/core/replication/segment/entry-record.js';
+import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
 import { partition } from '../../support/moves.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });
@@ -33,7 +33,6 @@ class Stage {
         told.push(`settled ${record.index}`);
       },
       needPlan: ({ index }) => told.push(`again ${index}`),
-      isReadBack: true,
       start: { counters: newCounters(), sourceCluster: 'a', source: partition(3) },
       notice: (notice) => {
         if (notice.type === 'chunksGivenUp') told.push(`gave up ${notice.uuid} from ${notice.position.entryId}`);

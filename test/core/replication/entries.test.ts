@@ -7,7 +7,7 @@ import { parseEntry } from '../../../src/core/entry/index.js';
 import { IsthmusError } from '../../../src/core/errors.js';
 import { createLayout } from '../../../src/core/layout/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
-import { holdOf } from '../../../src/core/replication/plan-sends.js';
+import { holdOf } from '../../../src/core/replication/planning/plan-sends.js';
 import { batchOf, single } from '../../support/rebatch.js';
 import { type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EntryWindow } from '../../../src/core/replication/entry-window.js';
+import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
 
 const at = (index: number) => ({ ledgerId: 7n, entryId: BigInt(index) });
 

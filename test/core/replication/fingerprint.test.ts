@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { joinBuffers, parseEntry, restamp } from '../../../src/core/entry/index.js';
-import { KnownCopies, readCopy } from '../../../src/core/replication/found.js';
+import { KnownCopies, readCopy } from '../../../src/core/replication/recovery/found.js';
 import { FULL_RANGE } from '../../../src/core/ring/index.js';
 import { type RemoteLayout, rebatch } from '../../../src/core/routing/index.js';
 import { codecs } from '../../support/codecs.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { type OuterFields, SOURCE_POSITION_PROPERTY, type SourcePosition } from '../../../src/core/entry/index.js';
 import { createLayout, type Segment } from '../../../src/core/layout/index.js';
-import { completeCopies, type FoundCopy, KnownCopies, readCopy } from '../../../src/core/replication/found.js';
+import { completeCopies, type FoundCopy, KnownCopies, readCopy } from '../../../src/core/replication/recovery/found.js';
 import { FULL_RANGE } from '../../../src/core/ring/index.js';
 import { OUTER, single } from '../../support/rebatch.js';
 

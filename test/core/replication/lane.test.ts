@@ -1,15 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { SourcePosition } from '../../../src/core/entry/index.js';
-import type { LaneSend } from '../../../src/core/replication/entry-record.js';
-import { EntryWindow } from '../../../src/core/replication/entry-window.js';
-import { Lane } from '../../../src/core/replication/lane.js';
+import { Lane } from '../../../src/core/replication/lanes/lane.js';
+import type { LaneSend } from '../../../src/core/replication/segment/entry-record.js';
+import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
 import { FULL_RANGE } from '../../../src/core/ring/index.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });
-const copy = (id: number, place: number) => ({ position: at(id), at: there(place), publishTimeMs: 0 });
-/** Builds a position in the remote segment from an entry id. */
-const there = (entryId: number): SourcePosition => ({ ledgerId: 1n, entryId: BigInt(entryId) });
-const laneFrom = (checkpoint?: SourcePosition) => new Lane(3, FULL_RANGE, checkpoint);
+const laneFrom = () => new Lane(3, FULL_RANGE);
 
 function sendOf(entryId: number): LaneSend {
   const position = at(entryId);
@@ -72,54 +69,6 @@ describe('the send queue to one remote segment', () => {
     expect(lane.report()).toStrictEqual({ segmentId: 3, state: 'gated', inFlight: 0, queued: 0 });
     lane.failure = { type: 'ambiguous', reason: 'too slow' };
     expect(lane.report()).toMatchObject({ failure: 'ambiguous: too slow' });
-  });
-});
-
-describe('the checkpoint, after which copies are read back (R15 read-back)', () => {
-  it('the checkpoint advances past a replicated entry on the remote only after the cursor has passed the original entry on the source', () => {
-    const lane = laneFrom(there(9));
-    lane.settledTo(at(5));
-    expect(lane.checkpoint).toEqual(there(9));
-    for (const id of [1, 2, 3]) lane.storedAt(at(id), there(10 + id));
-    lane.settledTo(at(0));
-    expect(lane.checkpoint).toEqual(there(9));
-    lane.settledTo(at(2));
-    expect(lane.checkpoint).toEqual(there(12));
-    lane.storedAt(at(1), there(14));
-    lane.settledTo(at(2));
-    expect(lane.checkpoint).toEqual(there(12));
-    lane.settledTo(at(3));
-    expect(lane.checkpoint).toEqual(there(14));
-  });
-
-  it('the checkpoint of a lane passes a copy that was read back once the cursor has reached its source position', () => {
-    const lane = laneFrom();
-    lane.found([copy(1, 1), copy(2, 2)]);
-    lane.searchedTo(there(5));
-    lane.settledTo(undefined);
-    expect(lane.checkpoint).toBeUndefined();
-    lane.settledTo(at(1));
-    expect(lane.checkpoint).toEqual(there(1));
-    lane.settledTo(at(2));
-    expect(lane.checkpoint).toEqual(there(5));
-  });
-
-  it('the checkpoint of a lane stays before a copy of a later position, also if the entries after that copy are settled', () => {
-    const lane = laneFrom();
-    lane.found([copy(4, 1)]);
-    lane.searchedTo(there(1));
-    lane.storedAt(at(3), there(2));
-    lane.settledTo(at(3));
-    expect(lane.checkpoint).toBeUndefined();
-    lane.settledTo(at(4));
-    expect(lane.checkpoint).toEqual(there(2));
-  });
-
-  it('a lane that finds no copies moves its checkpoint straight to the end of the remote segment', () => {
-    const lane = laneFrom();
-    lane.searchedTo(there(6));
-    lane.settledTo(undefined);
-    expect(lane.checkpoint).toEqual(there(6));
   });
 
   it('a lane refuses to send before its producer was opened, and names both states', () => {

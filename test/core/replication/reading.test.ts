@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { EntryWindow } from '../../../src/core/replication/entry-window.js';
-import { Reading } from '../../../src/core/replication/reading.js';
+import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
+import { Reading } from '../../../src/core/replication/segment/reading.js';
 
 const MIB = 1024 * 1024;
 const OPTIONS = { windowBytes: 64 * MIB, maxReadEntries: 100, maxSpanEntries: 100_000 };

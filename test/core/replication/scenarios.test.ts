@@ -30,7 +30,7 @@ import { MemoryTopic } from '../../../src/adapters/memory/index.js';
 import { parseSourcePosition } from '../../../src/core/entry/index.js';
 import { applyShape, createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import type { SegmentEvent } from '../../../src/core/replication/index.js';
-import { layoutText, positionText as position } from '../../../src/core/replication/transcript.js';
+import { layoutText, positionText as position } from '../../../src/core/replication/trace/transcript.js';
 import type { CursorRecord, SendResult } from '../../../src/ports/index.js';
 import { createReplicator } from '../../../src/runtime/index.js';
 import { codecs } from '../../support/codecs.js';
@@ -165,6 +165,8 @@ class Story {
         return;
       case 'acknowledged':
         return this.process.tell({ type: 'acknowledged', position: parseSourcePosition(first) });
+      case 'limit':
+        return this.process.tell({ type: 'limit', maxEntryBytes: Number(first) });
       case 'end': {
         const until = words[3] === undefined ? undefined : parseSourcePosition(words[3]);
         const end = { type: 'end', segmentId: Number(first), at: parseSourcePosition(second), until } as const;

@@ -12,7 +12,7 @@ import {
 } from '../../../src/core/entry/index.js';
 import { createLayout, mergeSegments } from '../../../src/core/layout/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
-import { positionText as position } from '../../../src/core/replication/transcript.js';
+import { positionText as position } from '../../../src/core/replication/trace/transcript.js';
 import { type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';
 import { storedText } from '../../support/stage-text.js';

@@ -11,8 +11,8 @@ import {
   restamp,
 } from '../../../src/core/entry/index.js';
 import type { Segment } from '../../../src/core/layout/index.js';
-import { KnownCopies } from '../../../src/core/replication/found.js';
 import { readCopy } from '../../../src/core/replication/index.js';
+import { KnownCopies } from '../../../src/core/replication/recovery/found.js';
 import { PARTITION_HASHES } from '../../../src/core/ring/index.js';
 import {
   choosePath,

@@ -64,7 +64,7 @@ export function reasonParts(): Record<string, string> {
   return {
     stopped: table(['reason', 'meaning', 'do'], stopped),
     held: explained('src/core/replication/counters.ts', 'UNSENDABLE', 'HoldReason'),
-    waits: explained('src/core/replication/segment-events.ts', 'SegmentWait'),
+    waits: explained('src/core/replication/segment/segment-events.ts', 'SegmentWait'),
     creation: table(['reason', 'meaning, and what to do'], creation),
   };
 }

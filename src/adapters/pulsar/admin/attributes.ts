@@ -2,9 +2,10 @@
  * Copies the attributes of a topic (properties, policies and subscriptions) to a new topic on another cluster. The properties of
  * a scalable topic are immutable, so they are set in the request that creates the topic.
  */
+
 import { messageOf } from '../../../core/errors.js';
 import type { LookUp } from '../../../core/topic-creation/index.js';
-import { systemClock } from '../../../platform/index.js';
+import { RETRY, retry, systemClock } from '../../../platform/index.js';
 import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
 import { subscriptionsOf } from './admin.js';
 import { objectOf } from './answers.js';
@@ -76,9 +77,6 @@ async function readClassic(path: string, statsOf: string, read: Read): Promise<T
   };
 }
 
-/** The delays before the retries of a request that the cluster cannot serve now, as while a topic gets its controller. */
-const RETRY_MS = [200, 500, 1_000, 2_000];
-
 /**
  * Gives a new topic its subscriptions, policies and properties, and continues after failures. Cannot be aborted, because the
  * caller must learn which of them are missing.
@@ -90,14 +88,12 @@ export async function giveAttributes(
 ): Promise<CreationResult> {
   const reasons: string[] = [];
   const missing = { properties: {}, policies: {}, subscriptions: {} };
-  // All requests share the retries, so that their number does not multiply the time.
-  const delays = [...RETRY_MS];
+  // A new topic is unavailable until it has a controller. All requests share one time, so that their number does not multiply it.
+  const endMs = systemClock.now() + RETRY.moment.forMs;
   for (const { label, part, call } of requestsFor(path, attributes)) {
-    let result = await http.call({ ...call, as: 'layout' });
-    while (result.type === 'unavailable' && delays.length > 0) {
-      await systemClock.sleep(delays.shift() ?? 0, new AbortController().signal);
-      result = await http.call({ ...call, as: 'layout' });
-    }
+    const result = await retry(() => http.call({ ...call, as: 'layout' }), RETRY.moment, {
+      isFailure: ({ type }) => type === 'unavailable' && systemClock.now() < endMs,
+    });
     if (result.type === 'ok' || result.type === 'conflict') continue;
     reasons.push(`${label}: ${result.reason}`);
     for (const kind of KINDS) missing[kind] = { ...missing[kind], ...part[kind] };

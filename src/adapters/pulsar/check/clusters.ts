@@ -1,4 +1,5 @@
 /** While a supervisor replicates, it repeats these checks for the clusters and topics that it cannot use yet. */
+import { isFault, placed } from '../../../core/health/index.js';
 import {
   followsPolicies,
   replicates,
@@ -7,7 +8,7 @@ import {
   watchedNamespaces,
 } from '../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
-import type { CheckedClusters, Finding, PlacedFinding, PoliciesRead } from '../../../ports/index.js';
+import type { CheckedClusters, PlacedFinding, PoliciesRead } from '../../../ports/index.js';
 import { nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {
@@ -18,7 +19,6 @@ import {
   checkRights,
   checkTopicOn,
   checkUrlsByTopic,
-  placed,
   readPolicies,
   unknownName,
 } from '../connection/index.js';
@@ -32,8 +32,6 @@ import { type ClusterSurvey, survey } from './survey.js';
 const PROBED_NAMESPACES = 3;
 /** How many topics or namespaces are checked at once. */
 const AT_ONCE = 16;
-
-const isFault = ({ severity }: Finding) => severity === 'fault';
 
 export async function checkClusters(
   given: Selection,

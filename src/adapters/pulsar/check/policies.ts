@@ -1,4 +1,5 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
+import { placed } from '../../../core/health/index.js';
 import {
   allSettings,
   isPattern,
@@ -11,7 +12,7 @@ import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { type NamespaceRules, namespaceRules } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { placed, policyFindings, statePolicyFindings } from '../connection/index.js';
+import { policyFindings, statePolicyFindings } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import type { ClusterSurvey } from './survey.js';
 

@@ -1,13 +1,10 @@
 /** Creates a cluster's internal topics: the state topic for cursors, and the lock topic for leader election. */
-import { sleepOrAbort, systemClock } from '../../../platform/index.js';
+import { RETRY, retry } from '../../../platform/index.js';
 import type { Finding, Notify } from '../../../ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { checkAnswers, checkUrlsByState } from '../connection/index.js';
 import { prepareState } from '../state/index.js';
-
-const LOCK_TRIES = 5;
-const LOCK_RETRY_MS = 1_000;
 
 /** Checks a cluster and creates what it lacks. Changes nothing on a cluster that fails the first check. */
 export async function prepareCluster(
@@ -64,12 +61,9 @@ async function keepLock(
   { admin, lockTopic }: PulsarConnection,
   signal: AbortSignal,
 ): Promise<AdminFailure | undefined> {
-  for (let tries = 1; ; tries++) {
-    const kept = await admin.putPersistentSubscription(lockTopic, 'keep');
-    if (kept.type === 'ok' || kept.type === 'conflict') return undefined;
-    // Try again, because the broker refuses the request for a moment while another process creates the same subscription.
-    const mayPass = kept.type === 'refused' || kept.type === 'unavailable';
-    if (!mayPass || tries === LOCK_TRIES || signal.aborted) return kept;
-    await sleepOrAbort(systemClock, LOCK_RETRY_MS, signal);
-  }
+  const kept = await retry(() => admin.putPersistentSubscription(lockTopic, 'keep'), RETRY.moment, {
+    // The broker refuses the request for a moment while another process creates the same subscription.
+    isFailure: ({ type }) => (type === 'refused' || type === 'unavailable') && !signal.aborted,
+  });
+  return kept.type === 'ok' || kept.type === 'conflict' ? undefined : kept;
 }

@@ -3,8 +3,9 @@
  * has granted this access, and this number is the term of the leader. If the leader receives no data from the broker for too
  * long, it resigns before the broker gives the lock to another process.
  */
+
 import { checkInteger } from '../../../core/errors.js';
-import { Backoff, callHost, deferred, sleepOrAbort, systemClock } from '../../../platform/index.js';
+import { Backoff, callHost, deferred, RETRY, sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -51,7 +52,6 @@ export interface Leadership {
   holds(): boolean;
 }
 
-const RETRY = { initialMs: 500, maxMs: 10_000 };
 const RETURN_MS = 250;
 const CHECK_MS = 500;
 
@@ -62,7 +62,7 @@ const CHECK_MS = 500;
 export async function* leaderships(options: LeaderOptions, signal: AbortSignal): AsyncIterable<Leadership> {
   const { clock = systemClock, silenceMs = 20_000 } = options;
   checkInteger('silenceMs', silenceMs, 1_000, 29_000);
-  const backoff = new Backoff(clock, RETRY);
+  const backoff = new Backoff(clock, RETRY.lock);
   while (!signal.aborted) {
     const attempt = new LockAttempt(options, clock, silenceMs);
     const stop = () => attempt.end('this process stops leading');

@@ -5,7 +5,6 @@ export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn }
 export { isConfiguredMove, stateConditions } from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
-export { placed } from './findings.js';
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
 export { namesOf } from './names.js';
 export { readPolicies, unknownName } from './policies.js';

@@ -2,8 +2,9 @@
  * Changes the layout of a topic on a Pulsar cluster. Each operation splits a segment, merges two segments, or changes the
  * number of buckets of a segment. After a failed operation, the caller must read the layout again, because it may have changed.
  */
+
 import type { Operation } from '../../../core/layout/index.js';
-import { systemClock } from '../../../platform/index.js';
+import { RETRY, retry } from '../../../platform/index.js';
 import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../../ports/index.js';
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import type { PulsarLayouts } from './layouts.js';
@@ -42,26 +43,19 @@ export function pulsarHost(options: PulsarHostOptions): {
   };
 }
 
-/** Maximum number of polls while waiting for a layout change to become visible. */
-const READS = 20;
-const READ_AGAIN_MS = 100;
-
 /** Polls the layout until a completed layout change is visible, because some brokers may still return the old layout. */
 async function layoutAfter(options: PulsarHostOptions, replaced: readonly number[]): Promise<OperationResult> {
   const { admin, layouts, topic } = options;
-  let reason = '';
-  for (let i = 0; i < READS; i++) {
-    if (i > 0) await systemClock.sleep(READ_AGAIN_MS, new AbortController().signal);
+  const unknown = (reason: string) =>
+    ({ type: 'failed', reason: `the operation was done, but the new layout is not known: ${reason}` }) as const;
+  const attempt = async (): Promise<OperationResult> => {
     const read = await admin.scalableLayout(topic);
-    if (read.type !== 'ok') {
-      reason = `${read.type}: ${read.reason}`;
-      continue;
-    }
+    if (read.type !== 'ok') return unknown(`${read.type}: ${read.reason}`);
     const layout = layouts.take(read.value.epoch, read.value.segments.values());
     if (!layout.active.some(({ segmentId }) => replaced.includes(segmentId))) return { type: 'performed', layout };
-    reason = `segment ${replaced.join(' or ')} is still active in epoch ${layout.epoch}`;
-  }
-  return { type: 'failed', reason: `the operation was done, but the new layout is not known: ${reason}` };
+    return unknown(`segment ${replaced.join(' or ')} is still active in epoch ${layout.epoch}`);
+  };
+  return retry(attempt, RETRY.moment, { isFailure: ({ type }) => type === 'failed' });
 }
 
 function replacedIds(operation: Operation): readonly number[] {

@@ -2,6 +2,7 @@
  * Watches the layout of a scalable topic. All callers share one watch, on which the broker sends the whole layout after each
  * change. A broken watch is reopened after a backoff.
  */
+
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { isEarlierLayout } from '../../../core/replication/index.js';
@@ -11,6 +12,7 @@ import {
   deferred,
   Notifier,
   orAborted,
+  RETRY,
   sharedAbortController,
   systemClock,
 } from '../../../platform/index.js';
@@ -35,7 +37,6 @@ export interface PulsarLayoutsOptions {
   readonly clock?: Clock;
 }
 
-const RETRY = { initialMs: 100, maxMs: 10_000 };
 /** The time that `load` waits for the first layout, in milliseconds. */
 const LOAD_MS = 20_000;
 
@@ -139,7 +140,7 @@ export class PulsarLayouts implements LayoutReader {
   }
 
   private async keepSession(signal: AbortSignal): Promise<void> {
-    const backoff = new Backoff(this.clock, RETRY);
+    const backoff = new Backoff(this.clock, RETRY.connection);
     while (!signal.aborted) {
       const ended = await this.openSession();
       if (typeof ended === 'string') this.failure = ended;

@@ -1,5 +1,7 @@
 /** Checks the moves of the settings as the running processes do, and says what each will carry and leave behind. */
+
 import { messageOf } from '../../../core/errors.js';
+import { placed } from '../../../core/health/index.js';
 import { describeItem, type InventoryItem, stopsCutover } from '../../../core/inventory/index.js';
 import {
   isPattern,
@@ -16,7 +18,6 @@ import {
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PatternCount, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { placed } from '../connection/index.js';
 import { moveAdvice } from './advice.js';
 import { inspectMove } from './inspect.js';
 import { itemOf, Survey, takeInventory } from './inventory/index.js';

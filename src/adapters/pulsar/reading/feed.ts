@@ -4,7 +4,7 @@
  */
 
 import { backoffMs } from '../../../core/backoff.js';
-import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
+import type { SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
 import { Notifier, orAborted, Sequence, withSignals } from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
@@ -17,6 +17,7 @@ import {
   reasonOf,
 } from '../protocol/index.js';
 import { boundAt, isAfter, isNext, readerStart } from './positions.js';
+import { Prefetch } from './prefetch.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
 
@@ -49,12 +50,6 @@ export type Read = ReadLimits & {
   readonly through?: SourcePosition;
 };
 
-/** Initial number of flow permits, used until the typical message size is known. */
-const FIRST_PERMITS = 16;
-/** Brokers count permits in a 32-bit number. This limit stays far below an overflow. */
-const MAX_PERMITS = 1_000_000;
-/** The broker gets new flow permits only while at most this share of the buffer is in use. */
-const REFILL_BELOW = 0.75;
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
 const POLL = { initialMs: 10, maxMs: 500 };
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
@@ -68,12 +63,7 @@ export class Feed {
   private failure: string | undefined;
   /** The position up to which entries were returned to the caller. The prefetch buffer starts after it. */
   private at: SourcePosition | undefined;
-  private buffer: StoredEntry[] = [];
-  private bufferedBytes = 0;
-  /** Remaining flow permits, in messages. Negative if the last batch had more messages than there were permits. */
-  private permits = 0;
-  /** Estimated number of messages that fit into the prefetch buffer, as a moving average over recent entries. */
-  private messagesPerBuffer = FIRST_PERMITS;
+  private readonly buffer: Prefetch;
   private mayHaveEnded = false;
   /** The position of the last entry returned to the caller; undefined once it is acknowledged. */
   private unacknowledged: SourcePosition | undefined;
@@ -99,12 +89,13 @@ export class Feed {
     private readonly guard?: FeedGuard,
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
+    this.buffer = new Prefetch(options.bufferBytes);
     this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
 
   /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
   get isCaughtUp(): boolean {
-    const isWaiting = this.buffer.length === 0 && !this.wasFull(this.at) && !this.isMoved;
+    const isWaiting = this.buffer.isEmpty && !this.wasFull(this.at) && !this.isMoved;
     return this.reader !== undefined && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
   }
 
@@ -127,7 +118,7 @@ export class Feed {
    */
   replaceIfStuck(): void {
     const nowMs = this.options.clock.now();
-    const isWaiting = this.reads.size > 0 && this.buffer.length === 0 && this.end.reached === undefined;
+    const isWaiting = this.reads.size > 0 && this.buffer.isEmpty && this.end.reached === undefined;
     this.waitingSinceMs = isWaiting ? (this.waitingSinceMs ?? nowMs) : undefined;
     if (nowMs - (this.waitingSinceMs ?? nowMs) < this.patienceMs) return;
     this.waitingSinceMs = undefined;
@@ -203,8 +194,8 @@ export class Feed {
         this.at = gap.upTo;
         if (reportsGaps === true) return { entries: [], ended: false, gap };
       }
-      if (this.buffer.length > 0) {
-        const count = await this.safeCount(firstEntries(this.buffer, limits).length);
+      if (!this.buffer.isEmpty) {
+        const count = await this.safeCount(firstEntries(this.buffer.entries, limits).length);
         signal.throwIfAborted();
         if (count > 0) return this.take(count);
         this.isMoved = true;
@@ -219,7 +210,7 @@ export class Feed {
       if (through !== undefined) {
         const hasReached = await this.hasReached(through);
         // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
-        if (this.buffer.length > 0) continue;
+        if (!this.buffer.isEmpty) continue;
         if (hasReached) return { entries: [], ended: true };
         await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
       } else if (!this.mayHaveEnded) {
@@ -228,7 +219,7 @@ export class Feed {
         await new Promise(setImmediate);
       } else if (await this.hasEnded()) {
         this.isMoved ||= await this.wasMoved(this.at);
-        if (!this.isMoved && this.buffer.length === 0) return { entries: [], ended: true };
+        if (!this.isMoved && this.buffer.isEmpty) return { entries: [], ended: true };
       }
     }
   }
@@ -237,8 +228,8 @@ export class Feed {
   private async safeCount(count: number): Promise<number> {
     if (this.guard === undefined) return count;
     for (let i = this.isNew ? 1 : 0; i < count; i++) {
-      const before = i === 0 ? this.at : this.buffer[i - 1]?.position;
-      if (isNext(before, (this.buffer[i] as StoredEntry).position)) continue;
+      const before = i === 0 ? this.at : this.buffer.entries[i - 1]?.position;
+      if (isNext(before, (this.buffer.entries[i] as StoredEntry).position)) continue;
       // One question is enough: a subscription that has not passed this position has not passed the later ones.
       return (await this.guard.wasMoved(before, this.wasFull(before))) ? i : count;
     }
@@ -259,17 +250,15 @@ export class Feed {
     if (!isAfter(after, this.at)) return;
     this.at = after;
     if (!isAfter(this.gap?.upTo, after)) this.gap = undefined;
-    const kept = this.buffer.findIndex(({ position }) => isAfter(position, after));
-    this.drop(kept < 0 ? this.buffer.length : kept);
+    const kept = this.buffer.entries.findIndex(({ position }) => isAfter(position, after));
+    this.drop(kept < 0 ? this.buffer.entries.length : kept);
   }
 
   private async open(after: SourcePosition | undefined): Promise<void> {
     await this.reader?.close();
     const { client, topic, readerName } = this.options;
     this.reader = undefined;
-    this.buffer = [];
-    this.bufferedBytes = 0;
-    this.permits = 0;
+    this.buffer.clear();
     this.mayHaveEnded = false;
     this.unacknowledged = undefined;
     this.failure = undefined;
@@ -312,28 +301,23 @@ export class Feed {
 
   private receive({ ledgerId, entryId, bytes }: ReceivedEntry): void {
     const position = { ledgerId, entryId };
-    const messages = countMessages(bytes);
-    this.permits -= messages;
-    const { bufferBytes } = this.options;
-    this.messagesPerBuffer = this.messagesPerBuffer * Math.max(0, 1 - bytes.length / bufferBytes) + messages;
-    if (isAfter(position, this.at)) this.add({ position, bytes });
+    const isWanted = isAfter(position, this.at);
+    const hasRoom = this.buffer.receive({ position, bytes }, isWanted);
+    if (isWanted) this.arrived(position);
     else this.reader?.ack('cumulative', [position]);
-    if (this.bufferedBytes - bytes.length <= 2 * bufferBytes) {
+    if (hasRoom) {
       this.grant();
-      if (this.permits <= 0 && this.guard !== undefined) this.fullAt.add(position);
+      if (!this.buffer.hasPermits && this.guard !== undefined) this.fullAt.add(position);
       return;
     }
     // The prefetch buffer is overfull. Flow permits cannot be revoked, so close the reader; the next read opens a new one.
-    this.messagesPerBuffer = 1;
     this.failure = `reading ${this.options.topic}: the buffer is full`;
     void this.reader?.close();
   }
 
-  private add(entry: StoredEntry): void {
-    this.newest = entry.position;
+  private arrived(position: SourcePosition): void {
+    this.newest = position;
     this.waitingSinceMs = undefined;
-    this.buffer.push(entry);
-    this.bufferedBytes += entry.bytes.length;
     this.changed.wake();
   }
 
@@ -384,9 +368,8 @@ export class Feed {
 
   /** Removes the first entries from the buffer, and lets the broker send more. */
   private drop(count: number): StoredEntry[] {
-    const entries = this.buffer.splice(0, count);
+    const entries = this.buffer.take(count);
     const last = entries.at(-1);
-    for (const { bytes } of entries) this.bufferedBytes -= bytes.length;
     if (last !== undefined) this.acknowledgeSoon(last.position);
     this.grant();
     return entries;
@@ -407,15 +390,8 @@ export class Feed {
     this.unacknowledged = undefined;
   }
 
-  /** Allows the broker to send more messages: as many as fit into the buffer, judged by the size of recent ones. */
   private grant(): void {
-    const fitting = Math.floor(this.messagesPerBuffer * (1 - this.bufferedBytes / this.options.bufferBytes));
-    const wanted = Math.max(this.buffer.length === 0 ? 1 : 0, Math.min(MAX_PERMITS, fitting));
-    // Grant flow permits only when half of them are used up, to send fewer FLOW commands.
-    if (this.reader === undefined || this.permits > wanted / 2 || wanted <= this.permits) return;
-    // A full buffer empties entry by entry. Wait for more space, because the broker reads from its storage once for each FLOW.
-    if (this.bufferedBytes > this.options.bufferBytes * REFILL_BELOW) return;
-    this.reader.flow(wanted - this.permits);
-    this.permits = wanted;
+    const permits = this.reader === undefined ? 0 : this.buffer.grant();
+    if (permits > 0) this.reader?.flow(permits);
   }
 }

@@ -160,9 +160,9 @@ class TopicSource implements PulsarSource {
     const last = await lock.lastPosition();
     if (last === undefined || last.entryId >= 0n) return entryAt(last);
     // The newest ledger is empty, so the broker does not report the position of the last entry. Return an upper bound (the
-    // highest possible position in the previous ledger), or undefined if all entries are acknowledged.
+    // highest possible position in the previous ledger). If all is acknowledged, the topic may be empty, so look for the entry.
     const cursor = await lock.markDelete();
-    return isAfter(last, cursor) ? { ledgerId: last.ledgerId - 1n, entryId: LAST_ID } : undefined;
+    return isAfter(last, cursor) ? { ledgerId: last.ledgerId - 1n, entryId: LAST_ID } : lock.lastAcknowledged();
   }
 
   async acknowledged(segmentId: number, options?: { readonly isStart?: boolean }): Promise<SourcePosition | undefined> {

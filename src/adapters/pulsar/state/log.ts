@@ -3,10 +3,11 @@
  * when this process has read it from the topic, after all earlier records. When the connection ends, the records that are being
  * written may or may not be stored. The topic is then read again from its start.
  */
+
 import { randomUUID } from 'node:crypto';
 import { encodeMessage, parseEntry } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { Sequence } from '../../../platform/index.js';
+import { RETRY, retry, Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -47,7 +48,6 @@ export interface StateLogOptions {
 const PERMITS = 1_000;
 /** How long to retry opening the producer, in milliseconds. After a disconnect, the broker may still consider its name in use. */
 const BUSY_MS = 3_000;
-const BUSY_RETRY_MS = 100;
 const START = { ledgerId: 0n, entryId: 0n };
 /** Key of the dummy record that a process writes and reads back to confirm that it has read the state topic to its end. */
 const MARK = 'mark';
@@ -181,13 +181,11 @@ class LogSession<Verdict> {
     const { client, topic, clock } = this.options;
     const onSendError = ({ message }: SendError) => void this.end(`the state topic: ${message}`);
     const events = { onReceipt: () => undefined, onSendError, onClosed };
-    for (let waitedMs = 0; ; waitedMs += BUSY_RETRY_MS) {
-      const options = { topic, name: this.producerName, connection: 'control' } as const;
-      const opened = await client.openProducer(options, events);
-      const isBusy = opened.type === 'refused' && opened.code === SERVER_ERROR.producerBusy;
-      if (!isBusy || waitedMs >= BUSY_MS) return opened;
-      await clock.sleep(BUSY_RETRY_MS, this.ending.signal);
-    }
+    const options = { topic, name: this.producerName, connection: 'control' } as const;
+    const isFailure = (opened: OpenProducerResult) =>
+      opened.type === 'refused' && opened.code === SERVER_ERROR.producerBusy;
+    const policy = { ...RETRY.moment, forMs: BUSY_MS };
+    return retry(() => client.openProducer(options, events), policy, { clock, signal: this.ending.signal, isFailure });
   }
 
   append(key: string, value: object | undefined): Promise<Verdict> {

@@ -1,6 +1,7 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
+
 import { isLegacy } from '../../../core/layout/index.js';
-import { systemClock } from '../../../platform/index.js';
+import { RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
@@ -142,27 +143,18 @@ async function deleteOnEach(admin: PulsarAdmin, partitions: readonly string[], n
   }
 }
 
-/** The delays before a deletion is repeated. A broker needs a moment to notice that a consumer has gone. */
-const DELETE_AGAIN_MS = [100, 400, 1_000, 2_000];
-
 /** The broker reports success although it keeps the cursor on each segment with a consumer, so look whether it is gone. */
 async function deleteEverywhere(admin: PulsarAdmin, topic: string, name: string): Promise<void> {
-  for (let tries = 0; ; tries++) {
+  const attempt = async () => {
     const deleted = await admin.deleteSubscription(topic, name);
     if (deleted.type !== 'notFound') required(deleted, `deleting subscription ${name}`);
     const found = await admin.subscriptions(topic);
-    const left = found.type === 'notFound' ? undefined : required(found, 'the statistics').get(name);
-    if (left === undefined) return;
-    const delayMs = DELETE_AGAIN_MS[tries];
-    if (delayMs === undefined) {
-      const what = `subscription ${name} remains on segment ${[...left.backlogs.keys()].join(', ')}`;
-      throw new RequestError(
-        'conflict',
-        `${what}, because a consumer is still connected. End its process, and try again`,
-      );
-    }
-    await systemClock.sleep(delayMs, new AbortController().signal);
-  }
+    return found.type === 'notFound' ? undefined : required(found, 'the statistics').get(name);
+  };
+  const left = await retry(attempt, RETRY.moment, { isFailure: (subscription) => subscription !== undefined });
+  if (left === undefined) return;
+  const what = `subscription ${name} remains on segment ${[...left.backlogs.keys()].join(', ')}`;
+  throw new RequestError('conflict', `${what}, because a consumer is still connected. End its process, and try again`);
 }
 
 export function required<T>(result: AdminResult<T>, what: string): T {

@@ -126,7 +126,9 @@ function entryOf(policy: Policy, facts: Facts, { owner, value, has, level }: Wan
   const kind = DELETING[name]?.[0] ?? 'policies';
   const what = `the policy ${name} of ${owner} (${describeValue(value)})`;
   const path = pathsOf(destination)[level];
-  const isLast = !FIRST.includes(name);
+  // A namespace gets its last policies after all its moves. Until then, brokers could delete an idle topic that is cut over.
+  const isLast =
+    !FIRST.includes(name) && !(name === 'inactiveTopicPolicies' && valuesOf(value).deleteWhileInactive === false);
   if (HARMLESS[name] !== undefined) return { kind, what, fate: 'harmless', why: HARMLESS[name] };
   if (contains(has, value)) {
     const isLifted = isLast && level === 'topic' && levelsOf(policy, destination).topic !== undefined;

@@ -1,0 +1,70 @@
+/** Holds the entries that a reader has received ahead, and decides how many more messages the broker may send. */
+import { countMessages } from '../../../core/entry/index.js';
+import type { StoredEntry } from '../../../ports/index.js';
+
+/** Initial number of flow permits, used until the typical message size is known. */
+const FIRST_PERMITS = 16;
+/** Brokers count permits in a 32-bit number. This limit stays far below an overflow. */
+const MAX_PERMITS = 1_000_000;
+/** The broker gets new flow permits only while at most this share of the buffer is in use. */
+const REFILL_BELOW = 0.75;
+
+export class Prefetch {
+  entries: StoredEntry[] = [];
+  private bytes = 0;
+  /** Remaining flow permits, in messages. Negative if the last batch had more messages than there were permits. */
+  private permits = 0;
+  /** Estimated number of messages that fit into the buffer, as a moving average over recent entries. */
+  private messagesPerBuffer = FIRST_PERMITS;
+
+  constructor(private readonly maxBytes: number) {}
+
+  get isEmpty(): boolean {
+    return this.entries.length === 0;
+  }
+
+  get hasPermits(): boolean {
+    return this.permits > 0;
+  }
+
+  /** Call this for a new reader. */
+  clear(): void {
+    this.entries = [];
+    this.bytes = 0;
+    this.permits = 0;
+  }
+
+  /** Counts an entry that has arrived, and keeps it if it is wanted. Returns false if the buffer is overfull. */
+  receive(entry: StoredEntry, isWanted: boolean): boolean {
+    const { length } = entry.bytes;
+    const messages = countMessages(entry.bytes);
+    this.permits -= messages;
+    this.messagesPerBuffer = this.messagesPerBuffer * Math.max(0, 1 - length / this.maxBytes) + messages;
+    if (isWanted) {
+      this.entries.push(entry);
+      this.bytes += length;
+    }
+    if (this.bytes - length <= 2 * this.maxBytes) return true;
+    this.messagesPerBuffer = 1;
+    return false;
+  }
+
+  take(count: number): StoredEntry[] {
+    const entries = this.entries.splice(0, count);
+    for (const { bytes } of entries) this.bytes -= bytes.length;
+    return entries;
+  }
+
+  /** Returns the number of permits to give to the broker now: as many as fit, judged by the size of recent messages. */
+  grant(): number {
+    const fitting = Math.floor(this.messagesPerBuffer * (1 - this.bytes / this.maxBytes));
+    const wanted = Math.max(this.isEmpty ? 1 : 0, Math.min(MAX_PERMITS, fitting));
+    // Grant flow permits only when half of them are used up, to send fewer FLOW commands.
+    if (this.permits > wanted / 2 || wanted <= this.permits) return 0;
+    // A full buffer empties entry by entry. Wait for more space, because the broker reads from its storage once for each FLOW.
+    if (this.bytes > this.maxBytes * REFILL_BELOW) return 0;
+    const more = wanted - this.permits;
+    this.permits = wanted;
+    return more;
+  }
+}

@@ -1,0 +1,152 @@
+// What the user has chosen.
+const filter = document.getElementById('filter');
+const opened = new Map();
+const expandedCodes = new Set();
+let rowLimit = ROWS;
+
+// The problems, in the order of the document.
+function problemList({ problems, obstacles, atMs }) {
+  // An obstacle can precede its problem, and processes of earlier releases report only obstacles.
+  const others = obstacles.filter(({ isProblem }) => !isProblem);
+  if (problems.length + others.length === 0) return undefined;
+  const some = (code, all, item) => {
+    const shown = expandedCodes.has(code) ? all : all.slice(0, PROBLEMS_OF_CODE);
+    const more = el('li', {}, el('button', { class: 'link', 'data-expand': code }, `Show ${count(all.length - shown.length)} more of this kind`));
+    return [...shown.map(item), ...(shown.length < all.length ? [more] : [])];
+  };
+  return el('section', { class: `card problems ${toneOf(problems[0] ?? {})}`, 'data-key': 'problems', 'aria-label': 'problems' },
+    el('h2', {}, problems.length === 0 ? 'Not replicated yet' : problemCount(problems)),
+    el('ul', {},
+      [...groupBy(problems, ({ code }) => code)].flatMap(([code, same]) => some(code, same, (problem) => problemItem(problem, atMs))),
+      some('', others, ({ where, what, remedy }) => el('li', {}, el('b', {}, where), `: ${what}`, remedyOf(remedy))),
+    ),
+  );
+}
+
+function problemCount(problems) {
+  return `${plural(problems.length, 'problem')}, ${count(problems.filter(({ severity }) => severity === 'critical').length)} critical`;
+}
+
+function problemItem(problem, atMs) {
+  const { code, severity, place, cause, remedy, commandLine, sinceMs } = problem;
+  return el('li', {},
+    el('span', { class: 'since' }, `${severity} for ${duration(atMs - sinceMs)}`),
+    chip(code, toneOf(problem)),
+    place.topic === undefined ? undefined : [el('button', { class: 'link', 'data-find': place.topic }, place.topic), ' '],
+    el('b', {}, placeText(place)),
+    el('div', {}, cause),
+    remedyOf(remedy, commandLine),
+  );
+}
+
+// The place of a problem, without its topic.
+function placeText({ cluster, namespace, from, to, segmentId, subscription, process }) {
+  const named = Object.entries({ namespace, cluster, segment: segmentId, subscription, process }).filter(([, name]) => name !== undefined);
+  return [...(from === undefined ? [] : [`${from} → ${to}`]), ...named.map((pair) => pair.join(' '))].join(', ');
+}
+
+function remedyOf(remedy, commandLine) {
+  return el('span', { class: 'remedy' }, el('b', {}, 'What to do: '), remedy, commandLine === undefined ? undefined : [': ', el('code', { class: 'mono' }, commandLine)]);
+}
+
+const inState = (lags, state) => count(lags.filter((lag) => lag.state === state).length);
+
+function titleOf({ problems, lags }) {
+  if (problems.length === 0) return `${inState(lags, 'upToDate')} of ${count(lags.length)} directions up to date`;
+  const [{ code, place }] = problems;
+  return `! ${[code, place.topic ?? placeText(place)].filter(Boolean).join(': ')}${problems.length > 1 ? ` and ${count(problems.length - 1)} more` : ''}`;
+}
+
+function tiles({ topics, lags, budget }) {
+  const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
+  const perSecond = [...rates.values()];
+  const { picture, words } = trend(({ all }) => all);
+  return el('dl', { class: 'tiles' },
+    tile('Directions up to date', inState(lags, 'upToDate'), `of ${count(lags.length)}; ${inState(lags, 'behind')} behind, ${inState(lags, 'unknown')} unknown`),
+    tile('Longest lag', lagText(longestLag(lags)), `backlog ${backlogText(lags)}`),
+    el('div', { class: 'wide' }, el('dt', {}, 'Longest lag over time'), el('dd', {}, picture, el('small', {}, words))),
+    tile('Replicated', rates.size === 0 ? '–' : `${count(sum(perSecond.map((rate) => rate.entries)))} entries/s`, rates.size === 0 ? undefined : `${bytes(sum(perSecond.map((rate) => rate.bytes)))}/s`),
+    tile('Equal layouts', `${count(converged)} of ${count(topics.filter(({ move }) => !move).length)}`, 'topics'),
+    budget === undefined ? undefined : tile('Budget for re-batching', `${Math.round(budget.utilisation * 100)} %`, budgetText(budget)),
+  );
+}
+
+function tile(name, value, more) {
+  return el('div', {}, el('dt', {}, name), el('dd', {}, value, more === undefined ? undefined : el('small', {}, ` ${more}`)));
+}
+
+function budgetText({ bytesPerSecond, holding, slots, waiting }) {
+  const waits = waiting === 0 ? '' : `, ${plural(waiting, 'waits', 'wait')}`;
+  return `of ${bytes(bytesPerSecond)}/s, ${holding} of ${slots} slots${waits}`;
+}
+
+function member({ name, version, uptimeMs, leads, lastSeenMsAgo }) {
+  if (uptimeMs === undefined) {
+    return el('li', { class: 'silent' }, el('b', {}, name), ` does not answer, last seen ${duration(lastSeenMsAgo)} ago. What it replicates is not shown`);
+  }
+  const leading = leads === 0 ? '' : `, leads ${plural(leads, 'layout')}`;
+  return el('li', {}, el('b', {}, name), ` has been running for ${duration(uptimeMs)}${leading}${version === undefined ? '' : ` (isthmus ${version})`}`);
+}
+
+// The table. Topics with problems come first, in the order of these. Then come those that lag most, and the others by name.
+function topicRows({ topics, problems, lags, audits }) {
+  const [lines, lagsOf, auditsOf] = [topics, lags, audits].map((all) => groupBy(all, ({ topic }) => topic));
+  const troubled = groupBy(problems.filter(({ place }) => place.topic !== undefined), ({ place }) => place.topic);
+  const rowOf = (topic) => {
+    const own = lagsOf.get(topic) ?? [];
+    return { topic, line: lines.get(topic)?.[0], problems: troubled.get(topic) ?? [], lags: own, state: stateOf(own), lagMs: longestLag(own), audits: auditsOf.get(topic) ?? [] };
+  };
+  const rank = ({ state }) => Object.keys(STATES).indexOf(state);
+  const behindMs = ({ state, lagMs = 0 }) => (state === 'behind' ? lagMs : 0);
+  const others = [...new Set([...lines.keys(), ...lagsOf.keys()])].filter((topic) => !troubled.has(topic)).sort();
+  return [...[...troubled.keys()].map(rowOf), ...others.map(rowOf).sort((x, y) => rank(x) - rank(y) || behindMs(y) - behindMs(x))];
+}
+
+const COLUMNS = { Topic: undefined, State: 'state', Lag: 'num', 'Lag over time': 'extra', Backlog: 'num extra', Layouts: 'extra', 'Verified up to': 'extra' };
+
+function topicTable(rows) {
+  if (rows.length === 0) return el('p', { class: 'card empty' }, 'No topic is replicated yet.');
+  const words = filter.value.toLowerCase().split(/[\s*]+/);
+  const found = rows.filter(({ topic, state, problems }) => {
+    const text = [`topic://${topic}`, STATES[state][0], ...problems.flatMap(({ code, severity }) => [code, severity])].join(' ').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+  const shown = found.slice(0, rowLimit);
+  return el('div', { class: 'card' },
+    el('table', { class: 'list', 'aria-label': 'topics' },
+      el('thead', {}, el('tr', {}, Object.entries(COLUMNS).map(([name, kind]) => el('th', { scope: 'col', class: kind }, name)))),
+      shown.map((row) => topicBody(row, opened.get(row.topic) ?? rows.length <= 4)),
+    ),
+    el('p', { class: 'rows' },
+      `${count(shown.length)} of ${plural(rows.length, 'topic')}${found.length < rows.length ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
+      shown.length < found.length ? el('button', { class: 'link', 'data-more': true }, 'Show more') : undefined,
+    ),
+  );
+}
+
+function topicBody(row, isOpen) {
+  const { topic, line, problems: [worst], state, lags, lagMs, audits } = row;
+  const { picture, words } = trend(({ topics }) => topics.get(topic));
+  return el('tbody', { 'data-key': topic },
+    el('tr', { class: 'row' },
+      el('th', { scope: 'row' }, el('button', { 'data-toggle': topic, 'aria-expanded': String(isOpen) }, topic)),
+      el('td', {}, worst === undefined ? chip(...STATES[state]) : chip(worst.code, toneOf(worst))),
+      el('td', { class: 'num' }, lagText(lagMs)),
+      el('td', { class: 'extra', title: words }, picture),
+      el('td', { class: 'num extra' }, backlogText(lags)),
+      el('td', { class: 'extra' }, line === undefined ? '–' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)),
+      el('td', { class: 'extra' }, verifiedText(audits)),
+    ),
+    isOpen ? el('tr', {}, el('td', { class: 'detail', colspan: Object.keys(COLUMNS).length }, topicDetail(row))) : undefined,
+  );
+}
+
+// The time up to which all audited directions were compared, in the time zone of the browser.
+function verifiedText(audits) {
+  if (audits.length === 0) return '–';
+  if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
+  const time = new Date(Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs)));
+  if (time.getTime() === 0) return 'not yet';
+  const isToday = time.toDateString() === new Date(samples.at(-1).atMs).toDateString();
+  return isToday ? time.toLocaleTimeString('en-GB') : time.toLocaleString('sv-SE');
+}

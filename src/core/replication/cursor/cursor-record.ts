@@ -1,0 +1,138 @@
+import type { SourcePosition } from '../../entry/index.js';
+import type { Evidence } from './evidence.js';
+import type { SourceLoss } from './losses.js';
+
+/**
+ * The last copy that a remote segment has confirmed. For a remote with dedup windows, the position is that of the source entry. For
+ * a remote that is read back, it is that of the copy.
+ */
+export interface LastCopy extends Evidence {
+  /** The id of the remote segment. */
+  readonly segmentId: number;
+  /** The creation time of the remote segment; 0 for a partition of a classic topic. */
+  readonly createdAtMs: number;
+}
+
+/** A report that a cluster has gone back in time. */
+export interface StepBack {
+  /**
+   * - `source`: the source lacks entries that were read from it. The remote keeps their copies.
+   * - `remote`: the remote lacks copies that it had confirmed.
+   * - `cursors`: the stored cursor is before the subscription. The cursor store has gone back, or the subscription was moved.
+   */
+  readonly side: 'source' | 'remote' | 'cursors';
+  /** When the step back was found, in milliseconds since the epoch. */
+  readonly atMs: number;
+  /** Replication continues after this source position. Absent if it continues at the start of the segment. */
+  readonly from?: SourcePosition;
+  /** The source position that replication had reached. */
+  readonly to?: SourcePosition;
+}
+
+/** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
+export interface CursorRecord {
+  /** The fencing token: it increases whenever a process takes over the segment. The store rejects writes with a lower value. */
+  readonly session: number;
+  /**
+   * The creation time of the source segment; 0 for a partition of a classic topic. If the topic is deleted and created again, a
+   * new segment has the same id and another creation time, and this record does not apply to it. Absent in records that isthmus
+   * 0.1 has written.
+   */
+  readonly createdAtMs?: number;
+  /** The cursor: all source entries up to this position are stored on the remote, or were skipped. Absent if there are none. */
+  readonly settled?: SourcePosition;
+  /**
+   * The publish timestamp of the entry at the cursor, in Unix milliseconds. Present only for legacy segments, which have no
+   * creation time. If the entry at that position later has a different timestamp, the topic was recreated.
+   */
+  readonly settledAtMs?: number;
+  /** True if the source segment is sealed, and all its entries are replicated or were skipped. */
+  readonly drained: boolean;
+  /**
+   * The positions of source entries that an operator has skipped, ascending. Once the cursor has passed them, only the latest 100
+   * are kept. Verification uses this list so that it does not report skipped entries as missing on the remote.
+   */
+  readonly skipped: readonly SourcePosition[];
+  /**
+   * Entries up to this position may be missing on the remote, although `skipped` does not list them: replication began after
+   * them, or they expired or were deleted first. When consumers move, such entries do not count as received.
+   */
+  readonly incompleteUpTo?: SourcePosition;
+  /**
+   * The source has nothing to read up to this position, which is after `settled` and need not be that of an entry. Losses before
+   * it have been reported. If a store leaves the field out, they can be reported again.
+   */
+  readonly emptyUpTo?: SourcePosition;
+  /**
+   * The last time at which all entries were known to be replicated, in milliseconds since the epoch. Only for a source with
+   * `discardRules`. A store may leave the field out.
+   */
+  readonly caughtUpAtMs?: number;
+  /** Up to ten reported losses, oldest first. If a store leaves the field out, the status forgets them at a restart. */
+  readonly losses?: readonly SourceLoss[];
+  /**
+   * The checkpoint of each remote segment. A restarted replicator reads each remote segment from its checkpoint, to find entries
+   * that were replicated after the cursor was last persisted.
+   */
+  readonly checkpoints: ReadonlyMap<number, SourcePosition>;
+  /**
+   * For remote segments that refuse the producer because of a quota: the position up to which the pin may pass the checkpoint,
+   * because the process keeps in memory what it has found there. A store may leave the field out.
+   */
+  readonly searchedTo?: ReadonlyMap<number, SourcePosition>;
+  /**
+   * The creation time of each remote segment that has a checkpoint; 0 for a partition of a classic topic. If the remote topic was
+   * deleted and created again, the time differs, and the checkpoint does not apply. Absent if there are no checkpoints, and in
+   * records that isthmus 0.1 has written.
+   */
+  readonly remoteCreatedAtMs?: Readonly<Record<number, number>>;
+  /**
+   * Where the next process has to search for copies of entries after the cursor, if the remote is read back:
+   * - `checkpoints`: only in remote segments that have a checkpoint;
+   * - `nothing`: nowhere, because no entry is in flight, and none is sent before the next write;
+   * - absent: also in the other remote segments, from their first entry. This is always safe, so a store may leave the field out.
+   *
+   * Code that removes a checkpoint must remove this field too.
+   */
+  readonly readBack?: 'checkpoints' | 'nothing';
+  /**
+   * Source segments with this id or a higher one were created after the cursors of the topic began. If such a segment has no
+   * cursor, none of its entries was ever sent. Only for remotes that are read back. A store may leave the field out.
+   */
+  readonly firstNewSegmentId?: number;
+  /** The last entry that was read. If a store leaves the field out, a source that goes back in time may go unnoticed. */
+  readonly lastRead?: Evidence;
+  /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
+  readonly lastCopies?: readonly LastCopy[];
+  /**
+   * Present if the source has gone back in time, and the remote has dedup windows. The copies of the entries after the position
+   * `after` are sent with `atMs` as the creation time of the segment. A source with `holds` needs a store that keeps this field.
+   */
+  readonly renamed?: { readonly atMs: number; readonly after?: SourcePosition };
+  /** The latest step back of a cluster. If a store leaves the field out, the status forgets it at a restart. */
+  readonly stepBack?: StepBack;
+  /** Only in the record that `acceptLosses` writes: reports up to this time are accepted, in milliseconds since the epoch. */
+  readonly acceptedUpToMs?: number;
+}
+
+/** True if the cursor has passed entries without replicating them. */
+export function hasOmissions(record: CursorRecord | undefined): boolean {
+  return record !== undefined && (record.skipped.length > 0 || record.incompleteUpTo !== undefined);
+}
+
+/**
+ * The fencing check for `CursorStore.write`. If a record in `written` would overwrite one from a higher session, returns the
+ * highest such session, and the store must refuse the write. Otherwise returns undefined.
+ */
+export function laterSession(
+  stored: ReadonlyMap<number, CursorRecord>,
+  written: ReadonlyMap<number, CursorRecord | undefined>,
+): number | undefined {
+  let latest: number | undefined;
+  for (const [id, record] of written) {
+    const session = stored.get(id)?.session;
+    if (record === undefined || session === undefined || session <= record.session) continue;
+    latest = Math.max(latest ?? 0, session);
+  }
+  return latest;
+}

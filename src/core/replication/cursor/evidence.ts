@@ -1,0 +1,38 @@
+/**
+ * A cluster that goes back in time gives the same positions to other entries. So the replicator remembers a checksum with a
+ * position, and asks the cluster later whether that entry is still there.
+ */
+import { crc32c, type Entry, parseEntry, type SourcePosition } from '../../entry/index.js';
+
+/** An entry that a segment has had. */
+export interface Evidence {
+  readonly position: SourcePosition;
+  /** The result of `entryChecksum`. If it is absent, the evidence says only that the segment has reached `position`. */
+  readonly checksum?: number | undefined;
+}
+
+/** The checksum covers this many bytes at each end of the payload, because it is computed for every entry. */
+const SAMPLE_BYTES = 32;
+
+/** A number of 32 bits that distinguishes a stored entry from another one at the same position. Accepts damaged entries. */
+export function entryChecksum(bytes: Uint8Array): number {
+  try {
+    return checksumOf(parseEntry(bytes));
+  } catch {
+    return crc32c(bytes);
+  }
+}
+
+/** Leaves out the headers, which a broker may add or remove. Stored cursors and dedup windows contain the result. */
+export function checksumOf({ bytes, metadataEnd: start, metadata }: Entry): number {
+  const end = bytes.length;
+  const middle = Math.min(end, start + SAMPLE_BYTES);
+  const sample = crc32c(bytes, Math.max(middle, end - SAMPLE_BYTES), end, crc32c(bytes, start, middle));
+  const sequence = Number(BigInt.asIntN(32, metadata.sequenceId));
+  return mix(mix(mix(sample, end - start), metadata.publishTimeMs | 0), sequence) >>> 0;
+}
+
+function mix(hash: number, value: number): number {
+  const product = Math.imul(hash ^ value, 0x9e3779b1);
+  return product ^ (product >>> 15);
+}

@@ -1,0 +1,109 @@
+/**
+ * A cluster makes a step back when it forgets entries that it had confirmed: after a restored backup, a failover to a replica that
+ * lags, or a power failure. These functions return the cursor record from which replication then continues.
+ */
+import { comparePositions } from '../../dedup/index.js';
+import type { SourcePosition } from '../../entry/index.js';
+import type { Layout, Segment } from '../../layout/index.js';
+import { createdAtMsOf, hasReached } from './cursor.js';
+import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
+import type { Evidence } from './evidence.js';
+
+export function stepBack(
+  side: StepBack['side'],
+  atMs: number,
+  from: SourcePosition | undefined,
+  to: SourcePosition | undefined,
+): StepBack {
+  return { side, atMs, ...(from && { from }), ...(to && { to }) };
+}
+
+/** When the latest step back of a direction was found, in milliseconds since the epoch; 0 if there was none. */
+export function lastStepBackMs(records: ReadonlyMap<number, CursorRecord>): number {
+  return [...records.values()].reduce((latest, { stepBack }) => Math.max(latest, stepBack?.atMs ?? 0), 0);
+}
+
+/** The position after which a cursor continues to read. */
+export function readFromOf({ settled, emptyUpTo }: CursorRecord): SourcePosition | undefined {
+  return hasReached(settled, emptyUpTo) ? settled : emptyUpTo;
+}
+
+/** The source entry that a record relies on. A record of an earlier release has only its position. */
+export function lastReadOf(record: CursorRecord): Evidence | undefined {
+  const position = readFromOf(record);
+  return record.lastRead ?? (position && { position: record.settled ?? position });
+}
+
+/** True if a store has lost the write `confirmed`, because the record that it has now is an earlier one. */
+export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: CursorRecord): boolean {
+  if (stored === undefined || stored.session < confirmed.session) return true;
+  if (stored.session > confirmed.session) return false;
+  return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
+}
+
+/** True if a topic has undone changes of the layout `before`: a segment is active again, is another one, or was never created. */
+export function isEarlierLayout(
+  { segments }: Pick<Layout, 'segments'>,
+  before: Pick<Layout, 'segments'> | undefined,
+): boolean {
+  const highestId = Math.max(...segments.keys());
+  return [...(before?.segments.values() ?? [])].some((known) => {
+    const now = segments.get(known.segmentId);
+    if (now === undefined) return known.segmentId > highestId;
+    return createdAtMsOf(now) !== createdAtMsOf(known) || (known.state === 'sealed' && now.state === 'active');
+  });
+}
+
+/**
+ * The source has given other entries the positions after `from`. A remote with dedup windows would take them for duplicates, so
+ * the segment gets a new producer name.
+ */
+export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWindows: boolean): CursorRecord {
+  const { atMs, from } = step;
+  const { lastCopies, renamed, incompleteUpTo, ...rest } = rewound(record, step);
+  const incomplete = earliest(incompleteUpTo, from);
+  const kept = {
+    ...rest,
+    skipped: rest.skipped.filter((position) => hasReached(from, position)),
+    ...(incomplete && { incompleteUpTo: incomplete }),
+  };
+  if (!hasWindows) return { ...kept, ...(lastCopies && { lastCopies }) };
+  const after = renamed === undefined ? from : earliest(renamed.after, from);
+  const earlierMs = Math.max(renamed?.atMs ?? 0, record.createdAtMs ?? 0);
+  return { ...kept, renamed: { atMs: Math.max(atMs, earlierMs + 1), ...(after && { after }) } };
+}
+
+/** The remote may lack the copies of all entries after `from`. `lost` has the remote segments that have lost their last copy. */
+export function afterRemoteWentBack(record: CursorRecord, step: StepBack, lost: ReadonlySet<number>): CursorRecord {
+  const lastCopies = (record.lastCopies ?? []).filter(({ segmentId }) => !lost.has(segmentId));
+  return { ...rewound(record, step), lastCopies };
+}
+
+/** Without checkpoints, a remote that is read back is searched from its start, so that no copy is sent twice. */
+function rewound(record: CursorRecord, step: StepBack): CursorRecord {
+  const { settled, settledAtMs, emptyUpTo, lastRead, readBack, searchedTo, remoteCreatedAtMs, ...rest } = record;
+  return { ...rest, ...(step.from && { settled: step.from }), drained: false, checkpoints: new Map(), stepBack: step };
+}
+
+/** The earlier of two positions. Undefined is the start of the segment. */
+export function earliest(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
+  return a === undefined || b === undefined ? undefined : comparePositions(a, b) <= 0 ? a : b;
+}
+
+/**
+ * Says what has become of the remote segment that got a copy:
+ * - `present`: it is in the layout;
+ * - `deleted`: the remote has pruned it, or the whole topic was deleted and created again;
+ * - `undone`: the layout has an older segment and lacks this one. So the layout has gone back in time, or is outdated.
+ */
+export function fateOf(
+  { segmentId, createdAtMs }: LastCopy,
+  segments: ReadonlyMap<number, Segment>,
+): 'present' | 'deleted' | 'undone' {
+  const segment = segments.get(segmentId);
+  if (segment !== undefined && createdAtMsOf(segment) === createdAtMs) return 'present';
+  const all = [...segments.values()];
+  const hasOlder = all.some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
+  const isPruned = segment === undefined && all.some((one) => one.segmentId > segmentId);
+  return hasOlder && !isPruned ? 'undone' : 'deleted';
+}

@@ -1,0 +1,60 @@
+/** Moves the pin regularly, so that the remote can delete the entries that will not be read back. Releases it when it is unused. */
+import type { SourcePosition } from '../../core/entry/index.js';
+import { isPinUnused } from '../../core/replication/index.js';
+import { getOrCreate, orUndefined } from '../../platform/index.js';
+import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
+import type { OwnershipHost } from '../replicator/ownership.js';
+import { PinKeeper } from './pin-keeper.js';
+
+export interface PinHost
+  extends Pick<OwnershipHost, 'clock' | 'records' | 'drivers' | 'pacing' | 'signal' | 'sourceLayout'> {
+  readonly cursors: CursorStore;
+  readonly remote: RemoteTopic;
+  readonly isMove: boolean;
+  remoteLayout(): RemoteTopicLayout | undefined;
+}
+
+/** While the topic is idle, the pin moves this many times less often. */
+const IDLE_FACTOR = 12;
+/** Asking the remote where its segments end is expensive, so only every sixth update of the pin does it. */
+const END_INTERVALS = 6;
+
+/** Runs until the signal aborts. Ignores failures: until the next attempt, the remote only keeps more entries than necessary. */
+export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): Promise<void> {
+  const { clock, signal } = host;
+  const keeper = new PinKeeper(pin, host.cursors, pin.release && host.remote);
+  let endsAtMs = 0;
+  const advance = async () => {
+    if (clock.now() >= endsAtMs) {
+      const ends = new Map<number, Promise<SourcePosition | undefined>>();
+      const endOf = (id: number) => getOrCreate(ends, id, async () => pin.end(id));
+      await Promise.allSettled(
+        Array.from(host.drivers, ([id, one]) => one.searches.followEnds(host.records.get(id), endOf)),
+      );
+      endsAtMs = clock.now() + END_INTERVALS * delayMs;
+    }
+    const [source, remote] = [host.sourceLayout(), host.remoteLayout()];
+    if (source !== undefined && remote !== undefined) await orUndefined(() => keeper.move(source, remote, signal));
+  };
+  const release = async () => {
+    const source = host.sourceLayout();
+    return source !== undefined && (await orUndefined(() => keeper.release(source, host.isMove))) === true;
+  };
+  // The records of other processes may be a minute old here. The keeper loads them again before it releases the pin.
+  const seemsUnused = () => {
+    const source = host.sourceLayout();
+    return pin.release !== undefined && source !== undefined && isPinUnused(source, host.records, host.isMove);
+  };
+  try {
+    // Advancing creates the pin, so that is left out while it is unused, unless it could not be released.
+    for (let isKept = false; ; isKept = seemsUnused() && !(await release())) {
+      await host.pacing.interval(delayMs, signal, pin, IDLE_FACTOR);
+      if (isKept || !seemsUnused()) await advance();
+    }
+  } finally {
+    if (signal.aborted && pin.release !== undefined) {
+      await Promise.all(Array.from(host.drivers.values(), (driver) => driver.ended));
+      await release();
+    }
+  }
+}

@@ -1,0 +1,191 @@
+/** Finds out for one source segment what the remote segments have stored, and where they end. */
+import type { SegmentIdentity } from '../../core/dedup/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import {
+  type FollowedSegment,
+  type FoundCopy,
+  hasReached,
+  type Recovery,
+  type SegmentEffect,
+  type SegmentEvent,
+  type SegmentOptions,
+  type SegmentReplicator,
+} from '../../core/replication/index.js';
+import type {
+  CursorRecord,
+  CursorStore,
+  EntrySource,
+  OpenResult,
+  RemotePin,
+  RemoteProducer,
+  RemoteTopic,
+  RemoteTopicLayout,
+  StoredEntry,
+} from '../../ports/index.js';
+import type { StepBackGuard } from '../step-backs/guard.js';
+import { EarlySearches } from './early-searches.js';
+import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
+
+export interface SearchContext {
+  readonly source: EntrySource;
+  readonly remote: RemoteTopic;
+  readonly cursors: CursorStore;
+  readonly options: SegmentOptions;
+  /** Returns the highest session above `session` that has taken over a segment; undefined if there is none. */
+  laterSession(segmentId: number, session: number): Promise<number | undefined>;
+  /** The last known layout of the remote. */
+  remoteLayout(): RemoteTopicLayout | undefined;
+}
+
+/** The view that the searches have of the replication of their source segment. */
+export interface SearchOwner {
+  readonly identity: SegmentIdentity;
+  readonly session: number;
+  readonly machine: Pick<SegmentReplicator, 'report'> & { followed(): readonly FollowedSegment[] };
+  /** True if lanes close while no entry needs them. */
+  readonly mayRest: boolean;
+  /** Aborts when replication of the segment has ended. */
+  readonly ending: AbortSignal;
+  readonly guard: StepBackGuard;
+  dispatch(event: SegmentEvent): void;
+}
+
+export class SegmentSearches {
+  /** The remote segment that is being read back, and the number of entries read so far. */
+  progress: { readonly segmentId: number; readonly entries: number } | undefined;
+  private readonly early = new EarlySearches();
+
+  constructor(
+    private readonly context: SearchContext,
+    private readonly owner: SearchOwner,
+  ) {}
+
+  /**
+   * Advances this source segment's checkpoints past entries that other producers wrote to the remote. Otherwise an idle source
+   * segment would hold back the pin, and the remote could not delete those entries.
+   */
+  async followEnds(record: CursorRecord | undefined, endOf: RemotePin['end']): Promise<void> {
+    for (const followed of this.owner.machine.followed()) {
+      const { segmentId, mustSearch } = followed;
+      const at = this.owner.ending.aborted ? undefined : await endOf(segmentId);
+      if (at === undefined || hasReached(record?.checkpoints.get(segmentId), at)) continue;
+      if (mustSearch) await this.searchEarly(followed, at);
+      else if (this.owner.mayRest) this.owner.dispatch({ type: 'end', segmentId, at });
+      else
+        this.owner.dispatch({
+          type: 'end',
+          segmentId,
+          at,
+          until: await this.context.source.lastPosition(this.owner.identity.segmentId),
+        });
+    }
+  }
+
+  /** Searches a remote segment up to its current end, without a producer. */
+  private async searchEarly({ segmentId, checkpoint }: FollowedSegment, end: SourcePosition): Promise<void> {
+    if (hasReached(checkpoint, end)) return this.owner.dispatch({ type: 'end', segmentId, at: end, isSearched: true });
+    let search = this.early.of(segmentId, checkpoint, this.owner.machine.report().settled);
+    if (search === undefined || !hasReached(search.through, end)) {
+      const copies = [...(search?.copies ?? [])];
+      const result = await this.search(segmentId, {
+        checkpoint: search?.through ?? checkpoint,
+        knowsCopies: false,
+        producer: { barrier: async () => end },
+        onPiece: (found) => copies.push(...found),
+      });
+      if (result === undefined) return;
+      if ('failure' in result) {
+        const { type, reason } = result.failure;
+        return type === 'pinLost' ? this.owner.dispatch({ type: 'searchLost', segmentId, reason }) : undefined;
+      }
+      search = this.early.set(segmentId, end, copies);
+    }
+    this.owner.dispatch({ type: 'end', segmentId, at: search.through, until: search.until, isSearched: true });
+  }
+
+  /** Asks an active remote segment what it has, after its producer has opened. Rejects if a cluster is unreachable. */
+  async opened(
+    effect: Extract<SegmentEffect, { type: 'open' }>,
+    { producer, watermark }: Extract<OpenResult, { type: 'opened' }>,
+  ): Promise<Extract<SegmentEvent, { type: 'opened' | 'openFailed' }>> {
+    const { laneId, segmentId } = effect;
+    const { source, remote } = this.context;
+    if (remote.supports.dedup === 'window') {
+      const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
+      await this.owner.guard.checkBoth();
+      return { type: 'opened', laneId, watermark, lastPosition };
+    }
+    await this.owner.guard.checkBoth();
+    const found = await this.readBack(effect, producer);
+    if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
+    return 'failure' in found
+      ? { type: 'openFailed', laneId, failure: found.failure }
+      : { type: 'opened', laneId, ...found };
+  }
+
+  /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
+  private async readBack(
+    effect: Extract<SegmentEffect, { type: 'open' | 'recover' }>,
+    opened: RemoteProducer | undefined,
+    chunks?: FoundCopy[],
+  ): Promise<ReadBackResult | undefined> {
+    const { segmentId, checkpoint, knowsCopies = false } = effect;
+    const laneId = effect.type === 'open' ? effect.laneId : undefined;
+    // After copies of later entries, a barrier with an older time would make a time to live expire them too early.
+    const timeMs = knowsCopies || checkpoint === undefined ? this.owner.machine.report().unsettledSinceMs : undefined;
+    const producer = opened && { barrier: () => opened.barrier(timeMs) };
+    const onPiece = (found: readonly FoundCopy[], lastPosition: SourcePosition, entries: number) => {
+      this.progress = { segmentId, entries };
+      for (const copy of found) if (copy.chunk !== undefined) chunks?.push(copy);
+      const copies = chunks === undefined ? found : found.filter(({ chunk }) => chunk === undefined);
+      if (copies.length > 0) this.owner.dispatch({ type: 'found', segmentId, laneId, copies, lastPosition });
+    };
+    const early = knowsCopies ? undefined : this.early.of(segmentId, checkpoint, this.owner.machine.report().settled);
+    if (early?.until !== undefined) onPiece(early.copies, early.until, 0);
+    return this.search(segmentId, { checkpoint: early?.through ?? checkpoint, knowsCopies, producer, onPiece }).finally(
+      () => {
+        this.progress = undefined;
+      },
+    );
+  }
+
+  private async search(
+    segmentId: number,
+    request: Omit<ReadBackRequest, 'segment' | 'settled' | 'signal'>,
+  ): Promise<ReadBackResult | undefined> {
+    const { remote, cursors, source } = this.context;
+    const segment = this.context.remoteLayout()?.segments.get(segmentId);
+    if (segment === undefined) return undefined;
+    const { session } = this.owner;
+    const sourceSegmentId = this.owner.identity.segmentId;
+    const laterSession = () => this.context.laterSession(sourceSegmentId, session);
+    const { settled } = this.owner.machine.report();
+    const onRead = (entry: StoredEntry) => this.owner.guard.evidence.readBack(segmentId, entry);
+    return readBackSegment(
+      { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
+      { ...request, segment, settled, signal: this.owner.ending, onRead },
+    );
+  }
+
+  /** Asks a sealed remote segment what it has. */
+  async recover(effect: Extract<SegmentEffect, { type: 'recover' }>): Promise<Recovery> {
+    const { remote } = this.context;
+    const { segmentId } = effect;
+    try {
+      if (remote.supports.dedup === 'window') {
+        const known = await remote.watermark(this.owner.identity, segmentId);
+        await this.owner.guard.checkBoth();
+        if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
+        return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
+      }
+      await this.owner.guard.checkBoth();
+      const chunks: FoundCopy[] = [];
+      const found = await this.readBack(effect, undefined, chunks);
+      if (found === undefined) return { type: 'pruned' };
+      return 'failure' in found ? found.failure : { type: 'copies', copies: chunks, ...found };
+    } catch (error) {
+      return { type: 'failed', reason: messageOf(error) };
+    }
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * Several processes can share the segments of a topic. Each segment is then replicated only by the process that has claimed it.
+ * After each claim, the process reads the stored cursor again, because another process may have moved it.
+ */
+
+import type { Segment } from '../../core/layout/index.js';
+import { hasReached, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
+import { Backoff, orAborted, RETRY, withSignals } from '../../platform/index.js';
+import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
+import { storeClaim } from '../recovery/fencing.js';
+import type { SegmentDriver } from '../segment/driver.js';
+
+export interface ClaimHost {
+  readonly source: EntrySource;
+  readonly cursors: CursorStore;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** True with `startAt: 'latest'`. */
+  readonly startsAtEnd: boolean;
+  /** Returns the segment as the current layout describes it. It may have been sealed while this process waited for its claim. */
+  latest(segment: Segment): Segment;
+  /** Adds to a record what the replicator has to read back, see `resumedRecord`. */
+  resume(
+    segment: Segment,
+    record: CursorRecord,
+    records: ReadonlyMap<number, CursorRecord>,
+    isTrusted: boolean,
+  ): CursorRecord;
+  /** Starts replicating a segment that this process has just claimed. */
+  begin(segment: Segment, record: CursorRecord): SegmentDriver;
+  /** Is called after this process has released the segment. */
+  end(segment: Segment): void;
+  /** Repeats a task until it succeeds or the signal aborts, and reports why it fails. */
+  retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T>;
+}
+
+const CLAIM_PAUSE_MS = 1_000;
+
+/** Claims a segment and replicates it, claiming again if the claim ends. Stops on abort, or when the segment drains or fails. */
+export async function shareSegment(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<void> {
+  const { source, clock } = host;
+  for (;;) {
+    const claim = await host.retry('the claims', signal, async () => source.claim?.(segment.segmentId, signal));
+    if (claim === undefined) return;
+    try {
+      if (await replicateClaimed(segment, claim, host, signal)) return;
+    } finally {
+      // Retry until the claim is released, because it keeps other processes from replicating the segment.
+      await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);
+    }
+    host.end(segment);
+    await clock.sleep(CLAIM_PAUSE_MS, signal);
+  }
+}
+
+/** Replicates a segment while this process has the claim on it. Returns true if the segment is finished or has failed. */
+async function replicateClaimed(
+  segment: Segment,
+  claim: SegmentClaim,
+  host: ClaimHost,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const ending = new AbortController();
+  void claim.ending.then(() => ending.abort());
+  const whileClaimed = [signal, ending.signal];
+  // If the claim is lost while the cursor loads, give up and claim again: the source refuses calls for unclaimed segments.
+  const record = await withSignals(whileClaimed, (either) => freshRecord(segment, host, either)).catch(() => undefined);
+  // Do not start replicating if the replicator was stopped while the cursor loaded: the host may now delete the topic.
+  signal.throwIfAborted();
+  if (record === undefined) return false;
+  const driver = host.begin(segment, record);
+  const how = await Promise.race([claim.ending, driver.ended]);
+  if (how === 'lost') driver.abandon();
+  if (how === 'asked') driver.dispatch({ type: 'stop' });
+  const end = await driver.ended;
+  if (end === 'failed') return true;
+  if (end === 'drained') {
+    await withSignals(whileClaimed, (either) => untilAcknowledged(driver, host, either));
+    signal.throwIfAborted();
+    if (driver.backlog.isAcknowledged) return true;
+  }
+  // If the segment waits for an operator, keep the claim, so that this process's status keeps showing the problem. Exception: a
+  // process that was fenced releases the claim.
+  const { waitingFor } = driver.status();
+  const needsOperator = waitingFor.for === 'operator' && waitingFor.reason !== 'fenced';
+  if (needsOperator && how !== 'lost') await orAborted(claim.ending, signal).catch(() => undefined);
+  return false;
+}
+
+/**
+ * Retries the final acknowledgement of a drained segment until its backlog is 0, because a lost acknowledgement would keep the
+ * source from deleting the segment. Stops when the signal aborts, because the topic may be recreated after that.
+ */
+async function untilAcknowledged(
+  driver: SegmentDriver,
+  { clock, random }: ClaimHost,
+  signal: AbortSignal,
+): Promise<void> {
+  const backoff = new Backoff(clock, RETRY.lock, random);
+  while (!signal.aborted) {
+    await driver.backlog.refresh();
+    if (driver.backlog.isAcknowledged) return;
+    await backoff.wait(signal);
+  }
+}
+
+/** Reads the stored cursor of a segment, and gives it a new session number, which is higher than all stored ones. */
+function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<CursorRecord> {
+  return host.retry('the cursors', signal, async () => {
+    const { cursors, random } = host;
+    const { session, isTrusted } = await storeClaim(segment, cursors, random);
+    const records = await cursors.load();
+    const stored = recordOf(host.latest(segment), records);
+    const loaded = stored ?? (await firstRecord(segment, records, host));
+    const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
+    // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
+    if (record.drained) await cursors.write(new Map([[segment.segmentId, record]]));
+    return record;
+  });
+}
+
+/**
+ * Creates a segment's initial cursor at the position that the source subscription has acknowledged. Such a position exists if
+ * replication was started at the end of the topic, or if the broker kept the subscription of a deleted segment with the same id.
+ * A segment that has replaced others since the cursors began starts at its first entry, so that a moved subscription is a loss.
+ */
+async function firstRecord(
+  segment: Segment,
+  records: ReadonlyMap<number, CursorRecord>,
+  host: ClaimHost,
+): Promise<CursorRecord> {
+  const { segmentId, createdAtEpoch } = segment;
+  const whole = recordAfter(segment, undefined);
+  const { firstNewSegmentId = Number.POSITIVE_INFINITY } = host.resume(segment, whole, records, false);
+  if (createdAtEpoch > 0 && segmentId >= firstNewSegmentId) return whole;
+  const { source, startsAtEnd } = host;
+  const acknowledged = await source.acknowledged(segmentId, { isStart: startsAtEnd });
+  // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
+  const mayHaveGoneBack = acknowledged !== undefined && !startsAtEnd && resetSessionOf(records) === 0;
+  const isKept =
+    mayHaveGoneBack && source.deletedUpTo && !hasReached(await source.deletedUpTo(segmentId), acknowledged);
+  return isKept ? whole : recordAfter(segment, acknowledged);
+}

@@ -1,0 +1,47 @@
+/** Collects the status of all segments of a replicator, also of those that other processes have. */
+import type { SourceLoss } from '../../core/replication/index.js';
+import type { SegmentStatus } from '../segment/driver.js';
+import type { BacklogPolls } from './backlog-polls.js';
+import type { OwnershipHost } from './ownership.js';
+import { stepBacksOf } from './reports.js';
+import type { ReplicatorStatus } from './types.js';
+
+export function segmentsStatus(
+  { drivers, records, sourceLayout }: OwnershipHost,
+  unclaimed: ReadonlySet<number>,
+  backlogs: BacklogPolls,
+  hasDrained: (segmentId: number) => boolean | undefined,
+): Omit<ReplicatorStatus, 'remote' | 'state' | 'counters'> {
+  const own = Array.from(drivers.values(), (driver) => backlogs.current(driver.status()));
+  const others = Array.from(unclaimed, (id) => ({
+    ...unclaimedStatus(id, hasDrained(id)),
+    ...backlogs.statusOfOther(id),
+  }));
+  const losses = lossesOf(records, own);
+  const isPinned = (id: number) => hasDrained(id) !== true && sourceLayout()?.segments.get(id)?.state === 'sealed';
+  return {
+    segments: [...own, ...others].sort((a, b) => a.segmentId - b.segmentId),
+    ...(losses.length === 0 ? {} : { losses }),
+    ...stepBacksOf(records),
+    pinnedSegments: own.map(({ segmentId }) => segmentId).filter(isPinned),
+  };
+}
+
+function lossesOf(
+  records: OwnershipHost['records'],
+  own: readonly SegmentStatus[],
+): NonNullable<ReplicatorStatus['losses']> {
+  const bySegment = new Map<number, readonly SourceLoss[]>();
+  for (const [segmentId, { losses }] of records) if (losses !== undefined) bySegment.set(segmentId, losses);
+  for (const { segmentId, losses } of own) if (losses !== undefined) bySegment.set(segmentId, losses);
+  return [...bySegment]
+    .flatMap(([segmentId, losses]) => losses.map((loss) => ({ segmentId, ...loss })))
+    .sort((a, b) => a.atMs - b.atMs);
+}
+
+/** The status of a segment that this process does not replicate. */
+function unclaimedStatus(segmentId: number, hasDrained: boolean | undefined): SegmentStatus {
+  const nothing = { unsettledEntries: 0, unsettledBytes: 0, spanEntries: 0, lanes: [] };
+  if (hasDrained === true) return { segmentId, state: 'drained', waitingFor: { for: 'nothing' }, ...nothing };
+  return { segmentId, state: 'waiting', waitingFor: { for: 'claim' }, ...nothing };
+}

@@ -1,0 +1,461 @@
+/**
+ * Replicates one topic to one remote cluster. A segment that has replaced others, after a split or a merge, starts only when
+ * those are fully replicated. This keeps the messages of each key in order.
+ */
+import { isSameEntry } from '../../core/dedup/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { IsthmusError, messageOf, show } from '../../core/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
+import {
+  ACCEPTED_ID,
+  areParentsDrained,
+  copyOfCounters,
+  countLoss,
+  FirstNewSegment,
+  isEarlierLayout,
+  isReplaced,
+  recordOf,
+  resumedRecord,
+} from '../../core/replication/index.js';
+import { orUndefined, RETRY, retry, systemClock, systemRandom, Tasks, withSignals } from '../../platform/index.js';
+import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
+import { laterSessionOf } from '../recovery/fencing.js';
+import { keepPin } from '../recovery/pins.js';
+import { type SegmentContext, SegmentDriver } from '../segment/driver.js';
+import type { Rewinds } from '../step-backs/check.js';
+import { POLL_MS } from '../step-backs/guard.js';
+import { WatchedCursors } from '../step-backs/watched-cursors.js';
+import { BacklogPolls } from './backlog-polls.js';
+import { DeletedSegments } from './deleted-segments.js';
+import { MoveRouting } from './move-routing.js';
+import type { Ownership, OwnershipHost } from './ownership.js';
+import { Pacing } from './pacing.js';
+import { hasOpenReports } from './reports.js';
+import type { Run, RunHost } from './restarts.js';
+import { SharedOwnership } from './shared-ownership.js';
+import { SoleOwnership } from './sole-ownership.js';
+import { segmentsStatus } from './status.js';
+import type { ReplicatorOptions, ReplicatorPorts, ReplicatorStatus } from './types.js';
+import { untilReplicated } from './until-replicated.js';
+
+const IDLE_POLL_FACTOR = 6;
+const ACCEPTANCE_POLL_MS = 10_000;
+/** The other segments get this time to finish their checks, so that one new run heals them all. In milliseconds. */
+const OTHER_CHECKS_MS = 500;
+
+export class TopicReplicator implements Run {
+  /** The segments that this process replicates. None of them is among the unclaimed ones of `ownership`. */
+  private readonly segments = new Map<number, SegmentDriver>();
+  /** Segments that have a driver, which cannot start until their parent segments are drained. */
+  private readonly waiting = new Map<number, Segment>();
+  /** The latest known cursors, by source segment. */
+  private readonly records = new Map<number, CursorRecord>();
+  private sourceLayout: Layout | undefined;
+  private remoteLayout: RemoteTopicLayout | undefined;
+  private readonly tasks: Tasks;
+  private readonly clock: Clock;
+  private readonly context: SegmentContext;
+  private readonly pacing: Pacing;
+  private readonly host: OwnershipHost;
+  private readonly ownership: Ownership;
+  private readonly backlogs: BacklogPolls;
+  private readonly deleted: DeletedSegments;
+  private readonly firstNew = new FirstNewSegment();
+  private readonly routing: MoveRouting | undefined;
+  private isStarted = false;
+  private awaitsAcceptance = false;
+  /** The latest error message of each call that is being retried. */
+  private readonly failures = new Map<string, string>();
+  private refusal: string | undefined;
+  private recreatedOn: string | undefined;
+
+  constructor(
+    private readonly ports: ReplicatorPorts,
+    private readonly options: ReplicatorOptions,
+    private readonly shared: RunHost,
+  ) {
+    const { source, remote, schemas, slowPath, rate, clock = systemClock } = ports;
+    this.clock = clock;
+    this.routing = options.move && new MoveRouting(options.move);
+    this.tasks = new Tasks();
+    this.pacing = new Pacing(clock, () => this.isIdle);
+    this.host = {
+      source,
+      clock,
+      random: ports.random ?? systemRandom,
+      records: this.records,
+      drivers: this.segments,
+      pacing: this.pacing,
+      signal: this.tasks.signal,
+      sourceLayout: () => this.sourceLayout,
+      resume: (...args) => this.resumed(...args),
+      begin: (segment, record) => this.begin(segment, record),
+      end: (segmentId) => {
+        this.segments.delete(segmentId);
+        this.waiting.delete(segmentId);
+      },
+      startReady: () => this.startReady(),
+      retry: (what, signal, work) => this.retry(what, signal, work),
+      run: (segmentId, task) => this.run(segmentId, task),
+    };
+    const exists = (id: number) => this.sourceLayout?.segments.has(id) === true;
+    const cursors = new WatchedCursors(ports.cursors, exists, () => this.restart());
+    this.ownership =
+      source.claim === undefined
+        ? new SoleOwnership(this.host, cursors)
+        : new SharedOwnership(this.host, cursors, options.drainDelayMs ?? 1_000);
+    this.backlogs = new BacklogPolls(this.host, () =>
+      [...this.ownership.unclaimed].filter((id) => !this.hasDrained(id)),
+    );
+    this.deleted = new DeletedSegments(this.host, this.ownership, ports.cursors, {
+      dontStart: (segmentId) => this.waiting.delete(segmentId),
+      lost: (segmentId, loss) => this.context.notice(segmentId, countLoss(shared.counters, loss)),
+    });
+    this.context = {
+      source,
+      remote,
+      cursors: this.ownership.cursors,
+      schemas,
+      slowPath,
+      rate,
+      clock,
+      random: this.host.random,
+      options,
+      counters: this.shared.counters,
+      chunkTurns: new Map(),
+      trace: options.trace,
+      happened: () => this.pacing.wake(),
+      laterSession: (segmentId, session) => laterSessionOf(cursors, segmentId, session),
+      remoteLayout: () => this.remoteLayout,
+      sourceLayout: () => this.sourceLayout,
+      records: this.records,
+      wentBack: (segmentId, rewinds) => this.run(segmentId, this.rewind(segmentId, rewinds)),
+      notice: (segmentId, notice) => this.shared.emit({ segmentId, ...notice }),
+      failed: (segmentId, error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: true }),
+      written: (segmentId, record) => {
+        this.records.set(segmentId, record);
+        if ((record.losses ?? record.stepBack) !== undefined) this.run(undefined, this.awaitAcceptance());
+      },
+    };
+  }
+
+  start(): void {
+    if (this.isStarted) return;
+    this.isStarted = true;
+    const { signal } = this.tasks;
+    this.run(undefined, this.followRemote(signal));
+    this.run(undefined, this.followSource(signal));
+    this.run(undefined, this.backlogs.run(this.options.backlogDelayMs ?? 5_000, signal));
+    if (this.ports.remote.supports.dedup === 'window') this.run(undefined, this.pollWindows(signal));
+    if (this.ownership.followOthers) this.run(undefined, this.ownership.followOthers(signal));
+    const { pin } = this.ports.remote;
+    const { cursors, remote, remoteLayout } = this.context;
+    const isMove = this.routing !== undefined;
+    if (pin)
+      this.run(
+        undefined,
+        keepPin(pin, this.options.pinDelayMs ?? 5_000, { ...this.host, cursors, remote, remoteLayout, isMove }),
+      );
+  }
+
+  async stop(): Promise<void> {
+    for (const driver of this.segments.values()) driver.dispatch({ type: 'stop' });
+    const ended = this.tasks.stop();
+    const stopped = new AbortController();
+    const limit = this.clock.sleep(this.options.stopTimeoutMs ?? 30_000, stopped.signal).then(
+      () => {
+        for (const driver of this.segments.values()) driver.abandon();
+      },
+      () => undefined,
+    );
+    await Promise.race([ended, limit]);
+    stopped.abort();
+  }
+
+  /** Ends this run at once, because its positions and layouts may be from before a step back in time. */
+  private restart(): void {
+    for (const driver of this.segments.values()) driver.abandon();
+    if (!this.tasks.signal.aborted) this.shared.restart();
+  }
+
+  private async rewind(finderId: number, rewinds: Rewinds): Promise<void> {
+    const { signal } = this.tasks;
+    const least = this.segments.get(finderId)?.latestRecord.session ?? 0;
+    const records = new Map<number, CursorRecord>();
+    this.segments.get(finderId)?.abandon();
+    for (const [segmentId, record] of rewinds) {
+      // The higher session number fences the writes of the abandoned segment that are still on their way.
+      const next = { ...record, session: Math.max(least, record.session) + 1 };
+      const { stepBack } = record;
+      const isNew = stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
+      if (isNew) this.shared.emit({ type: 'wentBack', segmentId, ...stepBack });
+      records.set(segmentId, next);
+      this.records.set(segmentId, next);
+    }
+    await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
+    await this.clock.sleep(OTHER_CHECKS_MS, signal);
+    this.restart();
+  }
+
+  pause(segmentId?: number): void {
+    this.shared.paused.add(segmentId);
+    for (const [id, driver] of this.segments) if (this.isPaused(id)) driver.dispatch({ type: 'pause' });
+  }
+
+  resume(segmentId?: number): void {
+    this.shared.paused.delete(segmentId);
+    for (const [id, driver] of this.segments) if (!this.isPaused(id)) driver.dispatch({ type: 'resume' });
+  }
+
+  private isPaused(segmentId?: number): boolean {
+    return this.shared.paused.has(undefined) || this.shared.paused.has(segmentId);
+  }
+
+  async leave(): Promise<void> {
+    const { source, remote } = this.ports;
+    const all = [() => source.release(), () => remote.pin?.remove(), () => this.removeCursors()];
+    const removals = await Promise.allSettled(all.map(async (remove) => remove()));
+    for (const removal of removals) if (removal.status === 'rejected') throw removal.reason;
+  }
+
+  private async removeCursors(): Promise<void> {
+    const { cursors } = this.ports;
+    const stored = await cursors.load();
+    await cursors.write(new Map([...stored.keys()].map((segmentId) => [segmentId, undefined])));
+  }
+
+  async untilReplicated(signal?: AbortSignal): Promise<void> {
+    const stopping = this.tasks.signal;
+    const { source } = this.ports;
+    // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
+    const segments = (layout: Layout) =>
+      this.stopIfRecreated(source.cluster, this.sourceLayout, layout) ? [] : this.status().segments;
+    const wait = (signal: AbortSignal) => untilReplicated(source, segments, { clock: this.clock, signal });
+    await withSignals(signal === undefined ? [stopping] : [stopping, signal], wait).catch((error: unknown) => {
+      if (!stopping.aborted) throw error;
+      throw new IsthmusError('invalidState', this.refusal ?? 'the replicator has stopped before all was replicated');
+    });
+  }
+
+  status(): ReplicatorStatus {
+    const [firstFailure] = this.failures.values();
+    const failure = this.refusal ?? firstFailure;
+    const hasDrained = (segmentId: number) => this.hasDrained(segmentId);
+    return {
+      remote: this.ports.remote.cluster,
+      state: this.tasks.signal.aborted ? 'stopped' : !this.isStarted ? 'idle' : this.isPaused() ? 'paused' : 'running',
+      ...(failure === undefined ? {} : { failure }),
+      ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
+      counters: copyOfCounters(this.shared.counters),
+      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),
+    };
+  }
+
+  skip(segmentId: number, position: SourcePosition): boolean {
+    const driver = this.segments.get(segmentId);
+    const held = driver?.status().held;
+    if (driver === undefined || held === undefined) return false;
+    if (!isSameEntry(held.position, position)) return false;
+    driver.dispatch({ type: 'skip', position });
+    return true;
+  }
+
+  hasDrained(segmentId: number): boolean | undefined {
+    if (this.sourceLayout === undefined) return undefined;
+    const segment = this.sourceLayout.segments.get(segmentId);
+    if (this.segments.get(segmentId)?.isUnchecked) return false;
+    const record = segment === undefined ? this.records.get(segmentId) : recordOf(segment, this.records);
+    // Trust a stored cursor marked as drained, even if this process failed on the segment: another process may have finished it.
+    return record?.drained || (this.segments.get(segmentId)?.isDrained ?? record?.drained);
+  }
+
+  /** A source that knows itself to be idle suspends the polls of the backlog, but the remote can go back in time meanwhile. */
+  private async pollWindows(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.pacing.interval(POLL_MS.window, signal, undefined, IDLE_POLL_FACTOR);
+      for (const driver of this.segments.values()) driver.guard.poll(false);
+    }
+  }
+
+  /** Loads the cursors regularly while a report is open. Processes that share the segments load them anyway. */
+  private async awaitAcceptance(): Promise<void> {
+    if (this.awaitsAcceptance || this.ownership.followOthers !== undefined) return;
+    this.awaitsAcceptance = true;
+    while (hasOpenReports(this.records)) {
+      await this.clock.sleep(ACCEPTANCE_POLL_MS, this.tasks.signal);
+      const accepted = (await orUndefined(() => this.ports.cursors.load()))?.get(ACCEPTED_ID);
+      if (accepted !== undefined) this.records.set(ACCEPTED_ID, accepted);
+    }
+    this.awaitsAcceptance = false;
+  }
+
+  private async followRemote(signal: AbortSignal): Promise<void> {
+    let isSame = false;
+    await this.retry('the identity of the topics', signal, async () => {
+      isSame = await this.isSameTopic();
+    });
+    if (isSame) {
+      const { source, remote } = this.ports;
+      const [from, to] = [show(source.cluster), show(remote.cluster)];
+      return this.refuse(`clusters ${from} and ${to} have the same topic: they are one cluster`);
+    }
+    await this.retry('the remote layout', signal, async () => {
+      for await (const layout of this.ports.remote.layouts(signal)) {
+        if (this.stopIfRecreated(this.ports.remote.cluster, this.remoteLayout, layout)) return;
+        if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();
+        this.failures.delete('the remote layout');
+        if (this.routing === undefined) this.useRemote(layout);
+        else if (!this.route(this.routing.see({ remote: layout }))) return;
+      }
+    });
+  }
+
+  private useRemote(layout: RemoteTopicLayout): void {
+    this.remoteLayout = layout;
+    this.pacing.wake();
+    for (const driver of this.segments.values()) driver.dispatch({ type: 'layout', layout });
+  }
+
+  /** Returns false if the move cannot go on. The replicator has stopped then. */
+  private route({ layout, refusal }: ReturnType<MoveRouting['see']>): boolean {
+    if (refusal !== undefined) this.refuse(refusal);
+    else if (layout !== undefined) this.useRemote(layout);
+    return refusal === undefined;
+  }
+
+  /** Stops the replicator for good, and shows the reason in the status. */
+  private refuse(reason: string): void {
+    this.refusal = reason;
+    this.shared.stop();
+  }
+
+  /**
+   * Stops the replicator if the topic was deleted and created again on a cluster, because all known positions belong to the
+   * deleted topic. Returns true if it has stopped the replicator.
+   */
+  private stopIfRecreated(
+    cluster: string,
+    before: Pick<Layout, 'segments'> | undefined,
+    layout: Pick<Layout, 'segments'>,
+  ): boolean {
+    if (before === undefined || !isReplaced(before, layout)) return false;
+    // Abandon the sends in flight and stop at once, so that nothing from the deleted topic reaches the recreated one.
+    for (const driver of this.segments.values()) driver.abandon();
+    this.recreatedOn ??= cluster;
+    this.refuse(`the topic was deleted and created again on cluster ${show(cluster)}: call createReplicator again`);
+    return true;
+  }
+
+  private async isSameTopic(): Promise<boolean> {
+    const { source, remote } = this.ports;
+    const [from, to] = await Promise.all([source.identity?.(), remote.identity?.()]);
+    return from !== undefined && from === to;
+  }
+
+  private async followSource(signal: AbortSignal): Promise<void> {
+    const { source } = this.ports;
+    await this.ownership.load(this.options.startAt === 'latest', signal);
+    await this.retry('the source layout', signal, async () => {
+      for await (const layout of source.layouts(signal)) {
+        if (this.stopIfRecreated(source.cluster, this.sourceLayout, layout)) return;
+        if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();
+        this.failures.delete('the source layout');
+        if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
+        this.sourceLayout = layout;
+        this.firstNew.of(this.records, layout);
+        this.pacing.wake();
+        for (const segment of layout.segments.values()) {
+          if (!this.segments.has(segment.segmentId)) this.ownership.takeUp(segment);
+        }
+        await this.deleted.close(layout);
+        this.startReady();
+        this.run(undefined, this.awaitAcceptance());
+        await this.deleted.forget(layout);
+      }
+    });
+  }
+
+  private resumed(
+    segment: Segment,
+    record: CursorRecord,
+    records: ReadonlyMap<number, CursorRecord>,
+    isTrusted: boolean,
+  ): CursorRecord {
+    if (this.sourceLayout === undefined) return record;
+    const { source, remote } = this.ports;
+    const firstNew = this.firstNew.of(records, this.sourceLayout);
+    if (remote.supports.dedup !== 'readBack') {
+      const canLoseUnseen = source.claim !== undefined || source.discardRules !== undefined;
+      return canLoseUnseen ? { ...record, firstNewSegmentId: firstNew } : record;
+    }
+    const isStored = recordOf(segment, records) !== undefined;
+    return resumedRecord(segment, record, { isStored, isTrusted, firstNewSegmentId: firstNew });
+  }
+
+  private begin(segment: Segment, record: CursorRecord): SegmentDriver {
+    const { segmentId, range } = segment;
+    if (this.segments.has(segmentId)) throw new Error(`segment ${segmentId} would be replicated twice in this process`);
+    const driver = new SegmentDriver({ segmentId, range, legacy: isLegacy(segment) }, record, this.context);
+    this.segments.set(segmentId, driver);
+    this.waiting.set(segmentId, segment);
+    const layout = this.remoteLayout;
+    if (layout !== undefined) driver.dispatch({ type: 'layout', layout });
+    if (this.isPaused(segmentId)) driver.dispatch({ type: 'pause' });
+    if (this.tasks.signal.aborted) driver.dispatch({ type: 'stop' });
+    this.run(segmentId, this.reportEnd(segmentId, driver));
+    return driver;
+  }
+
+  private async reportEnd(segmentId: number, driver: SegmentDriver): Promise<void> {
+    const end = await driver.ended;
+    if (end === 'failed')
+      this.shared.emit({ type: 'failed', segmentId, error: driver.status().error, willRetry: false });
+    if (end !== 'drained') return;
+    this.waiting.delete(segmentId);
+    this.shared.emit({ type: 'drained', segmentId });
+    this.startReady();
+  }
+
+  /** Starts each waiting segment whose parent segments are all drained. */
+  private startReady(): void {
+    const layout = this.sourceLayout;
+    if (layout === undefined || this.tasks.signal.aborted) return;
+    for (const [segmentId, segment] of this.waiting) {
+      const driver = this.segments.get(segmentId);
+      if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;
+      this.waiting.delete(segmentId);
+      if (driver === undefined) continue;
+      this.run(
+        segmentId,
+        this.retry('the source', this.tasks.signal, () => driver.start()),
+      );
+    }
+  }
+
+  /** True if all entries are replicated, and no segment waits for another process. */
+  private get isIdle(): boolean {
+    const isOpen = (id: number) => this.sourceLayout?.segments.get(id)?.state === 'sealed' && !this.hasDrained(id);
+    return (
+      this.waiting.size === 0 &&
+      ![...this.ownership.unclaimed].some(isOpen) &&
+      this.backlogs.areOthersQuiet &&
+      [...this.segments.values()].every(({ backlog }) => backlog.isQuiet)
+    );
+  }
+
+  /** Repeats a task until it succeeds or the signal aborts, and reports why it fails. */
+  private async retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const failed = (error: unknown) => {
+      if (!this.failures.has(what)) this.context.failed(undefined, error);
+      for (const driver of this.segments.values()) driver.guard.doubt();
+      this.failures.set(what, `${what}: ${messageOf(error)}`);
+    };
+    const result = await retry(work, RETRY.call, { clock: this.clock, random: this.host.random, signal, failed });
+    this.failures.delete(what);
+    return result;
+  }
+
+  private run(segmentId: number | undefined, task: Promise<void>): void {
+    this.tasks.run(task, (error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: false }));
+  }
+}

@@ -1,0 +1,255 @@
+/** Acknowledges the replicator's subscription on one source segment, and watches its position and its backlog. */
+import { comparePositions } from '../../core/dedup/index.js';
+import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
+import { type Evidence, hasReached, type SegmentReport } from '../../core/replication/index.js';
+import { after, orAborted, orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
+import type { Clock, EntrySource, StoredEntry } from '../../ports/index.js';
+
+/** The measured backlog of one source segment. */
+export interface BacklogStatus {
+  /** The backlog of the replicator's subscription on this source segment, in entries. Absent if unknown. */
+  readonly backlog?: number;
+  /** Why the backlog is unknown. */
+  readonly backlogFailure?: string;
+  /**
+   * The age of the oldest entry that is not on the remote, whether or not it was read, in milliseconds; 0 if all entries are. While
+   * the backlog is unknown, it is absent or a lower bound.
+   */
+  readonly lagMs?: number;
+  /** For how long entries have waited while none was replicated, in milliseconds. Absent if none waits. */
+  readonly stillMs?: number;
+  /** The entries that the source stored before this time are replicated, in milliseconds since the epoch. Absent if unknown. */
+  readonly completeBeforeMs?: number;
+}
+
+/** After a backlog has not moved for this time, the watch checks whether it exists, in milliseconds. */
+const DOUBT_MS = 10_000;
+/** Stands for a number of waiting entries that is not known. */
+const UNKNOWN_ENTRIES = 2 ** 40;
+/** How long the watch waits for the entry whose age it needs, in milliseconds. */
+const PEEK_MS = 2_000;
+
+/** The view that the watch has of the replication of its segment. */
+export interface WatchedSegment {
+  readonly segmentId: number;
+  /** Aborts when replication of the segment has ended. */
+  readonly ending: AbortSignal;
+  report(): SegmentReport;
+  /** The number of entries that were read, and that the cursor has passed. */
+  passedEntries(): number;
+  /** True if everything that was read is settled, and the segment waits for new entries. */
+  isIdle(): boolean;
+  /** Returns the last entry read. Rejects if the source has lost it, because a position could then acknowledge an unread entry. */
+  checkSource(): Promise<Evidence | undefined>;
+  /** Is called after each acknowledgement: with its error, or without one. */
+  onAcknowledged(failure?: { readonly error: unknown }): void;
+  /** Is called when something else has moved the subscription to `position`. */
+  onMoved(position: SourcePosition): void;
+}
+
+export class BacklogWatch {
+  /** The number of unacknowledged entries; undefined if unknown. */
+  entries: number | undefined;
+  /** True if the segment is fully replicated, and the source does not keep any of its entries for this replicator. */
+  isAcknowledged = false;
+  /** The sequence number of the latest backlog query, used to discard stale answers. */
+  private query = 0;
+  private unacknowledged: SourcePosition | undefined;
+  /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
+  private settledBefore: SourcePosition | undefined;
+  private failure: string | undefined;
+  /** Since when the backlog has had no entry that the remote lacks, although it was not 0. */
+  private wrongSinceMs: number | undefined;
+  /** The position of the subscription at the start, if acknowledged entries had to be sent again. */
+  private resendsUpTo: SourcePosition | undefined;
+  /** True until those entries are replicated. The backlog does not count them. */
+  private isResending = false;
+  private age = new BacklogAge();
+  /** The publish time of the entry that was read last. It is kept only until the backlog from before the start is replicated. */
+  private readPublishedAtMs: number | undefined;
+
+  constructor(
+    private readonly source: EntrySource,
+    private readonly clock: Clock,
+    private readonly segment: WatchedSegment,
+  ) {}
+
+  resend(upTo: SourcePosition): void {
+    [this.resendsUpTo, this.isResending] = [upTo, true];
+    this.query++;
+    this.age = new BacklogAge();
+    this.entries = 1;
+  }
+
+  /** True if all entries are settled and acknowledged, and none was settled since the previous poll. */
+  get isQuiet(): boolean {
+    const { state, settled } = this.segment.report();
+    if (state === 'drained') return this.isAcknowledged;
+    const isStill = settled === this.settledBefore;
+    return this.segment.isIdle() && this.entries === 0 && this.unacknowledged === undefined && isStill;
+  }
+
+  /** `publishedAtMs` is the publish time of the oldest entry that was read and is not on the remote. */
+  status(publishedAtMs: number | undefined): BacklogStatus {
+    const { entries: backlog, failure } = this;
+    const known = backlog === undefined ? (failure ? { backlogFailure: failure } : {}) : { backlog };
+    if (backlog && this.clock.now() - (this.wrongSinceMs ?? Number.POSITIVE_INFINITY) > BEHIND_MS) {
+      return { backlog, backlogFailure: `the backlog stays at ${backlog}, although all entries seem to be replicated` };
+    }
+    if (this.segment.report().state === 'drained') return { ...known };
+    const { waitedMs, stillMs, completeAgoMs } = this.figures();
+    const nowMs = timeOfDay(this.clock);
+    const isFirstBacklog = completeAgoMs === undefined && backlog !== 0;
+    const sinceMs = publishedAtMs ?? (isFirstBacklog ? this.readPublishedAtMs : undefined) ?? nowMs;
+    // A publish time can be much too old: it comes from the clock of a producer, and a copy keeps that of its original.
+    const lagMs = Math.max(waitedMs, Math.min(nowMs - sinceMs, completeAgoMs ?? Number.POSITIVE_INFINITY));
+    const isKnown = backlog !== undefined || lagMs > 0 || (failure === undefined && this.segment.isIdle());
+    const status: { -readonly [Field in keyof BacklogStatus]: BacklogStatus[Field] } = Object.assign({}, known);
+    if (isKnown) status.lagMs = lagMs;
+    if (stillMs !== 0) status.stillMs = stillMs;
+    if (completeAgoMs !== undefined) status.completeBeforeMs = nowMs - completeAgoMs;
+    return status;
+  }
+
+  private figures() {
+    return this.age.figures(this.segment.passedEntries(), this.clock.now());
+  }
+
+  /** Call this with the result of each read. */
+  delivered(entries: readonly StoredEntry[]): void {
+    const last = entries.at(-1);
+    if (last !== undefined && this.figures().completeAgoMs === undefined) this.readPublishedAtMs = publishedAtMs(last);
+  }
+
+  /** Makes the backlog unknown, and discards the answers that are on their way. */
+  forget(): void {
+    this.query++;
+    this.entries = undefined;
+  }
+
+  async acknowledge(position: SourcePosition): Promise<void> {
+    const { segment } = this;
+    this.unacknowledged = position;
+    try {
+      if (this.source.holds === undefined) await this.source.acknowledge(segment.segmentId, position);
+      else await this.source.acknowledge(segment.segmentId, position, await segment.checkSource());
+      segment.onAcknowledged();
+      if (this.unacknowledged === position) this.unacknowledged = undefined;
+    } catch (error) {
+      return segment.onAcknowledged({ error });
+    }
+    const isCaughtUp = this.unacknowledged === undefined && segment.report().unsettledEntries === 0;
+    if (isCaughtUp && this.entries !== undefined && this.entries > 0) await this.count();
+  }
+
+  /** Asks the source for the backlog. If that fails, the backlog is unknown. */
+  async refresh(): Promise<void> {
+    // Look at the state before querying the backlog: a backlog of 0 can grow again unless the segment was already drained.
+    const isFinal = this.segment.report().state === 'drained';
+    // Skip the backlog query if replication of the segment has stopped. The query can make the source acknowledge markers beyond
+    // the stored cursor, and the next replicator process would report that gap as lost entries.
+    if (this.isAcknowledged || (this.segment.ending.aborted && !isFinal)) return;
+    if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
+    await this.count();
+    this.isAcknowledged = isFinal && this.entries === 0;
+    await this.followSubscription();
+    await this.peek();
+  }
+
+  private async count(): Promise<void> {
+    const query = ++this.query;
+    const askedAtMs = this.clock.now();
+    try {
+      const reported = await this.source.backlog(this.segment.segmentId);
+      if (query === this.query && this.isStillResending()) {
+        [this.entries, this.failure] = [reported + Math.max(1, this.segment.report().unsettledEntries), undefined];
+        return this.age.measured(UNKNOWN_ENTRIES, this.segment.passedEntries(), askedAtMs, this.clock.now());
+      }
+      const mayBeWrong =
+        this.wrongSinceMs !== undefined || this.unacknowledged !== undefined || this.figures().stillMs >= DOUBT_MS;
+      const isDoubted = reported > 0 && this.segment.isIdle() && mayBeWrong;
+      const isDrained = this.segment.report().state === 'drained';
+      const waiting = isDrained || (isDoubted && (await this.isAtLastPosition())) ? 0 : reported;
+      if (query !== this.query) return;
+      [this.entries, this.failure] = [reported, undefined];
+      this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
+      this.age.measured(
+        waiting === 0 ? 0 : waiting + this.mayBeDeleted(waiting),
+        this.segment.passedEntries(),
+        askedAtMs,
+        this.clock.now(),
+      );
+    } catch (error) {
+      if (query === this.query) [this.entries, this.failure] = [undefined, messageOf(error)];
+    }
+  }
+
+  /** The subscription may stand on a marker that the cursor never reaches. So a long wait for entries ends the resending too. */
+  private isStillResending(): boolean {
+    const { state, settled } = this.segment.report();
+    const isOver = state === 'drained' || (this.segment.isIdle() && this.figures().stillMs >= DOUBT_MS);
+    this.isResending &&= !isOver && !hasReached(settled, this.resendsUpTo);
+    return this.isResending;
+  }
+
+  /**
+   * The number of entries that were read, and that a backlog may leave out because the source has deleted them. The cursor still
+   * passes them, which must not count as progress on the backlog.
+   */
+  private mayBeDeleted(backlog: number): number {
+    const { settled, spanEntries } = this.segment.report();
+    return settled === this.settledBefore || backlog < spanEntries ? spanEntries : 0;
+  }
+
+  /** True if the segment has no entry after the settled ones. The backlog also counts entries whose acknowledgement failed. */
+  private async isAtLastPosition(): Promise<boolean> {
+    const last = await orUndefined(() => this.source.lastPosition(this.segment.segmentId));
+    const { settled } = this.segment.report();
+    return last !== undefined && settled !== undefined && comparePositions(last, settled) <= 0;
+  }
+
+  /** Reads the oldest entry of a segment that has been paused since the start, because nothing else tells the age of its backlog. */
+  private async peek(): Promise<void> {
+    const { segmentId, ending } = this.segment;
+    const { waitingFor, settled, spanEntries } = this.segment.report();
+    const isPaused = waitingFor.for === 'operator' && waitingFor.reason === 'paused';
+    const isAgeKnown = spanEntries > 0 || (this.readPublishedAtMs ?? this.figures().completeAgoMs) !== undefined;
+    if (!isPaused || !this.entries || isAgeKnown) return;
+    const late = new AbortController();
+    const cancel = after(this.clock, PEEK_MS, () => late.abort());
+    const read = (signal: AbortSignal) => this.source.read(segmentId, settled, { maxEntries: 1, maxBytes: 1, signal });
+    const result = await orUndefined(() =>
+      withSignals([ending, late.signal], (signal) => orAborted(read(signal), signal)),
+    );
+    cancel();
+    this.delivered(result?.entries ?? []);
+  }
+
+  /**
+   * Detects when something other than the replicator has advanced the source subscription. An operator or a TTL may have skipped
+   * an entry that blocks replication. On an idle segment, the broker may have acknowledged markers itself.
+   */
+  private async followSubscription(): Promise<void> {
+    const { segment } = this;
+    const { settled, unsettledEntries } = segment.report();
+    const isUnmoved = settled === this.settledBefore;
+    const isBlocked = unsettledEntries > 0 && isUnmoved;
+    this.settledBefore = settled;
+    if (!(isBlocked || segment.isIdle()) || segment.ending.aborted) return;
+    const position = await orUndefined(() => this.source.acknowledged(segment.segmentId));
+    const isNew = position !== undefined && !hasReached(settled, position) && !hasReached(this.resendsUpTo, position);
+    const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle();
+    if (isNew && isStill) segment.onMoved(position);
+  }
+}
+
+/** An entry's publish time in milliseconds since the epoch; undefined if the entry is corrupt. */
+export function publishedAtMs({ bytes }: StoredEntry): number | undefined {
+  try {
+    return parseEntry(bytes).publishedAtMs;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,435 @@
+/**
+ * Replicates one source segment. The state machine `SegmentReplicator` decides what is read, sent and stored. This code makes the
+ * calls to the clusters and to the cursor store, and gives their results back as events.
+ */
+
+import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import {
+  type ReplicatorCounters,
+  type SegmentEffect,
+  type SegmentEvent,
+  type SegmentNotice,
+  SegmentReplicator,
+  type SegmentReplicatorStart,
+  type SegmentReport,
+  SegmentTrace,
+  type StepBack,
+  stepBack,
+} from '../../core/replication/index.js';
+import type { SourceSegment } from '../../core/routing/index.js';
+import { after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
+import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
+import { ConfirmedCursors } from '../recovery/fencing.js';
+import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
+import type { SharedLimit } from '../shared-limit.js';
+import { type GuardContext, StepBackGuard } from '../step-backs/guard.js';
+import { witnessedOpen } from '../step-backs/witnessed-producers.js';
+import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
+import type { ChunkTurns } from './chunk-turns.js';
+import { SegmentProducers } from './producers.js';
+import { SegmentReads } from './reads.js';
+import { segmentStart } from './start.js';
+
+export interface SegmentContext extends SearchContext, Omit<GuardContext, 'options'> {
+  readonly schemas: SchemaTranslator | undefined;
+  readonly slowPath: SharedLimit | undefined;
+  readonly rate: SharedLimit | undefined;
+  readonly counters: ReplicatorCounters;
+  readonly chunkTurns: ChunkTurns;
+  readonly random: Random;
+  /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
+  readonly trace: ((segmentId: number, line: string) => void) | undefined;
+  happened(): void;
+  notice(segmentId: number, notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack)): void;
+  /** Is called when a call to an adapter has failed and will be repeated. */
+  failed(segmentId: number | undefined, error: unknown): void;
+  /** Is called after a cursor was stored. */
+  written(segmentId: number, record: CursorRecord): void;
+}
+
+/** How far one source segment is replicated, and what it waits for. */
+export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, BacklogStatus {
+  /** Read-back progress: the remote segment being scanned for existing copies, and the number of entries scanned so far. */
+  readonly readingBack?: { readonly segmentId: number; readonly entries: number };
+  /** Why the cursor cannot be written, or the source not be acknowledged. The call is being repeated. */
+  readonly failure?: string;
+  /** The error that has ended replication of the segment. It is a defect of an adapter or of isthmus. */
+  readonly error?: unknown;
+}
+
+/**
+ * The defaults of the option `permitBytes`. The parts of one permit are sent together, which saves work here and on the remote. That
+ * matters for a move, which may divide all its batches.
+ */
+const PERMIT_BYTES = { replication: 64 * 1024, move: 2 * 1024 * 1024 };
+/** The default of the option `restMs`. Opening again costs a barrier and a cursor write, so short pauses must not close a lane. */
+const REST_MS = 5 * 60_000;
+/**
+ * Maximum timer delay of a segment's state machine, in milliseconds. If the system clock jumps forward, entries can exceed their
+ * TTL before the timer fires. This cap limits how late such entries are noticed.
+ */
+const MAX_WAIT_MS = 10_000;
+/** A segment handles events for at most this time, in milliseconds, before it lets other tasks of the process run. */
+const TURN_MS = 5;
+
+export type SegmentEnd = 'drained' | 'stopped' | 'failed';
+
+export class SegmentDriver {
+  private readonly machine: SegmentReplicator;
+  private readonly trace: SegmentTrace | undefined;
+  private readonly events: SegmentEvent[] = [];
+  private isStepping = false;
+  private readonly timer: Timer;
+  private readonly producers: SegmentProducers;
+  readonly backlog: BacklogWatch;
+  readonly searches: SegmentSearches;
+  readonly guard: StepBackGuard;
+  /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
+  isUnchecked: boolean;
+  private readonly ending = sharedAbortController();
+  private cancelGrant = () => {};
+  private readonly cursors: ConfirmedCursors;
+  private readonly reads: SegmentReads;
+  private limit: Extract<SegmentEvent, { type: 'limit' }>;
+  private error: unknown;
+  /** The errors of the calls to the source, the remote or the cursor store that are being retried, by the name of the call. */
+  private readonly failing = new Map<string, string>();
+  private readonly end = deferred<SegmentEnd>();
+  /** Resolves when replication of the segment has ended and all its producers are closed. */
+  readonly ended = this.end.promise;
+  /** Always the same object, because a host may use it as the key of a map. */
+  private readonly identity: SegmentIdentity;
+  /** The cursor record that was stored last, or the one with which this driver began. */
+  latestRecord: CursorRecord;
+
+  constructor(
+    private readonly segment: SourceSegment,
+    private readonly record: CursorRecord,
+    private readonly context: SegmentContext,
+  ) {
+    const { source, remote, options, counters, clock, random, schemas, slowPath } = context;
+    this.latestRecord = record;
+    this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
+    this.isUnchecked = source.holds !== undefined;
+    this.guard = new StepBackGuard(context, segment, () => this.latestRecord, this.ending.signal);
+    const witnessed = { pin: remote.pin, open: witnessedOpen(remote, this.guard.evidence) } as RemoteTopic;
+    this.producers = new SegmentProducers(
+      witnessed,
+      this.identity,
+      { clock, random },
+      context.chunkTurns,
+      (laneId, result) => this.dispatch({ type: 'result', laneId, result }),
+    );
+    this.backlog = new BacklogWatch(source, clock, {
+      segmentId: segment.segmentId,
+      ending: this.ending.signal,
+      report: () => this.machine.report(),
+      passedEntries: () => this.machine.passedEntries,
+      isIdle: () => this.isIdle,
+      checkSource: () => this.guard.checkSource().then(() => this.guard.evidence.lastRead),
+      onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
+      onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
+    });
+    const usualBytes = PERMIT_BYTES[options.move === undefined ? 'replication' : 'move'];
+    const permitBytes = options.permitBytes ?? (slowPath && Math.min(usualBytes, slowPath.share.bytes));
+    const restMs = remote.pin?.release && (options.restMs ?? REST_MS);
+    const laterSession = (session: number) => context.laterSession(segment.segmentId, session);
+    this.cursors = new ConfirmedCursors(context.cursors, segment.segmentId, laterSession, restMs !== undefined);
+    this.reads = new SegmentReads(context, segment.segmentId, {
+      guard: this.guard,
+      backlog: this.backlog,
+      latestRecord: () => this.latestRecord,
+      onOutcome: (failure) => this.noteOutcome('read', failure),
+      dispatch: (event) => this.dispatch(event),
+    });
+    const { maxEntryBytes, entryLimitName } = remote;
+    this.limit = { type: 'limit', maxEntryBytes, entryLimitName };
+    this.timer = new Timer(clock, () => this.dispatch({ type: 'wake' }));
+    const start: SegmentReplicatorStart = {
+      source: source.segmentHash === undefined ? segment : { ...segment, segmentHash: source.segmentHash },
+      sourceCluster: source.cluster,
+      remoteCluster: remote.cluster,
+      maxEntryBytes,
+      entryLimitName,
+      supports: remote.supports,
+      options: {
+        ...options,
+        permitBytes,
+        restMs,
+        translateSchemas: schemas !== undefined && options.translateSchemas !== false,
+      },
+      record,
+      notesCatchUp: source.discardRules !== undefined,
+      counters,
+    };
+    this.machine = new SegmentReplicator(start);
+    this.searches = new SegmentSearches(context, {
+      identity: this.identity,
+      session: record.session,
+      machine: this.machine,
+      mayRest: restMs !== undefined,
+      ending: this.ending.signal,
+      guard: this.guard,
+      dispatch: (event) => this.dispatch(event),
+    });
+    const { trace } = context;
+    if (trace !== undefined) {
+      this.trace = new SegmentTrace(start, (line) => callHost('trace', () => trace(segment.segmentId, line)));
+    }
+    // The cursor of a legacy segment never moves onto a marker, so the source has to acknowledge these itself.
+    if (!segment.legacy) source.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
+    if (this.machine.isDrained && !this.isUnchecked) this.finishDrained();
+  }
+
+  /** Resends the drained segment's final acknowledgement, in case the source never received it. */
+  private finishDrained(): void {
+    if (this.record.settled !== undefined) void this.backlog.acknowledge(this.record.settled);
+    this.finish('drained');
+  }
+
+  get isDrained(): boolean {
+    return this.machine.isDrained;
+  }
+
+  /** The position of the last entry that was read, unless all such entries are settled. */
+  get lastUnsettled(): SourcePosition | undefined {
+    return this.machine.lastUnsettled;
+  }
+
+  private passMarkers(position: SourcePosition): void {
+    const hasEntries = this.machine.report().unsettledEntries > 0 || this.reads.rateLimited !== undefined;
+    if (!hasEntries) this.dispatch({ type: 'acknowledged', position });
+  }
+
+  /** True if all entries that were read are settled, and a read waits for new ones. */
+  get isIdle(): boolean {
+    const { waitingFor, unsettledEntries } = this.machine.report();
+    return waitingFor.for === 'entries' && unsettledEntries === 0 && this.reads.rateLimited === undefined;
+  }
+
+  status(): SegmentStatus {
+    const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
+    const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
+    const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
+    return {
+      // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
+      segmentId,
+      ...report,
+      ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
+      ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),
+      ...(failure === undefined ? {} : { failure }),
+      ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
+      ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
+    };
+  }
+
+  /**
+   * Stops replicating the segment if a process with a higher session number has claimed it. This applies even if that process has
+   * since lost its claim, because it can still write the cursor.
+   */
+  claimedBy(session: number): void {
+    if (session > this.record.session) this.dispatch({ type: 'writeFenced', session });
+  }
+
+  /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
+  abandon(): void {
+    this.finish('stopped');
+  }
+
+  /** Starts reading. Call this once all parent segments are drained. Rejects if the source is unreadable, and may be retried. */
+  async start(): Promise<void> {
+    const { context, segment, record } = this;
+    const { signal } = this.ending;
+    if (signal.aborted) return;
+    try {
+      if (this.isUnchecked) await this.guard.checkSource();
+      this.isUnchecked = false;
+      if (this.machine.isDrained) return this.finishDrained();
+      const { event, resendsUpTo, isUnexplained } = await segmentStart(context, segment, record, signal);
+      if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
+      if (isUnexplained && !signal.aborted) {
+        const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);
+        this.guard.evidence.stepBack = step;
+        context.notice(segment.segmentId, { type: 'wentBack', ...step });
+      }
+      this.dispatch(event);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  /** Reports the first failure of an adapter call. Failed retries are not reported. */
+  private failed(call: string, error: unknown): void {
+    if (!this.failing.has(call)) this.context.failed(this.segment.segmentId, error);
+    this.failing.set(call, `${call} has failed: ${messageOf(error)}`);
+  }
+
+  private noteOutcome(call: string, failure: { readonly error: unknown } | undefined): void {
+    if (failure === undefined) this.failing.delete(call);
+    else this.failed(call, failure.error);
+  }
+
+  dispatch(event: SegmentEvent): void {
+    if (this.ending.signal.aborted) return;
+    if (this.isUnchecked && this.machine.isDrained) return event.type === 'stop' ? this.abandon() : undefined;
+    this.events.push(event);
+    if (event.type !== 'wake') this.context.happened();
+    if (!this.isStepping) this.step();
+    if (event.type === 'stop' || event.type === 'pause') this.producers.giveBack();
+  }
+
+  /** Handles all waiting events. Lets other tasks of the process run in between, because some events take long. */
+  private step(): void {
+    this.isStepping = true;
+    const { trace } = this;
+    const { clock } = this.context;
+    const untilMs = clock.now() + TURN_MS;
+    try {
+      const { maxEntryBytes, entryLimitName } = this.context.remote;
+      if (maxEntryBytes !== this.limit.maxEntryBytes || entryLimitName !== this.limit.entryLimitName) {
+        this.limit = { type: 'limit', maxEntryBytes, entryLimitName };
+        this.events.unshift(this.limit);
+      }
+      // It is faster to handle all waiting events together. There can be hundreds, for example the results of hundreds of sends.
+      while (this.events.length > 0) {
+        const nowMs = clock.now();
+        const events = this.events.splice(0, trace === undefined ? this.events.length : 1);
+        const timeOfDayMs = clock.timeOfDay?.();
+        for (const told of events) {
+          trace?.event(told, nowMs);
+          this.machine.tell(told, nowMs, timeOfDayMs);
+        }
+        const effects = this.machine.flush();
+        if (trace !== undefined) for (const effect of effects) trace.effect(effect);
+        for (const effect of effects) this.perform(effect);
+        if (this.events.length > 0 && clock.now() > untilMs) {
+          after(clock, 0, () => {
+            if (!this.ending.signal.aborted) this.step();
+          });
+          return;
+        }
+      }
+      if (this.machine.isAtRest) this.finish(this.machine.isDrained ? 'drained' : 'stopped');
+    } catch (error) {
+      this.error = error;
+      this.finish('failed');
+    }
+    this.events.length = 0;
+    this.isStepping = false;
+  }
+
+  private perform(effect: SegmentEffect): void {
+    const { context, segment } = this;
+    switch (effect.type) {
+      case 'send':
+        return this.producers.send(effect.laneId, effect.send);
+      case 'read':
+        void this.reads.read(effect);
+        return;
+      case 'open':
+        void this.open(effect);
+        return;
+      case 'close':
+        return this.producers.close(effect.laneId);
+      case 'recover':
+        void this.searches
+          .recover(effect)
+          .then((recovery) => this.dispatch({ type: 'recovered', segmentId: effect.segmentId, recovery }));
+        return;
+      case 'acquire': {
+        const { slowPath, clock } = context;
+        if (slowPath === undefined) return this.dispatch({ type: 'granted' });
+        return slowPath.acquire(this, { bytes: effect.bytes, messages: 0 }, () => {
+          // Yield to the event loop before re-batching, so that hundreds of re-batching segments cannot starve other replication.
+          // If the previous batch was slow to process, also wait a millisecond.
+          this.cancelGrant = after(clock, Math.min(1, slowPath.lastMs), () => {
+            const begunMs = clock.now();
+            this.dispatch({ type: 'granted' });
+            slowPath.lastMs = clock.now() - begunMs;
+          });
+        });
+      }
+      case 'release':
+        this.cancelGrant();
+        return context.slowPath?.release(this);
+      case 'write':
+        void this.write(this.guard.evidence.addTo(effect.record));
+        return;
+      case 'acknowledge':
+        void this.backlog.acknowledge(effect.position);
+        return;
+      case 'translate':
+        void this.translate(effect.version, effect.bytes);
+        return;
+      case 'wake':
+        return this.timer.set(Math.min(effect.atMs, this.context.clock.now() + MAX_WAIT_MS));
+      case 'notice':
+        return context.notice(segment.segmentId, effect.notice);
+      case 'drained':
+      case 'stopped':
+        return;
+    }
+  }
+
+  private finish(end: SegmentEnd): void {
+    if (this.ending.signal.aborted) return;
+    this.ending.abort();
+    this.backlog.forget();
+    this.timer.clear();
+    this.reads.cancel();
+    this.context.slowPath?.release(this);
+    void this.producers.closeAll().then(() => this.end.resolve(end));
+  }
+
+  private async open(effect: Extract<SegmentEffect, { type: 'open' }>): Promise<void> {
+    const { laneId, segmentId } = effect;
+    try {
+      const result = await this.producers.open(laneId, segmentId, effect.unlessEmpty);
+      if (result === 'empty') {
+        this.failing.delete('open');
+        return this.dispatch({ type: 'empty', laneId });
+      }
+      if (result === undefined) return;
+      if (result.type !== 'opened') return this.dispatch({ type: 'openFailed', laneId, failure: result });
+      const answer = await this.searches.opened(effect, result);
+      if (answer.type === 'openFailed') this.producers.close(laneId);
+      else this.failing.delete('open');
+      this.dispatch(answer);
+    } catch (error) {
+      this.producers.close(laneId);
+      if (this.ending.signal.aborted) return;
+      this.failed('open', error);
+      this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
+    }
+  }
+
+  private async write(record: CursorRecord): Promise<void> {
+    const { segmentId } = this.segment;
+    try {
+      // No later check covers a drained segment.
+      if (record.drained) await this.guard.checkBoth();
+      const later = await this.cursors.write(record);
+      if (later !== undefined) return this.dispatch({ type: 'writeFenced', session: later });
+      this.failing.delete('write');
+      this.latestRecord = record;
+      this.context.written(segmentId, record);
+      this.dispatch({ type: 'written' });
+    } catch (error) {
+      if (this.ending.signal.aborted) return;
+      this.failed('write', error);
+      this.dispatch({ type: 'writeFailed', reason: messageOf(error) });
+    }
+  }
+
+  private async translate(version: string, bytes: Uint8Array): Promise<void> {
+    const { schemas } = this.context;
+    try {
+      const translation = await schemas?.translate(bytes);
+      if (translation !== undefined) this.dispatch({ type: 'translated', version, translation });
+    } catch (error) {
+      this.dispatch({ type: 'translated', version, translation: { type: 'unknown', reason: messageOf(error) } });
+    }
+  }
+}

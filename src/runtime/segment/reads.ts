@@ -1,0 +1,84 @@
+/** Reads the entries of one source segment for its state machine, within the rate limit. A new read cancels the one before. */
+import { countMessages } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { Amount, SegmentEffect, SegmentEvent } from '../../core/replication/index.js';
+import type { CursorRecord, StoredEntry } from '../../ports/index.js';
+import { type LossPorts, lossIn } from '../replicator/losses.js';
+import type { SharedLimit } from '../shared-limit.js';
+import type { StepBackGuard } from '../step-backs/guard.js';
+import type { BacklogWatch } from './backlog.js';
+
+interface ReadOwner {
+  readonly guard: StepBackGuard;
+  readonly backlog: BacklogWatch;
+  latestRecord(): CursorRecord;
+  onOutcome(failure: { readonly error: unknown } | undefined): void;
+  dispatch(event: SegmentEvent): void;
+}
+
+export class SegmentReads {
+  /** The oldest entry that was read and waits for the rate limit. */
+  rateLimited: StoredEntry | undefined;
+  private reading: AbortController | undefined;
+
+  constructor(
+    private readonly context: LossPorts & { readonly rate: SharedLimit | undefined },
+    private readonly segmentId: number,
+    private readonly owner: ReadOwner,
+  ) {}
+
+  cancel(): void {
+    this.reading?.abort();
+    this.context.rate?.release(this);
+  }
+
+  async read({ readId, after, maxEntries, maxBytes }: Extract<SegmentEffect, { type: 'read' }>): Promise<void> {
+    const { owner, segmentId } = this;
+    const { source, rate } = this.context;
+    this.cancel();
+    this.rateLimited = undefined;
+    this.reading = new AbortController();
+    const { signal } = this.reading;
+    const share = rate?.share ?? { bytes: maxBytes, messages: maxEntries };
+    const limits = {
+      maxEntries: Math.min(maxEntries, share.messages),
+      maxBytes: Math.min(maxBytes, share.bytes),
+      signal,
+      reportsGaps: true,
+    };
+    try {
+      const { entries, ended, gap } = await source.read(segmentId, after, limits);
+      if (source.holds !== undefined) await owner.guard.checkSource();
+      const loss = gap && (await lossIn(this.context, gap, after, { segmentId, record: owner.latestRecord() }));
+      if (signal.aborted) return;
+      owner.onOutcome(undefined);
+      owner.backlog.delivered(entries);
+      owner.guard.evidence.read(entries);
+      const arrived = () => {
+        this.rateLimited = undefined;
+        this.reading = undefined;
+        rate?.release(this);
+        owner.dispatch({ type: 'read', readId, entries, ended, gap: gap && { upTo: gap.upTo, loss } });
+      };
+      [this.rateLimited] = entries;
+      if (rate === undefined || this.rateLimited === undefined) return arrived();
+      rate.acquire(this, sizeOf(entries), arrived);
+    } catch (error) {
+      if (signal.aborted) return;
+      this.reading = undefined;
+      owner.onOutcome({ error });
+      owner.guard.poll();
+      owner.dispatch({ type: 'readFailed', readId, reason: messageOf(error) });
+    }
+  }
+}
+
+function sizeOf(entries: readonly StoredEntry[]): Amount {
+  let bytes = 0;
+  let messages = 0;
+  for (const entry of entries) {
+    bytes += entry.bytes.length;
+    messages += countMessages(entry.bytes);
+  }
+  return { bytes, messages };
+}

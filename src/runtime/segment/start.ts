@@ -1,0 +1,69 @@
+/** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
+import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { isLegacy, type Layout } from '../../core/layout/index.js';
+import { causeOf, hasReached, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
+import type { SourceSegment } from '../../core/routing/index.js';
+import { orUndefined } from '../../platform/index.js';
+import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
+import { rulesOf } from '../replicator/losses.js';
+import { isRebuilt, nextEntry } from './rebuilt-source.js';
+
+export interface SegmentStart {
+  readonly event: Extract<SegmentEvent, { type: 'start' }>;
+  /** The subscription is at this position after the cursor, and the source still has entries before it. They are sent now. */
+  readonly resendsUpTo?: SourcePosition;
+  /** True if only a cursor store that has gone back, or an operator, explains that. */
+  readonly isUnexplained?: boolean;
+}
+
+interface StartPorts {
+  readonly source: EntrySource;
+  readonly cursors: CursorStore;
+  sourceLayout(): Layout | undefined;
+}
+
+/** Rejects if the source cannot be read. */
+export async function segmentStart(
+  ports: StartPorts,
+  { segmentId, legacy }: SourceSegment,
+  record: CursorRecord,
+  signal: AbortSignal,
+): Promise<SegmentStart> {
+  const { source, cursors } = ports;
+  const acknowledged = await source.acknowledged(segmentId);
+  const isNew = legacy && (await isRebuilt(source, segmentId, record, acknowledged, signal));
+  const from = readFromOf(record);
+  const event = { type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers: false } as const;
+  if (isNew || acknowledged === undefined || hasReached(from, acknowledged)) return { event };
+  if (await source.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) {
+    return { event: { ...event, onlyMarkers: true } };
+  }
+  const deletedUpTo = source.deletedUpTo === undefined ? acknowledged : await source.deletedUpTo(segmentId);
+  if (hasReached(deletedUpTo, acknowledged)) return { event };
+  if (from === undefined && (await hasLeftovers(ports, segmentId, acknowledged, signal))) return { event };
+  // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
+  const lostUpTo = deletedUpTo?.entryId === LAST_ENTRY_ID ? undefined : deletedUpTo;
+  const isExplained =
+    hasReached(record.stepBack?.to, acknowledged) ||
+    causeOf(await rulesOf(source), record.caughtUpAtMs ?? record.createdAtMs ?? 0) !== undefined ||
+    // The previous owner of the segment may have stored a later cursor since this one was loaded.
+    hasReached((await cursors.load()).get(segmentId)?.settled, acknowledged);
+  return { event: { ...event, acknowledged: lostUpTo }, resendsUpTo: acknowledged, isUnexplained: !isExplained };
+}
+
+/** True if a first segment begins with a message that is older than its topic. A broker can keep those of a deleted topic. */
+async function hasLeftovers(
+  { source, sourceLayout }: StartPorts,
+  segmentId: number,
+  acknowledged: SourcePosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const segment = sourceLayout()?.segments.get(segmentId);
+  if (segment === undefined || segment.createdAtEpoch > 0 || isLegacy(segment)) return false;
+  const first = await nextEntry(source, segmentId, undefined, acknowledged, signal);
+  const metadata = first && (await orUndefined(async () => parseEntry(first.bytes).metadata));
+  // A copy keeps the publish time of its original.
+  return (
+    metadata !== undefined && metadata.replicatedFrom === undefined && metadata.publishTimeMs < segment.createdAtMs
+  );
+}

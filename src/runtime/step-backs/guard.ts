@@ -1,0 +1,69 @@
+/** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
+import type { SourceSegment } from '../../core/routing/index.js';
+import type { CursorRecord } from '../../ports/index.js';
+import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
+import { SegmentEvidence } from './evidence.js';
+
+export interface GuardContext extends CheckPorts {
+  /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */
+  wentBack(segmentId: number, rewinds: Rewinds): void;
+}
+
+/** The least time between two polls of the remote, in milliseconds. A question to a remote that is read back opens readers. */
+export const POLL_MS = { window: 10_000, readBack: 60_000 };
+
+export class StepBackGuard {
+  readonly evidence: SegmentEvidence;
+  private readonly check: StepBackCheck;
+  private isPolling = false;
+  private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly context: GuardContext,
+    private readonly segment: SourceSegment,
+    record: () => CursorRecord,
+    private readonly ending: AbortSignal,
+  ) {
+    this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout);
+    this.check = new StepBackCheck(context, segment, this.evidence, record, ending);
+  }
+
+  /** Rejects if the source has gone back in time, or does not answer. */
+  async checkSource(): Promise<void> {
+    if (this.context.source.holds !== undefined) this.act(await this.check.rewinds(false, true));
+  }
+
+  /** Rejects if a cluster has gone back in time, or does not answer. */
+  async checkBoth(asksSource = true): Promise<void> {
+    const askedAtMs = this.context.clock.now();
+    const hasLayout = this.context.remoteLayout() !== undefined;
+    if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
+    this.act(await this.check.rewinds(hasLayout, asksSource));
+    if (hasLayout) this.remoteAskedAtMs = askedAtMs;
+  }
+
+  /** Checks in the background. Only this finds a step back while nothing is read or sent. */
+  poll(asksSource = true): void {
+    if (this.isPolling || this.ending.aborted) return;
+    const { clock, remote } = this.context;
+    const isDue = clock.now() - this.remoteAskedAtMs >= POLL_MS[remote.supports.dedup];
+    if (!isDue && !asksSource) return;
+    this.isPolling = true;
+    void (isDue ? this.checkBoth(asksSource) : this.checkSource())
+      .catch(() => undefined)
+      .then(() => {
+        this.isPolling = false;
+      });
+  }
+
+  /** Lets the next poll ask the remote. */
+  doubt(): void {
+    this.remoteAskedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  private act(rewinds: Rewinds): void {
+    if (rewinds.size === 0) return;
+    if (!this.ending.aborted) this.context.wentBack(this.segment.segmentId, rewinds);
+    throw new Error('a cluster has gone back in time');
+  }
+}

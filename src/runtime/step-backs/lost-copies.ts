@@ -1,0 +1,134 @@
+/** Finds out whether the remote has lost copies that it had confirmed, and after which source position they are missing. */
+import { segmentIdentity } from '../../core/dedup/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { isLegacy, type Segment } from '../../core/layout/index.js';
+import {
+  type Decoding,
+  type Evidence,
+  earliest,
+  type FoundCopy,
+  fateOf,
+  hasReached,
+  isCopyOf,
+  type LastCopy,
+  readCopy,
+} from '../../core/replication/index.js';
+import { overlaps } from '../../core/ring/index.js';
+import type { Clock, CursorRecord, EntrySource, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
+import { positionBefore } from '../segment/rebuilt-source.js';
+
+export interface CopyPorts {
+  readonly source: EntrySource;
+  readonly remote: RemoteTopic;
+  readonly clock: Clock;
+  readonly options: Decoding;
+  remoteLayout(): RemoteTopicLayout | undefined;
+}
+
+/** A layout that lacks a segment for this time has gone back in time, and is not merely outdated. In milliseconds. */
+export const LAYOUT_WAIT_MS = 10_000;
+const LAYOUT_POLL_MS = 100;
+/** A copy does not name its source segment. So this many of the last ones are compared with the source's entries. */
+const COMPARED_COPIES = 500;
+
+export class Copies {
+  constructor(
+    private readonly ports: CopyPorts,
+    private readonly segment: Pick<Segment, 'segmentId' | 'range'> & { readonly legacy: boolean },
+    private readonly record: CursorRecord,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** The remote segments that can have copies of the source segment. */
+  get touched(): readonly Segment[] {
+    const { legacy, range } = this.segment;
+    const all = [...(this.ports.remoteLayout()?.segments.values() ?? [])];
+    const isUsed = ({ segmentId }: Segment) =>
+      this.record.lastCopies?.some((copy) => copy.segmentId === segmentId) === true;
+    return all.filter((one) => legacy || isLegacy(one) || overlaps(one.range, range) || isUsed(one));
+  }
+
+  /** The watermark of a remote segment, with its checksum. Rejects if the remote does not answer. */
+  async watermarkIn(
+    segmentId: number,
+    atMs = this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0,
+  ): Promise<Evidence | 'pruned' | undefined> {
+    const result = await this.ports.remote.watermark(segmentIdentity(this.segment.segmentId, atMs), segmentId);
+    if (result.type === 'pruned' || result.type === 'unsupported') return 'pruned';
+    if (result.type !== 'known') throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
+    return result.watermark && { position: result.watermark, checksum: result.checksum };
+  }
+
+  /** Says whether a remote segment still has its last copy. `deleted` is as in `fateOf`. */
+  async stateOf(copy: LastCopy): Promise<'kept' | 'lost' | 'deleted'> {
+    const { segmentId } = copy;
+    const { remote, clock, remoteLayout } = this.ports;
+    const fate = () => fateOf(copy, remoteLayout()?.segments ?? new Map());
+    for (let ms = 0; fate() === 'undone'; ms += LAYOUT_POLL_MS) {
+      if (ms >= LAYOUT_WAIT_MS) return 'lost';
+      await clock.sleep(LAYOUT_POLL_MS, this.signal);
+    }
+    if (fate() === 'deleted') return 'deleted';
+    if (remote.supports.dedup === 'readBack')
+      return (await remote.holds?.(segmentId, copy)) === false ? 'lost' : 'kept';
+    const watermark = await this.watermarkIn(segmentId);
+    // Only the next layout shows whether a segment that is gone was pruned or undone.
+    return watermark === 'pruned' || hasReached(watermark?.position, copy.position) ? 'kept' : 'lost';
+  }
+
+  /** Returns the source position up to which the remote still has all copies; undefined if that is none. */
+  async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
+    const { record, touched } = this;
+    const segments = this.ports.remoteLayout()?.segments ?? new Map();
+    const isUndone = (record.lastCopies ?? []).some((copy) => fateOf(copy, segments) === 'undone');
+    let upTo = record.settled;
+    for (const { segmentId } of touched.filter(
+      (one) => lost.has(one.segmentId) || (isUndone && one.state === 'active'),
+    )) {
+      const last = await (this.ports.remote.supports.dedup === 'window'
+        ? this.lastInWindow(segmentId)
+        : this.lastReadBack(segmentId));
+      upTo = earliest(upTo, last);
+    }
+    // Entries before the start of replication were never meant to be sent.
+    return upTo ?? (record.losses === undefined ? earliest(record.incompleteUpTo, record.settled) : undefined);
+  }
+
+  private async lastInWindow(segmentId: number): Promise<SourcePosition | undefined> {
+    const { renamed, createdAtMs = 0 } = this.record;
+    const wholeUpTo = (watermark: Evidence | 'pruned' | undefined) =>
+      typeof watermark !== 'object' ? undefined : lastWhole(watermark.position);
+    const last = wholeUpTo(await this.watermarkIn(segmentId));
+    if (last !== undefined || renamed === undefined) return last;
+    return earliest(wholeUpTo(await this.watermarkIn(segmentId, createdAtMs)), renamed.after);
+  }
+
+  /** Searches a whole remote segment for the last copy of this source segment. Returns the position before its original. */
+  private async lastReadBack(segmentId: number): Promise<SourcePosition | undefined> {
+    const { source, remote, options, remoteLayout } = this.ports;
+    const { signal } = this;
+    const segment = remoteLayout()?.segments.get(segmentId);
+    const through = segment?.state === 'sealed' ? 'end' : await remote.pin?.end(segmentId);
+    if (segment === undefined || through === undefined) return undefined;
+    let copies: FoundCopy[] = [];
+    for await (const stored of remote.readBack(segmentId, { after: undefined, through }, signal)) {
+      const found = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, options) ?? []);
+      const settled = found.filter(({ position, chunk }) => !chunk && hasReached(this.record.settled, position));
+      copies = [...copies, ...settled].slice(-COMPARED_COPIES);
+    }
+    const deletedUpTo = await source.deletedUpTo?.(this.segment.segmentId);
+    for (const copy of copies.reverse()) {
+      if (source.deletedUpTo === undefined || hasReached(deletedUpTo, copy.position)) continue;
+      const before = positionBefore(copy.position);
+      const limits = { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true };
+      const [entry] = (await source.read(this.segment.segmentId, before, limits)).entries;
+      if (entry !== undefined && isCopyOf(copy, entry, options)) return copy.rectangle ? before : copy.position;
+    }
+    return undefined;
+  }
+}
+
+/** The last entry of which a watermark covers all parts. */
+function lastWhole({ ledgerId, entryId, part }: SourcePosition): SourcePosition | undefined {
+  return part === undefined ? { ledgerId, entryId } : positionBefore({ ledgerId, entryId });
+}
