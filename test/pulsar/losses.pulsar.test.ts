@@ -215,6 +215,8 @@ const ABSENCES: readonly Absence[] = [
     name: 'child',
     title: 'entries that are cleared from a segment which the program has never seen are replicated',
     async act(topic) {
+      // This keeps the sealed segment. If it were pruned, nothing would show that it had no further entries.
+      await subscribeCheck(stage.a.broker, topic);
       expectOk(await stage.a.admin.rebucket(topic, 0, 1));
       await send(topic, 30);
       await onSubscription('POST', topic, '/skip-all');

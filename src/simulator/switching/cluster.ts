@@ -60,7 +60,7 @@ export class SimulatedCluster {
   }
 
   /** Groups messages by the active segment of their keys. */
-  route(messages: readonly Message[]): ReadonlyMap<SimulatedSegment, readonly Message[]> {
+  private route(messages: readonly Message[]): ReadonlyMap<SimulatedSegment, readonly Message[]> {
     const groups = new Map<SimulatedSegment, readonly Message[]>();
     for (const message of messages) {
       const segment = this.segments.get(findActiveSegment(this.layout, segmentHash(hashKey(message.key))).segmentId);
@@ -117,7 +117,7 @@ export class SimulatedCluster {
   }
 }
 
-export function encode(messages: readonly Message[], replicateTo: readonly string[]): Uint8Array {
+function encode(messages: readonly Message[], replicateTo: readonly string[]): Uint8Array {
   const batch = messages.map(({ name, key }) => batchMessage({ payload: Buffer.from(name), partitionKey: key }));
   return joinBuffers(
     encodeBatch(batch, {

@@ -1,79 +1,180 @@
 /**
- * A model of the replication from one simulated cluster to another. It divides batches, leaves entries out, and stores its cursor
- * late. Its cursor never passes markers at the end of a segment.
+ * The replication from one simulated cluster to another: the production replicator, on ports that are slow and leave entries out.
+ * The faults of its calls belong to the simulation of replication.
  */
-import { joinBuffers, parseEntry, restamp } from '../../core/entry/index.js';
-import type { CursorRecord } from '../../ports/index.js';
-import { encode, type SimulatedCluster } from './cluster.js';
+import { joinBuffers, readEntry, type SourcePosition } from '../../core/entry/index.js';
+import { Notifier } from '../../platform/index.js';
+import type { Clock, CursorRecord, EntrySource, Random, RemoteTopic, Send, SendResult } from '../../ports/index.js';
+import { createReplicator, type Replicator } from '../../runtime/index.js';
+import { BrokenInvariant } from '../broken-invariant.js';
+import type { SimulatedCluster } from './cluster.js';
 import type { SimulatedSegment, Stored } from './segment.js';
-
-const NEW: CursorRecord = { session: 1, drained: false, skipped: [], checkpoints: new Map() };
 
 export class SimulatedDirection {
   /** The direction copies nothing before this time, because it has not started or is paused. */
   resumesAtMs = 0;
   /** The fault that hits the next original entry, which is then not copied. */
   nextOmission: 'skipped' | 'lost' | undefined;
-  private readonly stored = new Map<number, CursorRecord>();
-  private readonly current = new Map<number, CursorRecord>();
+  private readonly cursors = new Map<number, CursorRecord>();
+  private readonly acknowledged = new Map<number, SourcePosition>();
+  /** By source segment and remote segment. */
+  private readonly watermarks = new Map<string, SourcePosition>();
+  /** The entries that the destination refuses, until an operator skips them. */
+  private readonly refused = new Set<Stored>();
+  private readonly steps = new Notifier();
+  private limit = 0;
+  private readonly replicator: Replicator;
 
   constructor(
     readonly from: SimulatedCluster,
     readonly to: SimulatedCluster,
+    timing: { readonly clock: Clock; readonly random: Random },
   ) {
-    to.cursors.set(from.name, this.stored);
+    const { cursors } = this;
+    to.cursors.set(from.name, cursors);
+    const write = async (changes: ReadonlyMap<number, CursorRecord | undefined>) => {
+      for (const [id, record] of changes) record === undefined ? cursors.delete(id) : cursors.set(id, record);
+      return { type: 'written' } as const;
+    };
+    this.replicator = createReplicator(
+      {
+        source: this.source(),
+        remote: this.remote(),
+        cursors: { load: async () => new Map(cursors), write },
+        ...timing,
+      },
+      { codecs: {}, cursorDelayMs: 500, backlogDelayMs: 60_000 },
+    );
+    this.replicator.start();
   }
 
-  /** Stores the cursors of the previous step, and copies at most `limit` entries of each segment. */
+  /** Lets the replicator see the layouts, and read at most `limit` entries of each segment. */
   step(limit: number): void {
     if (this.from.isLost || this.to.isLost) return;
-    for (const [segmentId, record] of this.current) this.stored.set(segmentId, record);
-    for (const segment of this.from.segments.values()) {
-      const { segmentId, entries } = segment;
-      let record = this.current.get(segmentId) ?? NEW;
-      const rest = entries.slice(segment.countUpTo(record.settled)).filter(({ messages }) => messages.length > 0);
-      for (const entry of rest.slice(0, limit)) record = { ...this.copy(entry, record), settled: entry.position };
-      const drained = rest.length <= limit && this.from.layout.segments.get(segmentId)?.state === 'sealed';
-      this.current.set(segmentId, { ...record, drained });
+    this.limit = limit;
+    this.steps.wake();
+    if (this.refused.size === 0) return;
+    for (const { segmentId, held } of this.replicator.status().segments) {
+      if (held !== undefined) this.replicator.skip(segmentId, held.position);
     }
+  }
+
+  /** Throws if a segment has stopped, because the simulation would then check little. */
+  stop(): Promise<void> {
+    const failed = this.replicator.status().segments.find(({ state }) => state === 'stopped');
+    if (failed === undefined) return this.replicator.stop();
+    throw new BrokenInvariant(
+      `progress: segment ${failed.segmentId} of ${this.from.name} has stopped: ${failed.error}`,
+    );
   }
 
   /** The number of entries of a segment that the source may delete. */
   released(segment: SimulatedSegment): number {
-    return segment.countUpTo(this.stored.get(segment.segmentId)?.settled);
+    return segment.countUpTo(this.acknowledged.get(segment.segmentId));
   }
 
   hasDrained({ segmentId }: SimulatedSegment): boolean {
-    return this.stored.get(segmentId)?.drained ?? false;
+    return this.cursors.get(segmentId)?.drained ?? false;
   }
 
-  /** Removes the cursor of a pruned segment, unless it lists omissions. */
-  forget({ segmentId }: SimulatedSegment): void {
-    const { skipped, incompleteUpTo } = this.current.get(segmentId) ?? NEW;
-    this.current.delete(segmentId);
-    if (skipped.length === 0 && incompleteUpTo === undefined) this.stored.delete(segmentId);
+  private async *layoutsOf(cluster: SimulatedCluster, signal: AbortSignal) {
+    for (let known: unknown; !signal.aborted; await this.steps.changed(signal).catch(() => undefined)) {
+      if (cluster.layout === known) continue;
+      known = cluster.layout;
+      yield { ...cluster.layout, cluster: cluster.name };
+    }
   }
 
-  private copy(entry: Stored, record: CursorRecord): CursorRecord {
-    const { position, messages, replicateTo } = entry;
-    const { from, to, nextOmission } = this;
-    if (!entry.isOriginal) return record;
-    const isExcluded = replicateTo.length > 0 && !replicateTo.includes(to.name);
-    if (isExcluded || nextOmission !== undefined) {
-      for (const { name } of messages) to.omitted.add(name);
-      if (isExcluded) return record;
-      this.nextOmission = undefined;
-      return nextOmission === 'lost'
-        ? { ...record, incompleteUpTo: position }
-        : { ...record, skipped: [...record.skipped, position] };
-    }
-    const groups = [...to.route(messages)];
-    for (const [part, [segment, group]] of groups.entries()) {
-      const [bytes, sourcePosition] =
-        groups.length === 1 ? [entry.bytes, position] : [encode(group, replicateTo), { ...position, part }];
-      const copy = joinBuffers(restamp(parseEntry(bytes), { replicatedFrom: from.name, sourcePosition }));
-      segment.append({ bytes: copy, messages: group, isOriginal: false, replicateTo });
-    }
-    return record;
+  private source(): EntrySource {
+    const { from, acknowledged } = this;
+    return {
+      cluster: from.name,
+      layouts: (signal) => this.layoutsOf(from, signal),
+      read: (segmentId, after, { signal }) => this.read(segmentId, after, signal),
+      lastPosition: async (segmentId) => from.segments.get(segmentId)?.entries.at(-1)?.position,
+      acknowledged: async (segmentId) => acknowledged.get(segmentId),
+      acknowledge: async (segmentId, position) => void acknowledged.set(segmentId, position),
+      backlog: async (segmentId) => this.unread(segmentId, acknowledged.get(segmentId)).length,
+      release: async () => undefined,
+    };
   }
+
+  private unread(segmentId: number, after: SourcePosition | undefined): readonly Stored[] {
+    const segment = this.from.segments.get(segmentId);
+    return segment?.entries.slice(segment.countUpTo(after)).filter(({ messages }) => messages.length > 0) ?? [];
+  }
+
+  private async read(
+    segmentId: number,
+    after: SourcePosition | undefined,
+    signal: AbortSignal,
+  ): ReturnType<EntrySource['read']> {
+    for (;;) {
+      await this.steps.changed(signal);
+      const unread = this.unread(segmentId, after);
+      const entries = unread.slice(0, this.limit);
+      const [first] = entries;
+      const isWanted = ({ replicateTo }: Stored) => replicateTo.length === 0 || replicateTo.includes(this.to.name);
+      for (const entry of entries) if (entry.isOriginal && !isWanted(entry)) this.omit(entry);
+      // Replication begins at the first entry that the source has, so a loss needs an entry before it.
+      if (first?.isOriginal && isWanted(first) && this.nextOmission !== undefined && after !== undefined) {
+        const isLost = this.nextOmission === 'lost';
+        this.nextOmission = undefined;
+        this.omit(first);
+        if (isLost) return { entries: [], ended: false, gap: { upTo: first.position, held: 'entries' } };
+        this.refused.add(first);
+      }
+      const ended = entries.length === unread.length && this.from.layout.segments.get(segmentId)?.state !== 'active';
+      if (ended || entries.length > 0) return { entries, ended };
+    }
+  }
+
+  private omit({ messages }: Stored): void {
+    for (const { name } of messages) this.to.omitted.add(name);
+  }
+
+  private remote(): RemoteTopic {
+    const { to, watermarks } = this;
+    const keyOf = (source: { readonly segmentId: number }, segmentId: number) => `${source.segmentId} ${segmentId}`;
+    const known = (source: { readonly segmentId: number }, segmentId: number) => {
+      const watermark = watermarks.get(keyOf(source, segmentId));
+      return watermark && { watermark };
+    };
+    return {
+      cluster: to.name,
+      maxEntryBytes: 1_000_000,
+      supports: { dedup: 'window', failStop: false },
+      layouts: (signal) => this.layoutsOf(to, signal),
+      watermark: async (source, segmentId) =>
+        to.segments.has(segmentId) ? { type: 'known', ...known(source, segmentId) } : { type: 'pruned' },
+      open: async (source, segmentId, onResult) => {
+        const send = (send: Send) => {
+          const result = this.store(source.segmentId, segmentId, send);
+          if (result.type === 'stored') watermarks.set(keyOf(source, segmentId), send.position);
+          queueMicrotask(() => onResult(result));
+        };
+        const producer = { send, barrier: unused, close: async () => undefined };
+        return { type: 'opened', producer, ...known(source, segmentId) };
+      },
+      readBack: unused,
+    };
+  }
+
+  private store(sourceId: number, segmentId: number, { position, buffers }: Send): SendResult {
+    const source = this.from.segments.get(sourceId);
+    const original = source?.entries[source.countUpTo({ ledgerId: position.ledgerId, entryId: position.entryId }) - 1];
+    const segment =
+      this.to.layout.segments.get(segmentId)?.state === 'active' ? this.to.segments.get(segmentId) : undefined;
+    if (segment === undefined) return { type: 'sealed', reason: 'the segment is sealed' };
+    if (original === undefined || this.refused.has(original)) return { type: 'rejected', reason: 'a fault' };
+    const bytes = joinBuffers(buffers);
+    const names = readEntry(bytes, {}).map(({ payload }) => Buffer.from(payload).toString());
+    const messages = original.messages.filter(({ name }) => names.includes(name));
+    segment.append({ bytes, messages, isOriginal: false, replicateTo: original.replicateTo });
+    return { type: 'stored' };
+  }
+}
+
+function unused(): never {
+  throw new Error('a remote with dedup windows is not read back');
 }

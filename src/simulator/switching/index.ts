@@ -41,6 +41,7 @@ export async function simulateSwitches(seed: number, count: (what: string) => vo
     count('standbysEmptied');
   }
   await finish(world, 'stopping the followers', Promise.all(followers.map((follower) => follower.stop())));
+  await finish(world, 'stopping the replicators', Promise.all(world.directions.map((direction) => direction.stop())));
   await world.runWhile('the last reader', () => world.readers.size > 0, LIMIT_MS);
 }
 

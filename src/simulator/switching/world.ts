@@ -64,8 +64,9 @@ export class SwitchingWorld implements PortHost {
     this.clusters = ['a', 'b', 'c']
       .slice(0, 2 + this.pick(2))
       .map((name) => new SimulatedCluster(name, 1 << this.pick(3), !this.isLossy || this.chance(0.6), this.clock.now));
+    const timing = { clock: this.clock, random: { next: seededRandom(seed + 1) } };
     this.directions = this.clusters.flatMap((from) =>
-      this.clusters.flatMap((to) => (from === to ? [] : new SimulatedDirection(from, to))),
+      this.clusters.flatMap((to) => (from === to ? [] : new SimulatedDirection(from, to, timing))),
     );
     for (const direction of this.directions)
       direction.resumesAtMs = this.clock.now() + (this.chance(0.1) ? this.pick(60_000) : 0);
@@ -173,7 +174,6 @@ export class SwitchingWorld implements PortHost {
     for (const { name } of unread)
       if (!cluster.dropped.has(name)) this.prunedUnread.set(`${cluster.name} ${name}`, cluster);
     cluster.prune(segment);
-    for (const direction of directions) direction.forget(segment);
     this.count('segmentPruned');
     this.forfeit();
   }

@@ -4,6 +4,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
 import { seededRandom } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { readBack } from '../../../src/adapters/pulsar/reading/range.js';
 import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
 import type { TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
@@ -13,12 +14,15 @@ import { deferred, Notifier, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { cases } from '../../support/cases.js';
 import { classicLayout } from '../../support/moves.js';
-import { LedgerBroker } from './ledger-broker.js';
+import { MemoryBroker } from './memory-broker.js';
 
 const TTL = 'a time to live';
+const SUBSCRIPTION = 'isthmus.b';
 
 class World {
-  readonly broker = new LedgerBroker();
+  private readonly cluster = new MemoryBroker(queueMicrotask);
+  /** The first segment. All others stay empty. */
+  readonly broker = this.cluster.create('x-0', 5n);
   written = 0;
   /** The time to live of the source, in milliseconds. */
   ttlMs: number | undefined;
@@ -59,12 +63,12 @@ class World {
     expire: () => this.broker.discard('timeToLive'),
     clear: () => this.broker.discard('operator'),
     unsubscribe: () => {
-      this.broker.subscription = undefined;
+      this.broker.cursors.delete(SUBSCRIPTION);
     },
     /** Creates the subscription of a replicator with `startAt: 'latest'`, which has not stored a cursor yet. */
     subscribeAtEnd: () => {
       this.startAt = 'latest';
-      this.broker.subscribe();
+      this.broker.subscribe(SUBSCRIPTION);
       this.broker.discard('operator');
     },
     forgetReaders: () => this.broker.forgetReaders(),
@@ -97,7 +101,7 @@ class World {
 
   /** Reads three entries back, plays a story, and returns the number of entries if the read-back has ended a minute later. */
   async readBack(story: string, through: SourcePosition | 'end'): Promise<number | undefined> {
-    const place = { client: this.broker.client(), clock: this.clock, segmentId: 0, topic: 'x-0', readerName: 'r' };
+    const place = { client: this.client(), clock: this.clock, segmentId: 0, topic: 'x-0', readerName: 'r' };
     const pieces = readBack(
       { ...place, waitingAfterMs: 5_000, onWaiting: () => undefined },
       { after: undefined, through },
@@ -138,6 +142,16 @@ class World {
     return this.running?.replicator.status().stepBacks?.some(({ side }) => side === 'source') === true;
   }
 
+  private client(): PulsarClient {
+    const client = this.cluster.client();
+    const subscribe: PulsarClient['subscribe'] = (options, events) => {
+      const topic = options.topic.endsWith('-0') ? 'x-0' : options.topic;
+      this.cluster.create(topic);
+      return client.subscribe({ ...options, topic }, events);
+    };
+    return { ...client, subscribe };
+  }
+
   private entry(id: number, markerType?: number): Uint8Array {
     const outer = { producerName: 'p', sequenceId: BigInt(id), publishTimeMs: this.publishTimeMs, markerType };
     return joinBuffers(encodeMessage(new Uint8Array(100), { outer }));
@@ -159,13 +173,13 @@ class World {
     const layout = () => this.layout;
     const requests: TopicRequests = {
       identity: async () => undefined,
-      hasSubscription: async (name) => name === 'isthmus.b' && broker.subscription !== undefined,
-      ensureSubscription: async () => void broker.subscribe(),
+      hasSubscription: async (name) => broker.cursors.has(name),
+      ensureSubscription: async () => void broker.subscribe(SUBSCRIPTION),
       deleteSubscription: async () => undefined,
-      backlog: async () => broker.backlog,
+      backlog: async () => broker.backlog(SUBSCRIPTION),
     };
     const source = pulsarSource({
-      ...{ client: broker.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: 'isthmus.b' },
+      ...{ client: this.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: SUBSCRIPTION },
       ...{ requests, clock, bufferBytes: 2_000 },
       discardRules: async () => (this.ttlMs === undefined ? [] : [{ cause: TTL, beforeMs: clock.now() - this.ttlMs }]),
       layouts: {
@@ -222,7 +236,7 @@ it.each(['write', 'write marker', 'write unload'])(
     await world.play(`retain ${story}`);
     await world.seal(true);
     await world.play('start resume resume');
-    expect([world.missing, world.broker.backlog]).toEqual([0, 0]);
+    expect([world.missing, world.broker.backlog(SUBSCRIPTION)]).toEqual([0, 0]);
     await world.play('stop');
   },
 );
@@ -241,7 +255,7 @@ it.each([
   ['are left out and reported if they belong to a deleted topic of the same name', 0, 3],
 ])('acknowledged entries that no cursor knows %s', async (_, publishTimeMs, missing) => {
   const world = Object.assign(new World(), { publishTimeMs });
-  world.broker.subscribe();
+  world.broker.subscribe(SUBSCRIPTION);
   await world.play('retain write clear');
   world.publishTimeMs = 2;
   await world.play('start write');
@@ -317,7 +331,7 @@ describe('a source that deletes ledgers', () => {
     async (story) => {
       const world = new World();
       await world.play(`start ${story}`);
-      expect([world.broker.backlog, world.losses]).toEqual([0, []]);
+      expect([world.broker.backlog(SUBSCRIPTION), world.losses]).toEqual([0, []]);
       await world.play('stop');
     },
   );
@@ -365,7 +379,7 @@ describe('a source that deletes ledgers', () => {
       const { missing, losses } = world;
       if (missing > 0) expect(losses, story).not.toEqual([]);
       if (!/expire|clear/.test(story)) expect([missing, losses.filter(isAlarming)], story).toEqual([0, []]);
-      expect([world.broker.backlog, world.doubtsSource], story).toEqual([0, false]);
+      expect([world.broker.backlog(SUBSCRIPTION), world.doubtsSource], story).toEqual([0, false]);
       if (missing > 0) lossy++;
       await world.play('stop');
     }

@@ -1,8 +1,3 @@
-/**
- * Simulates a Pulsar broker in memory for the tests of the adapter: it stores entries, seals and compacts topics, and can cut
- * connections. It answers in a later turn of the event loop, as over a network.
- */
-import { parseEntry } from 'isthmus/core';
 import {
   type Closed,
   type Consumer,
@@ -17,38 +12,19 @@ import {
   type SubscribeOptions,
   type SubscribeResult,
 } from '../../../src/adapters/pulsar/protocol/index.js';
+import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
+import { type Connected, type Cursor, MemoryLog, move } from './memory-log.js';
 
-interface Stored {
-  readonly bytes: Uint8Array;
-  readonly key: string | undefined;
-  readonly isMarker: boolean;
-  readonly messages: number;
-}
+type Later = (task: () => void) => unknown;
 
-class Log {
-  static made = 0n;
-  readonly ledgerId = ++Log.made;
-  /** The entries of a topic; undefined for those that compaction has removed. */
-  readonly entries: (Stored | undefined)[] = [];
-  /** Number of acknowledged entries by durable subscription. */
-  readonly cursors = new Map<string, number>();
-  readonly consumers = new Set<MemoryConsumer>();
-  readonly producers = new Map<string, { close(closed: Closed): void }>();
-  readonly sequenceIds = new Map<string, bigint>();
-  isSealed = false;
-
-  wake(): void {
-    for (const consumer of this.consumers) consumer.deliver();
-  }
-}
-
-const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
+let ledgers = 0n;
+const turn = (later: Later) => new Promise<void>((resolve) => later(resolve));
 const refused = (code: number, message: string): Refusal => ({ type: 'refused', code, message });
 const LOST: Closed = { type: 'disconnected', cause: 'lost', reason: 'cut' };
 
 export class MemoryBroker {
-  private readonly logs = new Map<string, Log>();
+  private readonly logs = new Map<string, MemoryLog>();
   private readonly open = new Map<PulsarClient, Set<(closed: Closed) => void>>();
   /** The errors with which the broker refuses the next subscribe requests. */
   readonly refusals: Refusal[] = [];
@@ -57,46 +33,36 @@ export class MemoryBroker {
   /** If true, the broker drops entries whose sequence id is not higher than the last one of their producer name. */
   detectsDuplicates = false;
 
-  create(topic: string): void {
-    if (!this.logs.has(topic)) this.logs.set(topic, new Log());
+  /** On a virtual clock, pass `queueMicrotask`, so that answers take no time. */
+  constructor(private readonly later: Later = (task) => setImmediate(task)) {}
+
+  create(topic: string, firstLedgerId = ++ledgers): MemoryLog {
+    if (!this.logs.has(topic)) this.logs.set(topic, new MemoryLog(firstLedgerId));
+    return this.log(topic);
   }
 
-  /** Readers learn of the end at once. As on a real broker, `append` can still add entries whose writes were in flight. */
   seal(topic: string): void {
-    this.log(topic).isSealed = true;
-    this.log(topic).wake();
+    this.log(topic).seal();
   }
 
-  /** Compacts a topic: keeps the last record of each key, and no deleted keys. */
   compact(topic: string): void {
-    const { entries } = this.log(topic);
-    const last = new Map(entries.map((entry, i) => [entry?.key, i]));
-    for (const [i, entry] of entries.entries()) {
-      const isKept = entry !== undefined && last.get(entry.key) === i && parseEntry(entry.bytes).payloadLength > 0;
-      if (!isKept) entries[i] = undefined;
-    }
+    this.log(topic).compact();
   }
 
   keys(topic: string): (string | undefined)[] {
-    return this.log(topic).entries.flatMap((entry) => (entry === undefined ? [] : [entry.key]));
+    return this.log(topic).entries.flatMap((entry) => (entry.isCompacted ? [] : [entry.key]));
   }
 
   entries(topic: string): Uint8Array[] {
-    return this.log(topic).entries.flatMap((entry) => (entry === undefined ? [] : [entry.bytes]));
+    return this.log(topic).entries.flatMap((entry) => (entry.isCompacted ? [] : [entry.bytes]));
   }
 
   append(topic: string, bytes: Uint8Array): EntryPosition {
-    const log = this.log(topic);
-    const { partitionKey, markerType, numMessagesInBatch } = parseEntry(bytes).metadata;
-    const isMarker = markerType !== undefined;
-    log.entries.push({ bytes, key: partitionKey, isMarker, messages: numMessagesInBatch ?? 1 });
-    if (!this.isDeaf) log.wake();
-    return { ledgerId: log.ledgerId, entryId: BigInt(log.entries.length - 1) };
+    return this.log(topic).append(bytes, !this.isDeaf);
   }
 
   subscribe(topic: string, subscription: string): void {
-    const { cursors } = this.log(topic);
-    if (!cursors.has(subscription)) cursors.set(subscription, 0);
+    this.log(topic).subscribe(subscription);
   }
 
   /** The names of the durable subscriptions of a topic, and of its readers. */
@@ -114,7 +80,7 @@ export class MemoryBroker {
   }
 
   backlog(topic: string, subscription: string): number {
-    return this.log(topic).entries.length - (this.log(topic).cursors.get(subscription) ?? 0);
+    return this.log(topic).backlog(subscription);
   }
 
   /** Cuts all connections of a client. It can connect again. */
@@ -139,7 +105,7 @@ export class MemoryBroker {
     return client;
   }
 
-  private log(topic: string): Log {
+  private log(topic: string): MemoryLog {
     const log = this.logs.get(topic);
     if (log === undefined) throw new Error(`no topic ${topic}`);
     return log;
@@ -150,7 +116,7 @@ export class MemoryBroker {
     events: ProducerEvents,
     open: Set<(closed: Closed) => void>,
   ): Promise<OpenProducerResult> {
-    await turn();
+    await turn(this.later);
     const log = this.logs.get(topic);
     if (log === undefined) return refused(SERVER_ERROR.topicNotFound, 'no such topic');
     if (log.producers.has(name)) return refused(SERVER_ERROR.producerBusy, 'the name is taken');
@@ -195,7 +161,7 @@ export class MemoryBroker {
     isOpen: () => boolean,
     events: ProducerEvents,
   ): Promise<void> {
-    await turn();
+    await turn(this.later);
     const at = this.append(topic, bytes);
     if (isOpen() && !this.isDeaf) events.onReceipt({ sequenceId, at });
   }
@@ -205,43 +171,37 @@ export class MemoryBroker {
     events: ConsumerEvents,
     open: Set<(closed: Closed) => void>,
   ): Promise<SubscribeResult> {
-    await turn();
+    await turn(this.later);
     const refusal = this.refusals.shift();
     if (refusal !== undefined) return refusal;
     const log = this.logs.get(options.topic);
     if (log === undefined) return refused(SERVER_ERROR.topicNotFound, 'no such topic');
     const isTaken = [...log.consumers].some(({ subscription }) => subscription === options.subscription);
     if (isTaken) return refused(SERVER_ERROR.consumerBusy, 'exclusive consumer is already connected');
-    return { type: 'subscribed', consumer: new MemoryConsumer(log, options, events, open) };
+    return { type: 'subscribed', consumer: new MemoryConsumer(log, options, events, open, this.later) };
   }
 }
 
-class MemoryConsumer implements Consumer {
-  readonly lastHeardMs = 0;
+class MemoryConsumer implements Consumer, Connected {
   readonly subscription: string;
-  private readonly isDurable: boolean;
-  private next: number;
-  private acknowledged: number;
+  readonly cursor: Cursor;
+  isForgotten = false;
+  private read: EntryPosition;
   private permits = 0;
   private isOpen = true;
 
   constructor(
-    private readonly log: Log,
+    private readonly log: MemoryLog,
     options: SubscribeOptions,
     private readonly events: ConsumerEvents,
     private readonly open: Set<(closed: Closed) => void>,
+    private readonly later: Later,
   ) {
     this.subscription = options.subscription;
-    this.isDurable = options.durable;
-    if (options.durable)
-      this.next = log.cursors.get(options.subscription) ?? (options.startsAtEnd ? log.entries.length : 0);
-    else {
-      const { ledgerId, entryId } = options.from;
-      const isAfter = ledgerId > log.ledgerId || Number(entryId) >= log.entries.length;
-      this.next = ledgerId < log.ledgerId ? 0 : isAfter ? log.entries.length : Number(entryId);
-    }
-    this.acknowledged = this.next;
-    this.store();
+    this.cursor = options.durable
+      ? log.subscribe(options.subscription, options.startsAtEnd)
+      : log.readerAt(options.from);
+    this.read = this.cursor.acknowledged;
     log.consumers.add(this);
     open.add(this.end);
   }
@@ -251,53 +211,51 @@ class MemoryConsumer implements Consumer {
     this.deliver();
   }
 
-  /**
-   * Delivers entries while the consumer has flow permits. Markers are acknowledged instead of delivered. As on a real broker,
-   * even a marker is processed only if a permit is left.
-   */
+  /** Delivers entries while the consumer has flow permits. As on a real broker, even a marker is passed only if a permit is left. */
   deliver(): void {
-    if (!this.isOpen) return;
-    while (this.next < this.log.entries.length) {
-      if (this.permits <= 0) return;
-      const entry = this.log.entries[this.next];
-      const isVisible = entry !== undefined && !entry.isMarker;
-      const entryId = BigInt(this.next++);
-      if (isVisible) {
-        this.permits -= entry.messages;
-        const { bytes } = entry;
-        setImmediate(() => this.isOpen && this.events.onEntry({ ledgerId: this.log.ledgerId, entryId, bytes }));
-      } else if (this.acknowledged === this.next - 1) this.acknowledge(this.next);
+    if (!this.isOpen || this.isForgotten) return;
+    if (isAfter(this.cursor.acknowledged, this.read)) this.read = this.cursor.acknowledged;
+    for (let next = this.log.after(this.read); next !== undefined && this.permits > 0; next = this.log.after(next)) {
+      const { ledgerId, entryId, bytes } = next;
+      this.read = next;
+      if (next.isMarker || next.isCompacted) continue;
+      this.permits -= next.messages;
+      this.later(() => this.isOpen && this.events.onEntry({ ledgerId, entryId, bytes }));
     }
-    this.tellEnd();
+    this.passHidden();
   }
 
   ack(_: unknown, [position]: readonly EntryPosition[]): void {
     if (!this.isOpen || position === undefined) return;
-    this.acknowledge(Number(position.entryId) + 1);
-    this.tellEnd();
+    move(this.cursor, position);
+    this.passHidden();
   }
 
   async ackAnswered(type: unknown, positions: readonly EntryPosition[]): Promise<{ type: 'answered' } | Refusal> {
-    await turn();
+    await turn(this.later);
     if (!this.isOpen) return { type: 'unreachable', reason: 'closed' };
     this.ack(type, positions);
     return { type: 'answered' };
   }
 
   async lastMessageId() {
-    await turn();
+    await turn(this.later);
     if (!this.isOpen) return { type: 'unreachable', reason: 'closed' } as const;
-    const { ledgerId, entries } = this.log;
-    const last = entries.length === 0 ? undefined : { ledgerId, entryId: BigInt(entries.length - 1) };
-    return { type: 'answered', last, markDelete: { ledgerId, entryId: BigInt(this.acknowledged - 1) } } as const;
+    const entry = this.log.entries.at(-1);
+    const last = entry && { ledgerId: entry.ledgerId, entryId: entry.entryId };
+    return { type: 'answered', last, markDelete: this.cursor.acknowledged } as const;
   }
 
   async close(): Promise<void> {
     this.leave();
-    await turn();
+    await turn(this.later);
   }
 
-  private readonly end = (closed: Closed) => {
+  tellEnd(): void {
+    this.later(() => this.isOpen && this.events.onEndOfTopic?.());
+  }
+
+  readonly end = (closed: Closed) => {
     if (!this.isOpen) return;
     this.leave();
     this.events.onClosed(closed);
@@ -309,19 +267,12 @@ class MemoryConsumer implements Consumer {
     this.open.delete(this.end);
   }
 
-  private acknowledge(count: number): void {
-    this.acknowledged = Math.max(this.acknowledged, count);
-    this.next = Math.max(this.next, this.acknowledged);
-    while (this.next > this.acknowledged && this.log.entries[this.acknowledged]?.isMarker) this.acknowledged++;
-    this.store();
-  }
-
-  private store(): void {
-    if (this.isDurable) this.log.cursors.set(this.subscription, this.acknowledged);
-  }
-
-  private tellEnd(): void {
-    if (!this.log.isSealed || this.acknowledged < this.log.entries.length) return;
-    setImmediate(() => this.isOpen && this.events.onEndOfTopic?.());
+  /** Acknowledges the entries that were read and not delivered. A sealed topic ends when all entries are acknowledged. */
+  private passHidden(): void {
+    const { log, cursor } = this;
+    let next = log.after(cursor.acknowledged);
+    for (; (next?.isMarker || next?.isCompacted) && !isAfter(next, this.read); next = log.after(next))
+      move(cursor, next);
+    if (log.isSealed && next === undefined && !this.isForgotten) this.tellEnd();
   }
 }

@@ -127,8 +127,7 @@ function entryOf(policy: Policy, facts: Facts, { owner, value, has, level }: Wan
   const what = `the policy ${name} of ${owner} (${describeValue(value)})`;
   const path = pathsOf(destination)[level];
   // A namespace gets its last policies after all its moves. Until then, brokers could delete an idle topic that is cut over.
-  const isLast =
-    !FIRST.includes(name) && !(name === 'inactiveTopicPolicies' && valuesOf(value).deleteWhileInactive === false);
+  const isLast = !FIRST.includes(name) && !keepsIdleTopics(name, value);
   if (HARMLESS[name] !== undefined) return { kind, what, fate: 'harmless', why: HARMLESS[name] };
   if (contains(has, value)) {
     const isLifted = isLast && level === 'topic' && levelsOf(policy, destination).topic !== undefined;
@@ -172,9 +171,13 @@ function* extraOf({ name }: Policy, value: unknown, ofSource: unknown): Iterable
   const kind = DELETING[name]?.[0] ?? 'policies';
   const what = `the absence of the policy ${name}`;
   const canLose = keepsLess(name, value, ofSource);
-  if (HARMLESS[name] !== undefined || (kind === 'retention' && !canLose)) return;
+  if (HARMLESS[name] !== undefined || (kind === 'retention' && !canLose) || keepsIdleTopics(name, value)) return;
   const why = `the destination has ${describeValue(value)}${canLose ? ', so it deletes messages that the source keeps' : ''}`;
   yield left(kind, what, why, 'remove it from the destination', canLose);
+}
+
+function keepsIdleTopics(name: string, value: unknown): boolean {
+  return name === 'inactiveTopicPolicies' && valuesOf(value).deleteWhileInactive === false;
 }
 
 function keepsLess(name: string, has: unknown, wanted: unknown): boolean {
