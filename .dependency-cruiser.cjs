@@ -131,9 +131,9 @@ module.exports = {
     },
     {
       name: 'tests-apart',
-      comment: 'Only tests use what lies among the tests. Shared helpers for real brokers are in scripts/pulsar.',
+      comment: 'Only tests use what lies among the tests. Shared helpers for real brokers are in scripts/real-brokers.',
       severity: 'error',
-      from: { path: '^(src|examples|scripts/pulsar)/' },
+      from: { path: '^(src|examples|scripts/real-brokers)/' },
       to: { path: '^test/' },
     },
     {

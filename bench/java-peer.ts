@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { findJava, MIN_JAVA } from '../scripts/pulsar/java-home.js';
+import { findJava, MIN_JAVA } from '../scripts/real-brokers/java-home.js';
 
 const folder = fileURLToPath(new URL('../../bench/peer', import.meta.url));
 

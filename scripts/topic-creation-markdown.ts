@@ -5,11 +5,11 @@ import {
   CREATION_REASONS,
   CREATION_TABLE,
   type CreationRule,
+  creationRuleOf,
   type LocalKind,
   ON_PARTITION_MISMATCH,
   REMOTE_KINDS,
   type RemoteKind,
-  ruleOf,
 } from '../src/core/topic-creation/index.js';
 import { SEEN, type Seen } from './topic-creation-seen.js';
 
@@ -88,7 +88,7 @@ const SEEN_COLUMNS = [
 
 function seenRow({ local, remote, phase, on = '-', off = '-' }: Seen): string[] {
   const decided = (create: boolean) => {
-    const { outcome, reason } = ruleOf({ local, remote, create, mismatch: 'stop', phase });
+    const { outcome, reason } = creationRuleOf({ local, remote, create, mismatch: 'stop', phase });
     return `${code(outcome)}: ${code(reason)}`;
   };
   return [LOCAL[local], REMOTE[remote], phase, on, decided(true), off, decided(false)];

@@ -5,7 +5,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { cpuSeconds } from './cpu.js';
 import { NAMESPACE, residentMb, START_LIMIT_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
 import { ReplicatorProcess } from './replicator-process.js';

@@ -3,12 +3,12 @@
  * cut-over stops the producers. `npm run bench:move -- 200000` uses a smaller backlog.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { classicApplications } from '../../scripts/pulsar/applications.js';
-import { type Broker, startNamed } from '../../scripts/pulsar/brokers.js';
-import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
-import { runMoveStory } from '../../scripts/pulsar/move-story.js';
-import { installProgram, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { classicApplications } from '../../scripts/real-brokers/applications.js';
+import { type Broker, startNamed } from '../../scripts/real-brokers/brokers.js';
+import { ClassicClients } from '../../scripts/real-brokers/classic-client.js';
+import { runMoveStory } from '../../scripts/real-brokers/move-story.js';
+import { installProgram, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { median } from '../harness.js';
 import { cpuSeconds } from './cpu.js';
 import { Network } from './network.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type Routes, routing } from '../../scripts/chaos/routing.js';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/index.js', import.meta.url));

@@ -8,7 +8,7 @@ import {
   SERVER_ERROR,
   segmentTopic,
 } from 'isthmus/adapters/pulsar';
-import { expectOk } from '../../scripts/pulsar/rest.js';
+import { expectOk } from '../../scripts/real-brokers/rest.js';
 import { MESSAGE_BYTES } from './backlog.js';
 import type { Site } from './testbed.js';
 

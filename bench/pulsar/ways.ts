@@ -2,7 +2,7 @@
  * A common interface for the topics of the two compared replicators: isthmus copies scalable topics, and Pulsar's geo-replicator
  * copies classic topics. Each replicates a group of topics from their first entries, after `begin` was called.
  */
-import { expectOk } from '../../scripts/pulsar/rest.js';
+import { expectOk } from '../../scripts/real-brokers/rest.js';
 import { rest } from './rest.js';
 import type { Site } from './testbed.js';
 

@@ -6,11 +6,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PulsarAdmin } from 'isthmus/adapters/pulsar';
-import { type Cluster, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
-import { javaTools } from '../../scripts/pulsar/java.js';
-import { JavaClients } from '../../scripts/pulsar/java-client.js';
-import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { CHECK, expectOk, subscribeCheck } from '../../scripts/pulsar/rest.js';
+import { type Cluster, openClusters, openOldCluster } from '../../scripts/real-brokers/brokers.js';
+import { javaTools } from '../../scripts/real-brokers/java.js';
+import { JavaClients } from '../../scripts/real-brokers/java-client.js';
+import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { CHECK, expectOk, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { showMove } from './move.js';
 

@@ -1,11 +1,11 @@
 /** Moves a live topic of 3 partitions on Pulsar 4.0 into a scalable topic on 5.0, with its producer and its subscriptions. */
-import { classicApplications, scalableApplications } from '../../scripts/pulsar/applications.js';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
-import type { JavaClients } from '../../scripts/pulsar/java-client.js';
-import { runMoveStory } from '../../scripts/pulsar/move-story.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { classicApplications, scalableApplications } from '../../scripts/real-brokers/applications.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { ClassicClients } from '../../scripts/real-brokers/classic-client.js';
+import type { JavaClients } from '../../scripts/real-brokers/java-client.js';
+import { runMoveStory } from '../../scripts/real-brokers/move-story.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 
 /** Returns the exit code. */
 export async function showMove(

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Broker as AnyBroker } from '../pulsar/brokers.js';
+import type { Broker as AnyBroker } from '../real-brokers/brokers.js';
 
 type Broker = Pick<AnyBroker, 'name' | 'logFile' | 'stop' | 'kill' | 'restart'>;
 

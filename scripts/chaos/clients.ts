@@ -4,7 +4,7 @@ import { closeSync, createWriteStream, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { CLIENT_STACK, type JavaTools } from '../pulsar/java.js';
+import { CLIENT_STACK, type JavaTools } from '../real-brokers/java.js';
 import { type History, parseSighting } from './history.js';
 
 const SOURCE = fileURLToPath(new URL('Clients.java', import.meta.url));

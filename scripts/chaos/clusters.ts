@@ -1,8 +1,8 @@
 /** The three clusters of a fault run, and its calls to their admin REST API. It uses no code of isthmus. */
 import { cpSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Broker, type Brokers, type Cluster, startNamed } from '../pulsar/brokers.js';
-import { startDeployments } from '../pulsar/deployments.js';
+import { type Broker, type Brokers, type Cluster, startNamed } from '../real-brokers/brokers.js';
+import { startDeployments } from '../real-brokers/deployments.js';
 import { CLUSTERS } from './schedule.js';
 
 export const NAMESPACE = 'public/default';

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { javaTools } from '../pulsar/java.js';
+import { javaTools } from '../real-brokers/java.js';
 import { programOf } from '../releases.js';
 import { runMoves } from './move-run.js';
 import { HELP, type Options, parseOptions } from './options.js';

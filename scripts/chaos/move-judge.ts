@@ -1,5 +1,5 @@
 /** Judges a move by what Pulsar's own consumers get from its two topics. The measure is what the source has stored. */
-import type { Received } from '../pulsar/classic-client.js';
+import type { Received } from '../real-brokers/classic-client.js';
 import { groupBy } from './judge.js';
 
 export interface MoveFinding {

@@ -2,7 +2,7 @@
 import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JavaTools } from '../pulsar/java.js';
+import type { JavaTools } from '../real-brokers/java.js';
 import { type RunClusters, startClusters, TOPIC } from './clusters.js';
 import { ACTIONS, carryOut, type Outcome } from './faults.js';
 import type { Programs } from './fleet.js';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JavaTools } from '../pulsar/java.js';
+import type { JavaTools } from '../real-brokers/java.js';
 import { Clients } from './clients.js';
 import { admin, configOf, type RunCluster, type Segment, segmentsOf, segmentTopic, TOPIC } from './clusters.js';
 import { Fleet, type Programs } from './fleet.js';

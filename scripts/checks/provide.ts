@@ -4,8 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { findPostgres } from '../postgres/server.js';
-import { javaTools4 } from '../pulsar/java.js';
-import { findJava, MIN_JAVA } from '../pulsar/java-home.js';
+import { javaTools4 } from '../real-brokers/java.js';
+import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
 
 interface Need {
   readonly what: string;

@@ -209,7 +209,7 @@ const TABLE = {
       to: { help: 'the cluster on which the consumers continue' },
     },
     summary: 'let consumers continue on another cluster where they stopped',
-    details: 'Stop them first. Without SUBSCRIPTION, it moves all subscriptions that the configuration lists.',
+    details: 'Stop them first. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
     examples: ['switch shop/eu/orders billing --from east --to west', 'switch --all --lost east --to west'],
   },
   cutover: {

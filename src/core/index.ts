@@ -211,9 +211,9 @@ export {
 } from './ring/index.js';
 export {
   choosePath,
+  coversMessage as isDone,
   HashSurvey,
   inspectBatch,
-  isDone,
   type MissingDirection,
   type MoveOptions,
   type Part,
@@ -269,9 +269,9 @@ export {
 
 export {
   /** @deprecated An internal helper. @hidden */
-  Examination,
-  /** @deprecated An internal helper. @hidden */
   eachMessage,
+  /** @deprecated An internal helper. @hidden */
+  MessageDifferences as Examination,
 } from './comparison/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
@@ -359,6 +359,8 @@ export {
   /** @deprecated An internal helper. @hidden */
   newRecord,
   /** @deprecated An internal helper. @hidden */
+  originalPositionOf as sourceOf,
+  /** @deprecated An internal helper. @hidden */
   type Plan,
   /** @deprecated An internal helper. @hidden */
   type PlanInput,
@@ -374,8 +376,6 @@ export {
   recordOf,
   /** @deprecated An internal helper. @hidden */
   SegmentTrace,
-  /** @deprecated An internal helper. @hidden */
-  sourceOf,
   /** @deprecated An internal helper. @hidden */
   type Wording,
 } from './replication/index.js';
@@ -449,6 +449,8 @@ export {
   /** @deprecated An internal helper. @hidden */
   cellOf,
   /** @deprecated An internal helper. @hidden */
+  creationRuleOf as ruleOf,
+  /** @deprecated An internal helper. @hidden */
   type Drawn,
   /** @deprecated An internal helper. @hidden */
   describeShape,
@@ -466,8 +468,6 @@ export {
   REMOTE_KINDS,
   /** @deprecated An internal helper. @hidden */
   type RemoteKind,
-  /** @deprecated An internal helper. @hidden */
-  ruleOf,
   /** @deprecated An internal helper. @hidden */
   shapeFromAnswers,
   /** @deprecated An internal helper. @hidden */

@@ -10,7 +10,11 @@ export const HEALTH_METRICS = {
     '{direction}',
     'Is 1 if current figures of the source show that the direction is up to date; 0 if it is behind, or if that is unknown.',
   ],
-  'direction.lag': ['gauge', 's', 'The age of the oldest entry that the remote lacks. Absent while it is unknown.'],
+  'direction.lag': [
+    'gauge',
+    's',
+    'The age of the oldest entry that the destination lacks. Absent while it is unknown.',
+  ],
   'direction.complete_before_timestamp': [
     'gauge',
     's',

@@ -37,17 +37,21 @@ export interface ObservedReplication {
 /** Kind, unit and description of every metric. The names get the prefix `isthmus.`. */
 const METRICS = {
   ...HEALTH_METRICS,
-  'replication.entries': ['counter', '{entry}', 'Source entries stored on the remote, by path: verbatim or rebatched.'],
+  'replication.entries': [
+    'counter',
+    '{entry}',
+    'Source entries stored on the destination, by path: verbatim or rebatched.',
+  ],
   'replication.parts': ['counter', '{entry}', 'Entries that were sent for re-batched source entries.'],
-  'replication.bytes': ['counter', 'By', 'Bytes stored on the remote, by path.'],
+  'replication.bytes': ['counter', 'By', 'Bytes stored on the destination, by path.'],
   'replication.inspected': ['counter', '{entry}', 'Batches opened to look for keys.'],
   'replication.skipped': ['counter', '{entry}', 'Entries skipped without a send, by reason.'],
   'replication.held': ['counter', '{entry}', 'Times that an entry was held, by reason.'],
-  'replication.duplicates': ['counter', '{entry}', 'Sends that the remote had already stored, by cause.'],
+  'replication.duplicates': ['counter', '{entry}', 'Sends that the destination had already stored, by cause.'],
   'replication.found_stored': [
     'counter',
     '{entry}',
-    'Entries that were found on the remote before they were sent again.',
+    'Entries that were found on the destination before they were sent again.',
   ],
   'replication.chunks_given_up': [
     'counter',
@@ -64,8 +68,8 @@ const METRICS = {
     '{event}',
     'Times that the source had deleted a ledger or a segment that may have had such entries.',
   ],
-  'replication.backlog': ['gauge', '{entry}', 'Entries of a source segment that are not settled on the remote.'],
-  'replication.lag': ['gauge', 's', 'The age of the oldest entry of a source segment that is not on the remote.'],
+  'replication.backlog': ['gauge', '{entry}', 'Entries of a source segment that are not settled on the destination.'],
+  'replication.lag': ['gauge', 's', 'The age of the oldest entry of a source segment that is not on the destination.'],
   'replication.unsettled': ['gauge', '{entry}', 'Entries of a source segment that were read and are not settled.'],
   'replication.waiting': ['gauge', '{segment}', 'Source segments, by what they wait for.'],
   'replication.blocked': [
@@ -76,7 +80,7 @@ const METRICS = {
   'replication.sealed_segments_pinned': [
     'gauge',
     '{segment}',
-    'Sealed source segments of this process that the remote has not drained.',
+    'Sealed source segments of this process that the destination has not drained.',
   ],
   'topic_creation.state': [
     'gauge',
@@ -112,7 +116,7 @@ const METRICS = {
   'slow_path.utilization': ['gauge', '1', 'The share of the slow-path byte rate that was used.'],
   'slow_path.slot_utilization': ['gauge', '1', 'The mean share of the slow-path slots that were in use.'],
   'slow_path.throttled_time': ['counter', 's', 'How long entries have waited for the limit on re-batching.'],
-  'rate_limit.waiting': ['gauge', '{segment}', 'Source segments that wait for the rate limit towards a remote.'],
+  'rate_limit.waiting': ['gauge', '{segment}', 'Source segments that wait for the rate limit towards a destination.'],
 } as const satisfies MetricTable;
 
 type MetricName = keyof typeof METRICS;

@@ -5,9 +5,9 @@
  * @packageDocumentation
  */
 export { BrokenInvariant } from './broken-invariant.js';
-export type { SimulatedMove, SimulationHappening, SimulationSchedule, SimulationSettings } from './schedule.js';
 export { type SimulateOptions, type SimulationReport, simulate } from './simulate.js';
 export { describeFailure, type SimulationFailure } from './simulation-failure.js';
+export type { SimulatedMove, SimulationHappening, SimulationSchedule, SimulationSettings } from './worlds/schedule.js';
 export {
   arbSimulationSchedule,
   runSimulation,
@@ -15,4 +15,4 @@ export {
   SIMULATION_FAULTS,
   type SimulationFault,
   type SimulationScheduleOptions,
-} from './simulation-schedule.js';
+} from './worlds/simulation-schedule.js';

@@ -9,9 +9,9 @@ import fc from 'fast-check';
 import type { Codecs } from '../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../core/errors.js';
 import { BrokenInvariant } from './broken-invariant.js';
-import { MAX_CLUSTERS } from './replication-world.js';
-import type { SimulationSchedule, SimulationSettings } from './schedule.js';
 import { type SimulationFailure, shortened } from './simulation-failure.js';
+import { MAX_CLUSTERS } from './worlds/replication-world.js';
+import type { SimulationSchedule, SimulationSettings } from './worlds/schedule.js';
 import {
   arbSimulationSchedule,
   isFault,
@@ -20,7 +20,7 @@ import {
   SIMULATION_FAULTS,
   type SimulationFault,
   type SimulationScheduleOptions,
-} from './simulation-schedule.js';
+} from './worlds/simulation-schedule.js';
 
 /** The options of `simulate`. */
 export interface SimulateOptions extends SimulationScheduleOptions, Pick<SimulationSettings, 'onTrace'> {

@@ -2,7 +2,7 @@
  * Shrinks a failing schedule of simulated events by delta debugging: removes halves, quarters and finally single events, then
  * simplifies the remaining events and the settings. A step is kept only if the same invariant still breaks.
  */
-import type { SimulationHappening, SimulationSchedule } from './schedule.js';
+import type { SimulationHappening, SimulationSchedule } from './worlds/schedule.js';
 
 /** The first simulation that broke an invariant. */
 export interface SimulationFailure {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { judgeMove } from '../../scripts/chaos/move-judge.js';
-import { judge } from '../../scripts/pulsar/move-story.js';
+import { judge } from '../../scripts/real-brokers/move-story.js';
 
 const messages = (...numbers: number[]) =>
   numbers.map((number) => ({ number, key: `k${number % 2}`, partition: 0, consumer: 0 }));

@@ -1,8 +1,8 @@
 /** Moves between a broker of Pulsar 4.0 and one of 5.0, judged by the Java clients of both versions. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { type MoveStory, runMoveStory } from '../../scripts/pulsar/move-story.js';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type MoveStory, runMoveStory } from '../../scripts/real-brokers/move-story.js';
+import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { MoveStage } from '../pulsar/move-stage.js';
 
 let stage: MoveStage;

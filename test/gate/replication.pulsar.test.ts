@@ -1,8 +1,8 @@
 /** Pulsar's own consumers must read every message on the other cluster once, in the order of each key, whatever fails. */
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { loadBalancer } from '../../scripts/pulsar/gateways.js';
-import { freePorts } from '../../scripts/pulsar/ports.js';
-import { isConverged } from '../../scripts/pulsar/replicator.js';
+import { loadBalancer } from '../../scripts/real-brokers/gateways.js';
+import { freePorts } from '../../scripts/real-brokers/ports.js';
+import { isConverged } from '../../scripts/real-brokers/replicator.js';
 import { BOTH, expectEqual, FORTH, settle, stored, untilCopied, waitFor, write } from '../pulsar/scenario.js';
 import { expectOk, type Side, Stage } from '../pulsar/stage.js';
 

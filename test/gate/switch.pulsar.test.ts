@@ -1,6 +1,6 @@
 /** `isthmus switch` with Pulsar's own consumers. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ReadSettings } from '../../scripts/pulsar/java-client.js';
+import type { ReadSettings } from '../../scripts/real-brokers/java-client.js';
 import { FORTH, untilCopied, write } from '../pulsar/scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../pulsar/stage.js';
 

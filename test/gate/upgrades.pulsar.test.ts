@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { addExamples } from '../../scripts/old-programs/project.js';
-import { installedIn, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { installedIn, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { installRelease } from '../../scripts/releases.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { VERSION } from '../../src/cli/version.js';

@@ -1,7 +1,7 @@
 /** `isthmus verify` and the continuous audit on real brokers, with copies that are damaged on purpose. */
 import { encodeMessage, hashKey, joinBuffers, parseEntry, restamp, type Segment, type StoredEntry } from 'isthmus/core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { auditPorts, PulsarConnection } from '../../src/adapters/pulsar/cluster/index.js';
 import { addEntry, createPulsarClient, readSegment } from '../../src/adapters/pulsar/index.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';

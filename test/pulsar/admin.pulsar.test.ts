@@ -1,7 +1,7 @@
 /** Tests requests to the admin REST API of a broker with TLS (with its own certificate authority), tokens and permissions. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Broker, type Brokers, type SecureAccess, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { JavaClients } from '../../scripts/pulsar/java-client.js';
+import { type Broker, type Brokers, type SecureAccess, startBrokers } from '../../scripts/real-brokers/brokers.js';
+import { JavaClients } from '../../scripts/real-brokers/java-client.js';
 import { type AdminOptions, namespaceLimits, PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import { expectOk } from './stage.js';
 

@@ -1,8 +1,8 @@
 /** Cluster `a` is restored from a backup, while it is the source of some topics and the destination of others. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backUp, restore } from '../../scripts/chaos/backups.js';
-import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { backlogsOf, waitFor } from './scenario.js';
 import { CHECK, expectOk, Stage, subscribeCheck } from './stage.js';
 

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Broker, type Brokers, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Broker, type Brokers, startBrokers } from '../../scripts/real-brokers/brokers.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 
 let brokers: Brokers;
 let a: Broker;

@@ -1,6 +1,6 @@
 /** Tests replication between two brokers that allow different numbers of segments and buckets. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { startBrokers } from '../../scripts/pulsar/brokers.js';
+import { startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { BOTH, expectEqual, settle, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 

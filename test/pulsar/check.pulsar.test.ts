@@ -1,7 +1,7 @@
 /** Tests mistakes that look like a working configuration, and requests that a broker answers with success without an effect. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ReplicatorProcess, type ReplicatorSettings } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { ReplicatorProcess, type ReplicatorSettings } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { createPulsarClient, topicRequests } from '../../src/adapters/pulsar/index.js';
 import { expectEqual, FORTH, segmentNames, settle, waitFor, write } from './scenario.js';
 import { CHECK, expectOk, Stage } from './stage.js';

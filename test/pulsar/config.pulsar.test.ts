@@ -1,7 +1,7 @@
 /** Tests changes of the configuration file while the program runs, and topics that the policies of the clusters select. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { BOTH, expectEqual, FORTH, settle, waitFor, write } from './scenario.js';
 import { expectOk, Stage, subscribeCheck } from './stage.js';
 

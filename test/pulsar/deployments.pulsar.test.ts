@@ -8,12 +8,12 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { type Deployment, type Deployments, startDeployments } from '../../scripts/pulsar/deployments.js';
-import { frameRelay } from '../../scripts/pulsar/gateways.js';
-import { JavaClients, type JavaProducer } from '../../scripts/pulsar/java-client.js';
-import { ReplicatorProcess, type ReplicatorSettings } from '../../scripts/pulsar/replicator.js';
-import { CHECK, expectOk, rest, subscribeCheck } from '../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { type Deployment, type Deployments, startDeployments } from '../../scripts/real-brokers/deployments.js';
+import { frameRelay } from '../../scripts/real-brokers/gateways.js';
+import { JavaClients, type JavaProducer } from '../../scripts/real-brokers/java-client.js';
+import { ReplicatorProcess, type ReplicatorSettings } from '../../scripts/real-brokers/replicator.js';
+import { CHECK, expectOk, rest, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import {
   createPulsarClient,
   type Leadership,

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { Clients } from '../../scripts/chaos/clients.js';
 import { History } from '../../scripts/chaos/history.js';
-import { type Cluster, openClusters } from '../../scripts/pulsar/brokers.js';
-import { javaTools } from '../../scripts/pulsar/java.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Cluster, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { javaTools } from '../../scripts/real-brokers/java.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { Topic } from './remote-stage.js';
 
 it('after an unload, the readers open an empty sealed segment, and read all messages of the others', async () => {

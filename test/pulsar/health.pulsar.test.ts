@@ -1,7 +1,7 @@
 /** Tests on real clusters that the status, the metrics, the alerts and the log are not green while replication is held up. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import type { ProblemCode } from '../../src/core/health/index.js';
 import { freePort } from '../support/free-port.js';
 import { expectAlerts } from '../support/promtool.js';

@@ -1,7 +1,7 @@
 /** Tests how a replicator notices that two configured clusters are the same one. */
 import { PulsarAdmin, topicRequests } from 'isthmus/adapters/pulsar';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
 import { Topic } from './remote-stage.js';
 
 let clusters: Clusters;

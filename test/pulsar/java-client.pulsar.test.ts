@@ -1,7 +1,7 @@
 /** Tests the Java clients with which other tests write, read and compare messages. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { JavaClients, type JavaCluster } from '../../scripts/pulsar/java-client.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { JavaClients, type JavaCluster } from '../../scripts/real-brokers/java-client.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import { waitFor } from './scenario.js';
 

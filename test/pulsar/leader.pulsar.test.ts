@@ -3,7 +3,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, type Brokers, startBrokers } from '../../scripts/pulsar/brokers.js';
+import { type Broker, type Brokers, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import { type LeaderOptions, type Leadership, leaderships } from '../../src/adapters/pulsar/cluster/leader.js';
 import { createPulsarClient, type PulsarClientOptions } from '../../src/adapters/pulsar/protocol/index.js';

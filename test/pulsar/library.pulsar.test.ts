@@ -10,8 +10,8 @@ import {
 import { pulsarCluster } from 'isthmus/adapters/pulsar';
 import { testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthmus/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { expectOk, rest, subscribeCheck } from '../../scripts/pulsar/rest.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { expectOk, rest, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import { movePorts, PulsarConnection } from '../../src/adapters/pulsar/cluster/index.js';
 import { auditedTopic } from '../../src/adapters/pulsar/connection/audited.js';
 import { segmentTopic } from '../../src/adapters/pulsar/topic/segment-topics.js';

@@ -1,8 +1,8 @@
 /** Tests replication while brokers delete old segments, expire messages, merge segments, limit rates or move topics. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { isCaughtUp, isConverged, type ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { isCaughtUp, isConverged, type ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { backlogsOf, expectEqual, FORTH, read, settle, untilCopied, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 

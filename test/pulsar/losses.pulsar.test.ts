@@ -1,8 +1,8 @@
 /** Tests that no message is lost without a report, and that harmless changes of ledgers raise no alarm. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { MessageSpec, ProducerSettings } from '../../scripts/pulsar/java-client.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { MessageSpec, ProducerSettings } from '../../scripts/real-brokers/java-client.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { PulsarConnection, storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import { encodeMessage } from '../../src/core/entry/index.js';
 import { backlogsOf, segmentNames, waitFor } from './scenario.js';

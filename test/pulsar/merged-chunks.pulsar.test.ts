@@ -1,7 +1,7 @@
 /** Chunked messages of 16 segments or partitions meet in one segment of a scalable topic. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { isCaughtUp } from '../../scripts/pulsar/replicator.js';
-import { CHECK, subscribeCheck } from '../../scripts/pulsar/rest.js';
+import { isCaughtUp } from '../../scripts/real-brokers/replicator.js';
+import { CHECK, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import { Judge, numbered } from './judge/index.js';
 import { expectCall, startMoves } from './move-stage.js';
 import { FORTH, settle } from './scenario.js';

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Layout } from 'isthmus';
 import { equalShapes, shapeOf } from 'isthmus/core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, openClusters } from '../../scripts/pulsar/brokers.js';
+import { type Broker, openClusters } from '../../scripts/real-brokers/brokers.js';
 import { expectEqual, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** Tests clusters whose brokers have different limits for the size of a message. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { startBrokers } from '../../scripts/pulsar/brokers.js';
+import { startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { expectEqual, FORTH, settle, stored } from './scenario.js';
 import { Stage } from './stage.js';
 

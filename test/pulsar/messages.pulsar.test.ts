@@ -11,8 +11,8 @@ import type {
   MessageSpec,
   ProducerSettings,
   ReadMessage,
-} from '../../scripts/pulsar/java-client.js';
-import { makeEncryptionKey } from '../../scripts/pulsar/secrets.js';
+} from '../../scripts/real-brokers/java-client.js';
+import { makeEncryptionKey } from '../../scripts/real-brokers/secrets.js';
 import { createPulsarClient, type PulsarClient, type TopicSchema } from '../../src/adapters/pulsar/protocol/index.js';
 import { SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
 import { FORTH, settle, stored, waitFor, write } from './scenario.js';

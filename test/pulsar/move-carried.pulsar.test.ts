@@ -1,7 +1,7 @@
 /** A move from Pulsar 4.0 carries retry topics, schemas, subscriptions and policies. */
 import { describe, expect, it } from 'vitest';
-import { isCaughtUp } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { isCaughtUp } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { numbered, numbersOf, outcomeOf } from './judge/index.js';
 import { type App, ends, FOR_EVER, from, judge, onNamespace, openPlaces, range, to, WAIT } from './move-places.js';
 import { cutOverAll, expectCall, settingsOf, startMoves } from './move-stage.js';

@@ -1,8 +1,8 @@
 /** A move does not harm its source, and keeps it closed from the cut-over on. */
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
-import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { installRelease } from '../../scripts/releases.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { type Application, ensureNamespace, numbered, numbersOf, outcomeOf } from './judge/index.js';

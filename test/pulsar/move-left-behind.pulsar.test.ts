@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { createPulsarClient } from '../../src/adapters/pulsar/protocol/index.js';
 import type { PlannedMove } from '../../src/ports/index.js';
 import { numbered, numbersOf } from './judge/index.js';

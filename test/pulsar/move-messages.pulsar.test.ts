@@ -1,7 +1,7 @@
 /** A move from Pulsar 4.0 to 5.0 corrupts, skips and withholds no message: chunks, transactions, compaction, and times. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
-import { isCaughtUp } from '../../scripts/pulsar/replicator.js';
+import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/real-brokers/brokers.js';
+import { isCaughtUp } from '../../scripts/real-brokers/replicator.js';
 import type { Application } from './judge/application.js';
 import { CLIENTS, Judge, numbered, numbersOf } from './judge/index.js';
 import { cutOverAll, expectCall, startMoves } from './move-stage.js';

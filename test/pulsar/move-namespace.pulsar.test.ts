@@ -1,9 +1,9 @@
 /** One pattern moves a namespace of 30 topics from Pulsar 4.0 to a cluster that has neither the namespace nor its tenant. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { isCaughtUp } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { isCaughtUp } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { numbered, numbersOf, outcomeOf } from './judge/index.js';
 import { type App, from, judge, onNamespace, openPlaces, to } from './move-places.js';
 import { expectCall, startMoves } from './move-stage.js';

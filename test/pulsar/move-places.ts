@@ -1,8 +1,8 @@
 /** The shared clusters and the judge, for the tests of what a move carries and leaves behind. */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll } from 'vitest';
-import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { Judge, numbered, numbersOf } from './judge/index.js';
 
 export const judge = new Judge();

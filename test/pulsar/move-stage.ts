@@ -1,10 +1,10 @@
 /** A cluster of Pulsar 4.0 beside the shared ones, with the Java clients of both versions. */
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { classicApplications, scalableApplications } from '../../scripts/pulsar/applications.js';
-import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/pulsar/brokers.js';
-import { ClassicClients } from '../../scripts/pulsar/classic-client.js';
-import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { classicApplications, scalableApplications } from '../../scripts/real-brokers/applications.js';
+import { type Cluster, type Clusters, openClusters, openOldCluster } from '../../scripts/real-brokers/brokers.js';
+import { ClassicClients } from '../../scripts/real-brokers/classic-client.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { type Application, Judge } from './judge/index.js';
 import { Stage } from './stage.js';
 

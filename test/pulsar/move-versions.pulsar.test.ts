@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { BrokerOptions } from '../../scripts/pulsar/broker-settings.js';
-import { type Cluster, type Clusters, openClusters, startNamed } from '../../scripts/pulsar/brokers.js';
-import { type Deployment, startDeployments } from '../../scripts/pulsar/deployments.js';
-import { OTHER_RELEASES, type OtherRelease } from '../../scripts/pulsar/java.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { BrokerOptions } from '../../scripts/real-brokers/broker-settings.js';
+import { type Cluster, type Clusters, openClusters, startNamed } from '../../scripts/real-brokers/brokers.js';
+import { type Deployment, startDeployments } from '../../scripts/real-brokers/deployments.js';
+import { OTHER_RELEASES, type OtherRelease } from '../../scripts/real-brokers/java.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { type Application, type Client, Judge, numbered, numbersOf, outcomeOf } from './judge/index.js';
 import { cutOverAll, expectCall, settingsOf, startMoves, untilFenced } from './move-stage.js';
 

@@ -1,9 +1,9 @@
 /** Moves between a broker of Pulsar 4.0 and one of 5.0, judged by the Java clients of both versions. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { isCaughtUp, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { isCaughtUp, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { chosenPartition } from '../support/moves.js';
 import { expectCall, MoveStage } from './move-stage.js';

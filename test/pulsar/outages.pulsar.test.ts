@@ -1,7 +1,7 @@
 /** Brokers are killed, paused and restarted. Replication must continue, and no stored entry may be lost. */
 import type { SendResult } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
+import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { chain, sendOf } from '../../src/testing/remote-lane.js';

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { installedIn } from '../../scripts/pulsar/replicator.js';
+import { installedIn } from '../../scripts/real-brokers/replicator.js';
 import { Stage } from './stage.js';
 
 let stage: Stage;

@@ -10,11 +10,11 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { javaTools } from '../../scripts/pulsar/java.js';
-import type { ProducerSettings, Read } from '../../scripts/pulsar/java-client.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { rest } from '../../scripts/pulsar/rest.js';
-import { makeEncryptionKey } from '../../scripts/pulsar/secrets.js';
+import { javaTools } from '../../scripts/real-brokers/java.js';
+import type { ProducerSettings, Read } from '../../scripts/real-brokers/java-client.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
+import { makeEncryptionKey } from '../../scripts/real-brokers/secrets.js';
 import type { Problem } from '../../src/core/health/index.js';
 import { ConcurrencyLimit } from '../../src/platform/index.js';
 import {

@@ -3,7 +3,7 @@
  * broker defect: the segment's terminated backing topic can survive the deletion (see `src/adapters/pulsar/admin/leftovers.ts`).
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { isConverged, type ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { isConverged, type ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { BOTH, expectEqual, settle, write } from './scenario.js';
 import { expectOk, Stage, subscribeCheck } from './stage.js';
 

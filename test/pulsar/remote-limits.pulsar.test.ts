@@ -1,9 +1,9 @@
 /** Tests replication to a broker with quotas and connection limits, open transactions, or a migrated classic topic. */
 import { createLayout, type Layout, type SourcePosition } from 'isthmus';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { JavaClients } from '../../scripts/pulsar/java-client.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { JavaClients } from '../../scripts/real-brokers/java-client.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { PulsarAdmin, type ReadBackWait, topicRequests } from '../../src/adapters/pulsar/index.js';
 import { pulsarRemote } from '../../src/adapters/pulsar/remote/index.js';
 import { chain, sendOf } from '../../src/testing/remote-lane.js';

@@ -7,8 +7,8 @@ import { createLayout, createReplicator, defaultCodecs, hashKey } from 'isthmus'
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { batchMessage, bucketIndex, encodeBatch, parseEntry, readBatch, splitSegment } from 'isthmus/core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { consumed, SOURCE, Stage, Topic, until, type Wire } from './remote-stage.js';
 
 const codecs = await defaultCodecs();

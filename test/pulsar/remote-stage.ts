@@ -15,8 +15,8 @@ import {
   type SourcePosition,
 } from 'isthmus';
 import { parseEntry } from 'isthmus/core';
-import type { Cluster } from '../../scripts/pulsar/brokers.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import { createPulsarClient, type EntryPosition, type PulsarClient } from '../../src/adapters/pulsar/protocol/index.js';
 import { lastPositionOf } from '../../src/adapters/pulsar/reading/probes.js';

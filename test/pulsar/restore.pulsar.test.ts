@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeEach, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
 import { PulsarAdmin, pulsarSource, restoreSegments, topicRequests } from '../../src/adapters/pulsar/index.js';
 import { openLane, Stage, Topic } from './remote-stage.js';
 import { expectOk } from './stage.js';

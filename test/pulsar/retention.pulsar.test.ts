@@ -1,6 +1,6 @@
 /** Layout changes and restarts while the destination retains much: the program must not read what is retained. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { layWire, type Wire } from './remote-stage.js';
 import { backlogsOf, FORTH, settle, waitFor, write } from './scenario.js';
 import { CHECK, expectOk, type Side, Stage } from './stage.js';

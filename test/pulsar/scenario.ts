@@ -1,7 +1,7 @@
 /** Steps that tests on real clusters share: writing and reading with Pulsar's own clients, and comparing both clusters. */
 import { expect } from 'vitest';
-import type { RawEntry } from '../../scripts/pulsar/java-client.js';
-import { pauseSince, type ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import type { RawEntry } from '../../scripts/real-brokers/java-client.js';
+import { pauseSince, type ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { CHECK, expectOk, type Side, type Stage } from './stage.js';
 

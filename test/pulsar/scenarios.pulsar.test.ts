@@ -3,7 +3,7 @@
  * of each key.
  */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { isConverged } from '../../scripts/pulsar/replicator.js';
+import { isConverged } from '../../scripts/real-brokers/replicator.js';
 import { BOTH, expectEqual, FORTH, settle, untilCopied, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage } from './stage.js';
 

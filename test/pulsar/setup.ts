@@ -3,8 +3,8 @@
  * PULSAR_A and PULSAR_B name running clusters, it starts none. Test files that kill brokers or need other settings start their own.
  */
 import { writeFileSync } from 'node:fs';
-import { type BrokerOptions, OLD_OPTIONS, startNamed } from '../../scripts/pulsar/brokers.js';
-import { installProgram } from '../../scripts/pulsar/replicator.js';
+import { type BrokerOptions, OLD_OPTIONS, startNamed } from '../../scripts/real-brokers/brokers.js';
+import { installProgram } from '../../scripts/real-brokers/replicator.js';
 
 const OPTIONS: BrokerOptions = { shortChecks: true, quickTakeOver: true, transactions: true };
 

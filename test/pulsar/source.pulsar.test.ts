@@ -7,8 +7,8 @@ import type { SourcePosition, StoredEntry } from 'isthmus';
 import { batchMessage, comparePositions, encodeBatch, encodeMessage } from 'isthmus/core';
 import { testEntrySource, testLockedSubscription } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/admin/index.js';
 import {
   endsOf,

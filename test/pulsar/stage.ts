@@ -2,10 +2,10 @@
  * Provides two or more real clusters with Pulsar's own clients, which the tests of a file share. Each test uses its own topic.
  */
 
-import { type BrokerOptions, type Cluster, type Clusters, openClusters } from '../../scripts/pulsar/brokers.js';
-import { JavaClients, type JavaCluster } from '../../scripts/pulsar/java-client.js';
-import { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
-import { CHECK, expectOk, subscribeCheck } from '../../scripts/pulsar/rest.js';
+import { type BrokerOptions, type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
+import { JavaClients, type JavaCluster } from '../../scripts/real-brokers/java-client.js';
+import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { CHECK, expectOk, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
 
 export { CHECK, expectOk, subscribeCheck };

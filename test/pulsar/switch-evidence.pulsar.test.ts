@@ -1,8 +1,8 @@
 /** Tests that moved consumers skip nothing, with Pulsar's own consumers that share segments, hang, and leave messages open. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { JavaConsumer, ReadSettings } from '../../scripts/pulsar/java-client.js';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import type { JavaConsumer, ReadSettings } from '../../scripts/real-brokers/java-client.js';
+import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { backlogsOf, waitFor, write } from './scenario.js';
 import { CHECK, expectOk, type Side, Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** A planned switch loses no message that a broker hides from consumers without its being acknowledged. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { expectOk } from '../../scripts/pulsar/rest.js';
+import { expectOk } from '../../scripts/real-brokers/rest.js';
 import { Stage } from './stage.js';
 
 let stage: Stage;

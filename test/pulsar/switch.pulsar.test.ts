@@ -1,8 +1,8 @@
 /** Tests `isthmus switch` with Pulsar's own consumers, while all clusters are written to and change their segments. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type Broker, startBrokers } from '../../scripts/pulsar/brokers.js';
-import type { JavaConsumer, ReadSettings } from '../../scripts/pulsar/java-client.js';
-import type { ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
+import type { JavaConsumer, ReadSettings } from '../../scripts/real-brokers/java-client.js';
+import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { waitFor, write } from './scenario.js';
 import { CHECK, expectOk, type Side, Stage } from './stage.js';

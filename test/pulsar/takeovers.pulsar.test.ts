@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Segment } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { isConverged } from '../../scripts/pulsar/replicator.js';
+import { isConverged } from '../../scripts/real-brokers/replicator.js';
 import { BOTH, expectEqual, FORTH, settle, untilCopied, write } from './scenario.js';
 import { expectOk, Stage } from './stage.js';
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { waitFor } from './scenario.js';
 import {
   CreationStage,

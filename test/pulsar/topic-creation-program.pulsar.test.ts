@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { isConverged, ReplicatorProcess } from '../../scripts/pulsar/replicator.js';
+import { isConverged, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { BOTH, expectEqual, settle, waitFor, write } from './scenario.js';
 import { expectOk, type Side, Stage, subscribeCheck } from './stage.js';
 import { CELLS, LOCALS, REMOTES } from './topic-creation-cells.js';

@@ -3,8 +3,8 @@
  * missing because the role has no access to it, and that a renewed token is used.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Broker, type Brokers, type SecureAccess, startBrokers } from '../../scripts/pulsar/brokers.js';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { type Broker, type Brokers, type SecureAccess, startBrokers } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { type AdminOptions, pulsarTopicAdmin } from '../../src/adapters/pulsar/index.js';
 import type { TopicAdmin, TopicName } from '../../src/ports/index.js';
 import { shapeOn } from './topic-creation-stage.js';

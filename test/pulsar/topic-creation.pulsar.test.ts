@@ -5,9 +5,9 @@
 import { pulsarTopicAdmin } from 'isthmus/adapters/pulsar';
 import { testTopicAdmin } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { rest } from '../../scripts/pulsar/rest.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
 import { SEEN } from '../../scripts/topic-creation-seen.js';
-import { cellOf, policyFromConfig, ruleOf } from '../../src/core/topic-creation/index.js';
+import { cellOf, creationRuleOf, policyFromConfig } from '../../src/core/topic-creation/index.js';
 import { both, CELLS, LOCALS, REMOTES } from './topic-creation-cells.js';
 import {
   CreationStage,
@@ -47,7 +47,7 @@ describe('decision table on real clusters', () => {
       const [here, there] = await Promise.all([shapeOn(stage.a.admin, topic), shapeOn(stage.b.admin, topic)]);
       const cell = cellOf({ local: here, remote: there, policy: OFF, phase: 'waiting' });
       expect([cell.local, cell.remote]).toEqual([local, remote]);
-      const { outcome, reason } = ruleOf(cell);
+      const { outcome, reason } = creationRuleOf(cell);
       expect(`${outcome} ${reason}`).toBe(off);
 
       const waiting = stage.startCreator(topic, OFF);

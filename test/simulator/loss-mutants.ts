@@ -6,7 +6,7 @@ const LOSSY = { hosts: 'none', faults: ['evict', 'outage'] } as const;
 export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   {
     what: 'a deleted ledger is passed without a report',
-    file: 'core/replication/segment/segment-replicator.ts',
+    file: 'core/replication/segment/source-gaps.ts',
     from: 'if (loss !== undefined) this.record(loss);',
     to: '',
     breaks: ['reports'],

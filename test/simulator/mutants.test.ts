@@ -10,9 +10,11 @@ it('the source text that a mutant replaces occurs exactly once in its file', () 
   expect(outdated.map((mutant) => `${mutant.what}: ${timesFound(mutant)} times in ${mutant.file}`)).toEqual([]);
 });
 
-it('every file of src/runtime except index.ts has a mutant', () => {
-  const names = readdirSync(new URL('../../src/runtime', import.meta.url)).filter((name) => name.endsWith('.ts'));
-  expect(names.filter((name) => !ALL_MUTANTS.some(({ file }) => file === `runtime/${name}`))).toEqual(['index.ts']);
+it('every part of src/runtime has a mutant', () => {
+  const names = readdirSync(new URL('../../src/runtime', import.meta.url));
+  const hasMutant = (name: string) =>
+    ALL_MUTANTS.some(({ file }) => file.startsWith(`runtime/${name.replace('.ts', '')}`));
+  expect(names.filter((name) => !hasMutant(name))).toEqual(['index.ts', 'operations']);
 });
 
 it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {

@@ -54,8 +54,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a producer is opened on a new segment before those on its ancestors are closed (R12, order)',
     file: 'core/replication/lanes/lanes.ts',
-    from: "if (lane.state === 'gated' && this.isGateOpen(segment)) this.open(lane);",
-    to: "if (lane.state === 'gated') this.open(lane);",
+    from: "if (lane.state === 'gated' && this.isGateOpen(segment)) this.openProducer(lane);",
+    to: "if (lane.state === 'gated') this.openProducer(lane);",
     breaks: ['order', 'cursor', 'duplicates', 'progress', 'garbage'],
     seeds: 300,
   },
@@ -96,8 +96,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a cursor that the store has refused is taken for stored',
-    file: 'runtime/segment/driver.ts',
-    from: "if (result.type === 'fenced') return this.dispatch({ type: 'writeFenced', session: result.session });",
+    file: 'runtime/recovery/fencing.ts',
+    from: "if (result.type === 'fenced') return result.session;",
     to: '',
     breaks: ['cursor', 'order', 'progress'],
     seeds: 400,
@@ -331,7 +331,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'chunks of an incomplete message are taken for stored when they are read back (R6, chunks)',
-    file: 'core/replication/lanes/lanes.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: 'this.state.found.addCopies(completeCopies(copies), segmentId);',
     to: 'this.state.found.addCopies(copies, segmentId);',
     breaks: ['cursor', 'progress', 'order'],
@@ -340,7 +340,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the highest stored position settles messages outside the range of its segment (R13, inherited dedup)',
-    file: 'core/replication/lanes/lanes.ts',
+    file: 'core/replication/recovery/watermarks.ts',
     from: 'this.state.found.addWatermark(segment.range, watermark);',
     to: 'this.state.found.addWatermark({ start: 0, end: 0xffff }, watermark);',
     breaks: ['cursor', 'loss'],
@@ -357,7 +357,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'copies that are found when a producer is opened are ignored (R15, read-back)',
-    file: 'core/replication/lanes/lanes.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: 'this.state.found.addCopies(copies, lane.segmentId);',
     to: '',
     breaks: ['duplicates', 'order'],
@@ -366,7 +366,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the highest copy that is read back is taken as proof for all earlier ones (R15, read-back)',
-    file: 'core/replication/lanes/lanes.ts',
+    file: 'core/replication/recovery/read-back.ts',
     from: 'this.state.found.addCopies(copies, lane.segmentId);',
     to: 'for (const { position } of copies) this.state.found.addWatermark({ start: 0, end: 0xffff }, position);',
     breaks: ['cursor', 'order', 'duplicates'],
@@ -375,16 +375,16 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the checkpoint is the position of the last stored copy (R15, read-back)',
-    file: 'core/replication/lanes/lane.ts',
-    from: 'this.candidates.push({ at, until: position });',
-    to: 'this.settledAt = at;',
+    file: 'core/replication/recovery/lane-checkpoint.ts',
+    from: 'this.candidates.push({ at, until, isNewCopy });',
+    to: 'this.at = at;',
     breaks: ['checkpoint'],
     seeds: 100,
     options: READ_BACK,
   },
   {
     what: 'a checkpoint is higher than copies of unsettled entries (R15, read-back)',
-    file: 'core/replication/lanes/lane.ts',
+    file: 'core/replication/recovery/lane-checkpoint.ts',
     from: 'if (!hasReached(position, first.until)) return;',
     to: 'if (position === undefined && first.until !== undefined) return;',
     breaks: ['checkpoint'],
@@ -420,8 +420,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a lane closes before its copies are settled (R17, only while sending)',
-    file: 'core/replication/lanes/lane.ts',
-    from: ' && this.candidates.size === 0 && hasReached(settled, this.lastSent)',
+    file: 'core/replication/recovery/read-back.ts',
+    from: ' || !this.of(lane).isSettled(cursor.settled)',
     to: '',
     breaks: ['checkpoint', 'duplicates'],
     seeds: 200,
@@ -493,7 +493,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a remote segment without a checkpoint is searched from its start (R16, bounded read-back)',
     file: 'core/replication/recovery/read-back.ts',
-    from: 'return this.table.get(segmentId) === undefined && this.state.touchesSource(segment);',
+    from: 'return this.table.get(segmentId) === undefined && this.isInRange(segmentId);',
     to: 'return false;',
     breaks: ['reading'],
     seeds: 100,

@@ -176,7 +176,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   tested('a controller does not notice a recreated topic', 'recreation', 'onRecreated();', ';'),
   tested('policies are read only once', 'policies', 'if (this.cluster.readPolicies === undefined) return;', 'return;'),
   tested('a failed step is not repeated', 'obstacles', 'await backoff.wait(signal);', 'break;'),
-  tested('advice blocks like a fault', 'obstacles', "severity === 'fault'", 'true'),
+  tested('advice blocks like a fault', 'obstacles', '.filter(isFault)', ''),
   tested('an obstacle is reported at every attempt', 'obstacles', '!known.has(JSON.stringify(obstacle))', 'true'),
   tested(
     'a failure to stop blocks later restarts',

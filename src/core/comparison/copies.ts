@@ -11,7 +11,7 @@ import {
   type SourcePosition,
 } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
-import { type StoredEntry, sourceOf } from '../replication/index.js';
+import { originalPositionOf, type StoredEntry } from '../replication/index.js';
 import type { PartitionHash, SegmentHash } from '../ring/index.js';
 import { entryKeyHash, entryPartitionHash, messageKeyHash, messagePartitionHash } from '../routing/index.js';
 
@@ -53,7 +53,7 @@ export class CopyReader {
 export function copyIn(bytes: Uint8Array, at: SourcePosition, sourceCluster: string): Copy | undefined {
   try {
     const entry = parseEntry(bytes);
-    const source = sourceOf(entry, sourceCluster);
+    const source = originalPositionOf(entry, sourceCluster);
     const isSentAgain = entry.metadata.properties.some(([name]) => name === SENT_AGAIN_PROPERTY);
     return source && { entry, source, at, isSentAgain };
   } catch {

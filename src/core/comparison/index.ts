@@ -4,7 +4,7 @@ export * from './audit-progress.js';
 export * from './comparison.js';
 export { eachMessage } from './copies.js';
 export * from './copy-marks.js';
-export * from './examination.js';
 export type { NotCompared, NotComparedReason } from './left-out.js';
+export * from './message-differences.js';
 export { isAtOrAfter, type KeptSegment, type SegmentPlace } from './retention.js';
 export * from './verdict.js';

@@ -32,13 +32,13 @@ export type HoldReason =
 /** Why an entry was not sent: because of its metadata or age, or because an operator has skipped it. */
 export type PassReason = Exclude<SkipReason, 'done'> | 'operator';
 
-/** Why an entry was sent again although the remote had already stored it. */
+/** Why an entry was sent again although the destination had already stored it. */
 export type DuplicateCause =
   /** The replicator was restarted, and sent all entries after the stored cursor again. */
   | 'restart'
   /** The entry was resent because the outcome of an earlier send was unknown. */
   | 'ambiguous'
-  /** The lane resent earlier entries, because the remote reported a gap or sealed a segment midway through a chunked message. */
+  /** The lane resent earlier entries, because the destination reported a gap or sealed a segment midway through a chunked message. */
   | 'rewind';
 
 /** A replicator's counters, cumulative since its creation. */
@@ -52,9 +52,9 @@ export interface ReplicatorCounters {
   rebatchedBytes: number;
   /** The number of batches opened only to check whether their messages have keys. */
   inspected: number;
-  /** The number of resent entries that the remote already had, keyed by the cause of the resend. */
+  /** The number of resent entries that the destination already had, keyed by the cause of the resend. */
   duplicates: { [cause in DuplicateCause]?: number };
-  /** The number of entries that needed no resend after a restart, because their copies were found on the remote. */
+  /** The number of entries that needed no resend after a restart, because their copies were found on the destination. */
   foundStored: number;
   /** Entries that were not sent. `replicated`: a copy from another cluster. `notListed`: its producer excluded the destination. */
   skipped: { [reason in PassReason]?: number };

@@ -32,7 +32,7 @@ export { Fifo } from './lanes/fifo.js';
 export { type Plan, type PlanInput, type PlannedSend, planSends } from './planning/plan-sends.js';
 export * from './rate-limit.js';
 export type { Decoding } from './recovery/fingerprint.js';
-export { type FoundCopy, isCopyOf, readCopy, sourceOf } from './recovery/found.js';
+export { type FoundCopy, isCopyOf, originalPositionOf, readCopy } from './recovery/found.js';
 export * from './recovery/pin-places.js';
 export { FirstNewSegment, resumedRecord } from './recovery/resume.js';
 export type * from './remote-values.js';

@@ -7,7 +7,7 @@ import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
 import { bucketIndex, hashKey, RING_END } from '../ring/index.js';
 import { entryPartitionHash, type MoveOptions } from './partitions.js';
-import { isDone, type Rectangle } from './rectangle.js';
+import { coversMessage, type Rectangle } from './rectangle.js';
 import { entryKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
 /** Why an entry is not sent to the remote. */
@@ -128,7 +128,7 @@ function singlePath(
   if (done !== undefined && done.length > 0) {
     const [keyHash, { orderingKey }] = [entryKeyHash(entry, source), metadata];
     const bucket = orderingKey !== undefined ? hashKey(orderingKey) & 0xffff : keyHash < 0 ? 0 : keyHash & 0xffff;
-    if (isDone(done, source, keyHash, bucket, (hash) => entryPartitionHash(entry, hash)))
+    if (coversMessage(done, source, keyHash, bucket, (hash) => entryPartitionHash(entry, hash)))
       return { kind: 'skip', reason: 'done' };
   }
   if (cover !== undefined) return { kind: 'verbatim', reason: 'single', segmentId: cover.segmentId };

@@ -16,7 +16,7 @@ import { isLegacy, type Segment } from '../layout/index.js';
 import { bucketIndex, bucketRange, contains, cutRange, FULL_RANGE, midpoint } from '../ring/index.js';
 import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
 import { messagePartitionHash } from './partitions.js';
-import { isDone, type Rectangle, type Residue } from './rectangle.js';
+import { coversMessage, type Rectangle, type Residue } from './rectangle.js';
 import { messageKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
 
 /** The options of `rebatch`: how parts are written, and which messages are left out. */
@@ -141,7 +141,7 @@ function groupMessages(table: BatchTable, source: SourceSegment, routes: Routes,
   const coverIndex = routes.indexOfCover(source);
   const isOwnHash = routes.hash !== 'murmur3';
   const isStored = (i: number, keyHash: number, bucketHash: number) =>
-    isDone(done, source, keyHash, bucketHash, (hash) => messagePartitionHash(table, i, hash));
+    coversMessage(done, source, keyHash, bucketHash, (hash) => messagePartitionHash(table, i, hash));
   try {
     for (let i = 0; i < count; i++) {
       const keyHash = messageKeyHash(table, i, source);

@@ -45,7 +45,7 @@ export function parseResidue(text: string): Residue | undefined {
  * True if the remote has stored a message with these hashes. `keyHash` is the hash of the partition key, or -1 without one.
  * Without `hasher`, only residues of `murmur3` match.
  */
-export function isDone(
+export function coversMessage(
   done: readonly Rectangle[],
   source: SourceSegment,
   keyHash: number,

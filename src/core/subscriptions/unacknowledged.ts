@@ -54,7 +54,7 @@ export class Unacknowledged {
   }
 
   /**
-   * Returns which messages of an entry on `cluster` the consumers still need after they move there: all, none, or a bitmap. They
+   * Returns which messages of an entry on `cluster` the consumers still need after a switch there: all, none, or a bitmap. They
    * always need messages that may never have reached their previous cluster.
    */
   remaining(delivered: DeliveredEntry, cluster: string): 'all' | 'none' | readonly bigint[] {

@@ -43,7 +43,7 @@ export type CreationDecision = Reasoning &
 
 /** Decides whether to replicate a topic, create it on the remote, wait or stop. Every possible input has a decision. */
 export function decideCreation(input: CreationInput): CreationDecision {
-  const { outcome, reason } = ruleOf(cellOf(input));
+  const { outcome, reason } = creationRuleOf(cellOf(input));
   const { local, remote } = input;
   const message = `local: ${describeShape(local)}; remote: ${describeShape(remote)}`;
   const reasoning: Reasoning = { outcome, reason, message };
@@ -77,7 +77,7 @@ export function decideCreation(input: CreationInput): CreationDecision {
 }
 
 /** Returns the one topic creation rule that matches the given topic states, policy and replicator state. */
-export function ruleOf(cell: CreationCell): CreationRule {
+export function creationRuleOf(cell: CreationCell): CreationRule {
   const rule = CREATION_TABLE.find((each) => appliesTo(each, cell));
   if (rule === undefined) throw new Error(`no rule covers the cell ${JSON.stringify(cell)}`);
   return rule;

@@ -8,9 +8,9 @@
 import {
   Comparison,
   type Difference,
-  Examination,
   isAtOrAfter,
   type KeptSegment,
+  MessageDifferences,
   type SegmentPlace,
   skippedIn,
 } from '../../core/comparison/index.js';
@@ -175,7 +175,7 @@ export class Compare {
       comparison.addCopy(segment, entry);
       options.onEntry?.(segment, entry);
     });
-    const examination = new Examination(comparison);
+    const examination = new MessageDifferences(comparison);
     // The first pass only finds which entries differ. Read them again to identify their messages.
     if (comparison.hasDifferingCopies)
       await read('differingCopies', (segment, entry) => examination.addCopy(segment, entry));

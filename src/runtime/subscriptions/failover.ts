@@ -54,10 +54,10 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   const standby = stored === undefined || (await isOutdated(stored, to, lost)) ? undefined : stored;
   const bound = standby && record.repeats;
   // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
-  const move = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
+  const advance = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
   const reported = new Set<string>();
   const { remaining, unproven } = await withAttempts(
-    () => moveStandby(move),
+    () => advanceStandby(advance),
     { clock, signal },
     (reason) => {
       if (!reported.has(reason)) options.onWaiting?.(reason);
@@ -75,7 +75,7 @@ async function isOutdated(standby: StandbyPosition, to: SubscriptionCluster, sou
   return lastStepBackMs(await to.cursorsFrom(source)) > (standby.stepBackMs ?? 0);
 }
 
-interface Move {
+interface Advance {
   readonly subscription: string;
   /** The name of the consumers' cluster. */
   readonly source: string;
@@ -91,8 +91,8 @@ interface Move {
  * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
  * cover messages that never reached the consumers' cluster.
  */
-export function moveStandby(move: Move): Promise<AcknowledgementPlan['counts']> {
-  const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = move;
+export function advanceStandby(advance: Advance): Promise<AcknowledgementPlan['counts']> {
+  const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = advance;
   return withLock(to, subscription, async (locked) => {
     const { segments } = await layoutOf(to);
     const ends = new Map<number, SourcePosition>();

@@ -12,11 +12,11 @@ import { withSignals } from '../../platform/index.js';
 import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '../../ports/index.js';
 import { clusterOf, layoutOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
 import { CountLost, MessageCounter } from './counter.js';
-import { moveStandby } from './failover.js';
+import { advanceStandby } from './failover.js';
 import { cursorsOf } from './stale-cursors.js';
 
 /** The steps that can fail independently. */
-const STEPS = ['session', 'consumers', 'observe', 'checkpoint', 'move'] as const;
+const STEPS = ['session', 'consumers', 'observe', 'checkpoint', 'advance'] as const;
 export type FollowerStep = (typeof STEPS)[number];
 
 interface SessionOptions {
@@ -35,7 +35,7 @@ const POLL_MS = 2_000;
 const QUIET_MS = 30_000;
 /** A session ends after this time without consumers. */
 const IDLE_MS = 60_000;
-/** The interval for advancing the subscription on the standby. Consumers cannot connect there during a move. */
+/** The interval for advancing the subscription on the standby. Consumers cannot connect there meanwhile. */
 const MOVE_MS = 30_000;
 
 class Followed {
@@ -45,8 +45,8 @@ class Followed {
   hasBacklog = false;
   /** The time in the last record that this session has stored. */
   writtenAtMs: number | undefined;
-  moved: StandbyPosition | undefined;
-  /** The number of messages that the last move has kept for lack of evidence. */
+  advanced: StandbyPosition | undefined;
+  /** The number of messages that the last advance has kept for lack of evidence. */
   unproven = 0;
 
   constructor(readonly name: string) {}
@@ -86,7 +86,7 @@ export class FollowerSession {
       const { layout } = await this.counter.snapshot(signal);
       this.layout = layout;
       await withSignals([signal], (running) => {
-        tasks = [this.untilIdle(running), this.prepare(running), this.follow(layout, running), this.move(running)];
+        tasks = [this.untilIdle(running), this.prepare(running), this.follow(layout, running), this.advance(running)];
         return Promise.race(tasks);
       });
     } catch (error) {
@@ -198,18 +198,20 @@ export class FollowerSession {
     return repeats;
   }
 
-  private async move(signal: AbortSignal): Promise<void> {
+  private async advance(signal: AbortSignal): Promise<void> {
     const { from, to } = this;
     for (; ; await this.options.clock.sleep(MOVE_MS, signal)) {
-      await this.forEach('move', async (followed) => {
-        const { name: subscription, tracker, moved } = followed;
+      await this.forEach('advance', async (followed) => {
+        const { name: subscription, tracker, advanced } = followed;
         const { standby } = tracker;
-        if (signal.aborted || (await to.consumers(subscription)) > 0 || standby === moved) return;
+        if (signal.aborted || (await to.consumers(subscription)) > 0 || standby === advanced) return;
         const { writtenAtMs } = followed;
         if (followed.isUndone(await this.store.load(), writtenAtMs)) return;
         try {
-          followed.unproven = (await moveStandby({ subscription, source: from.cluster, to, standby, signal })).unproven;
-          followed.moved = standby;
+          followed.unproven = (
+            await advanceStandby({ subscription, source: from.cluster, to, standby, signal })
+          ).unproven;
+          followed.advanced = standby;
         } catch (error) {
           if (!signal.aborted) throw new Error(`${to.cluster} keeps the consumed messages: ${messageOf(error)}`);
         }

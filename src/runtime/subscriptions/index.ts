@@ -1,5 +1,5 @@
 /**
- * Moves the consumers of a subscription to another cluster: `switchSubscription` while both clusters run, `SubscriptionFollower`
+ * Switches the consumers of a subscription to another cluster: `switchSubscription` while both clusters run, `SubscriptionFollower`
  * and `failOverSubscription` for the loss of one. core/subscriptions states the invariant that all of them keep.
  */
 export type { SubscriptionTopic } from './arrival.js';

@@ -1,7 +1,8 @@
 /** The consumers of one subscription of a moved topic. They acknowledge in any order, also single messages of a batch. */
+
+import { bitsOf, namesOn, Subscription } from '../cluster/subscription.js';
 import type { Process } from '../process.js';
-import type { ReplicationWorld } from '../replication-world.js';
-import { bitsOf, namesOn, Subscription } from '../subscription.js';
+import type { ReplicationWorld } from '../worlds/replication-world.js';
 
 export type End = 'source' | 'destination';
 

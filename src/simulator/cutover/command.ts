@@ -1,7 +1,7 @@
 /** The process of one command of an operator. Its calls take time and fail, and it can be interrupted or killed at any call. */
-import { Countdown } from '../countdown.js';
+import { Countdown } from '../link/countdown.js';
 import { Outage, Process } from '../process.js';
-import type { ReplicationWorld } from '../replication-world.js';
+import type { ReplicationWorld } from '../worlds/replication-world.js';
 
 /** `outage` lets all calls fail for a while, `interrupt` aborts the signal, and `kill` ends the process. */
 export type CommandFault = 'failure' | 'outage' | 'interrupt' | 'kill';

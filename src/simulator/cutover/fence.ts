@@ -1,6 +1,6 @@
 /** The record of a cut-over, and the fence that stops the producers of the source while there is a record. */
 import type { CutoverRecord } from '../../ports/index.js';
-import type { ReplicationWorld } from '../replication-world.js';
+import type { ReplicationWorld } from '../worlds/replication-world.js';
 
 /** Another process opens the fence, at most this long after the record is stored, in milliseconds. */
 const OPENING_MS = 150;

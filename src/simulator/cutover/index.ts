@@ -12,7 +12,7 @@ import { messageOf } from '../../core/errors.js';
 import type { CutoverPorts } from '../../ports/index.js';
 import { cutOver, undoCutover } from '../../runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import type { ReplicationWorld } from '../replication-world.js';
+import type { ReplicationWorld } from '../worlds/replication-world.js';
 import { Command, type PlannedFault } from './command.js';
 import { cutoverPorts } from './ports.js';
 import { Stage } from './stage.js';

@@ -8,9 +8,9 @@ import type {
   StoredEntry,
   SubscriptionCluster,
 } from '../../ports/index.js';
-import type { SegmentLog } from '../log.js';
+import type { SegmentLog } from '../cluster/log.js';
+import type { Topic } from '../cluster/topic.js';
 import { Outage } from '../process.js';
-import type { Topic } from '../topic.js';
 import type { Application, End } from './application.js';
 import type { Command } from './command.js';
 import type { Stage } from './stage.js';

@@ -3,7 +3,7 @@
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import type { Notifier } from '../../platform/index.js';
 import type { DirectionConnection, EntrySource, RemoteTopic, SupervisedCluster } from '../../ports/index.js';
-import type { Claims } from '../claims.js';
+import type { Claims } from '../link/claims.js';
 import { Outage } from '../process.js';
 import type { Agent } from '../supervision/agent.js';
 

@@ -6,7 +6,7 @@ import { Notifier } from '../../platform/index.js';
 import { acceptLosses, createSupervisor, type Supervisor } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import { Claims } from '../claims.js';
+import { Claims } from '../link/claims.js';
 import { Agent } from '../supervision/agent.js';
 import type { Stage } from '../supervision/stage.js';
 import { Timeline } from '../timeline.js';

@@ -1,5 +1,5 @@
 /** How Pulsar's clients hash keys. This is written apart from `core/ring` and `core/routing`, so that an error there shows. */
-import type { SimulatedMove } from '../schedule.js';
+import type { SimulatedMove } from '../worlds/schedule.js';
 
 /** The keys of one message. */
 export interface Keys {

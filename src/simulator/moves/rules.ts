@@ -1,7 +1,7 @@
 /** The invariants that only a move has: in which partition a message is stored, and which messages share an entry. */
 import type { Entry } from '../../core/entry/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import type { SimulatedMove } from '../schedule.js';
+import type { SimulatedMove } from '../worlds/schedule.js';
 import { clientHash, type Keys, stickyHash } from './client-hashes.js';
 
 /** The largest entry that the destination stores, in bytes. Only a `largeBatch` exceeds it. */

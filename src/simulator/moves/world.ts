@@ -1,8 +1,8 @@
 /** Simulates the move of one topic. A scalable end changes its layout, and a classic end keeps its partitions. */
 import type { Layout } from '../../core/layout/index.js';
-import { isClassic } from '../classic-layouts.js';
-import { ReplicationWorld } from '../replication-world.js';
-import { checkComplete, settle } from '../settling.js';
+import { checkComplete, settle } from '../checks/settling.js';
+import { isClassic } from '../cluster/classic-layouts.js';
+import { ReplicationWorld } from '../worlds/replication-world.js';
 
 export class MoveWorld extends ReplicationWorld {
   /** The destination keeps all its messages for the cut-over. */

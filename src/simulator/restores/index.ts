@@ -1,8 +1,8 @@
 /** The scenario `restore`: clusters go back in time, and the remote must end with every message of the source. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import type { Kind } from '../replication-happenings.js';
-import type { SimulationSchedule, SimulationSettings } from '../schedule.js';
+import type { Kind } from '../worlds/replication-happenings.js';
+import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
 import { APART_MS } from './judge.js';
 import { RestoreWorld } from './world.js';
 

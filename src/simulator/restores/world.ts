@@ -10,11 +10,11 @@ import { hashKey, segmentHash } from '../../core/ring/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import { Claims } from '../claims.js';
-import { Countdown } from '../countdown.js';
+import { Claims } from '../link/claims.js';
+import { Countdown } from '../link/countdown.js';
 import { Process, type ProcessHost } from '../process.js';
-import type { SimulationSchedule, SimulationSettings } from '../schedule.js';
 import { Timeline } from '../timeline.js';
+import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
 import { RestoreJudge } from './judge.js';
 import { delayedCursors, delayedRemote, delayedSource } from './ports.js';
 

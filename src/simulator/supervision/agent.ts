@@ -1,6 +1,6 @@
 /** One process as its simulated ports see it: makes their calls, and records what its supervisor has open. */
 import type { Clock } from '../../ports/index.js';
-import { Countdown } from '../countdown.js';
+import { Countdown } from '../link/countdown.js';
 import { never, Process } from '../process.js';
 import type { Stage } from './stage.js';
 

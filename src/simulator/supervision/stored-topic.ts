@@ -4,7 +4,7 @@ import { readEntry, writeEntry } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { hashKey, segmentHash } from '../../core/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
-import { Claims } from '../claims.js';
+import { Claims } from '../link/claims.js';
 
 const KEYS = 6;
 

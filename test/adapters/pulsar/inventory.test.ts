@@ -76,6 +76,9 @@ describe('the inventory', () => {
       leftBehind({ ...given, source: { ...given.source, ...withStatistics(subscribed(), subscribed()) } }),
     ).toEqual([]);
     expect(leftBehind({ ...given, source: deleting(true) })).toEqual([]);
+    // The move of another topic may have given the namespace that policy.
+    const namespace = { inactive_topic_policies: { deleteWhileInactive: false } };
+    expect(leftBehind({ destination: { namespace } })).toEqual([]);
   });
 
   it.each<[string, Given, string[]]>([

@@ -1,7 +1,7 @@
 /** Replicates random entries while segments split, damages the copies, and compares both topics. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Comparison, type Difference, Examination } from '../../../src/core/comparison/index.js';
+import { Comparison, type Difference, MessageDifferences } from '../../../src/core/comparison/index.js';
 import { formatSourcePosition, joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
 import { createLayout, type Layout, type Segment, splitSegment } from '../../../src/core/layout/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
@@ -122,7 +122,7 @@ function compare({ source, destination }: World, skipped: ReadonlySet<string> = 
   });
   if (isLayoutKnown) comparison.absences.learn({ nowMs, cursors: new Map(), destination: kept, needsRecord: false });
   const spans = comparison.differences();
-  const examination = new Examination(comparison);
+  const examination = new MessageDifferences(comparison);
   for (const [segment, stored] of destination.read()) examination.addCopy(segment, stored);
   const differences: Difference[] = [];
   for (const [segment, stored] of source.read()) {

@@ -1,7 +1,7 @@
 /** Compares the source of a move with its classic destination. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Comparison, Examination } from '../../../src/core/comparison/index.js';
+import { Comparison, MessageDifferences } from '../../../src/core/comparison/index.js';
 import { type Entry, joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
 import { createLayout, isLegacy, type Layout, type Segment } from '../../../src/core/layout/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
@@ -62,7 +62,7 @@ class Move {
       ...{ from: 'a', to: 'b', layout: this.source, codecs, ttlMs: 0, nowMs, skipped: new Set<string>() },
       ...{ isMove: true, partitionHash: isHashKnown ? this.hash : undefined },
     });
-    const examination = new Examination(comparison);
+    const examination = new MessageDifferences(comparison);
     const [originals, copies] = [read(this.source, this.originals), read(this.destination, this.copies)];
     for (const [segment, stored] of originals) comparison.addEntry(segment, stored);
     for (const reader of [comparison, examination])

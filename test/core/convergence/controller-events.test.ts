@@ -17,7 +17,12 @@ import { arbLayout } from 'isthmus/testing';
 import { expect, it } from 'vitest';
 import { IsthmusError } from '../../../src/core/errors.js';
 import { executeOperation, type Layout, shapeOf } from '../../../src/core/layout/index.js';
-import { checkPlan, checkRemoval, checkStatement, checkWrite } from '../../../src/simulator/layout-invariants.js';
+import {
+  checkPlan,
+  checkRemoval,
+  checkStatement,
+  checkWrite,
+} from '../../../src/simulator/checks/layout-invariants.js';
 import { cases } from '../../support/cases.js';
 import { arbControllerEvent, arbControllerOptions } from '../../support/controller-events.js';
 

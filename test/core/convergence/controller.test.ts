@@ -24,7 +24,7 @@ import {
   splitSegment,
 } from '../../../src/core/layout/index.js';
 import { equalWidthSplits } from '../../../src/core/ring/index.js';
-import { checkPlan } from '../../../src/simulator/layout-invariants.js';
+import { checkPlan } from '../../../src/simulator/checks/layout-invariants.js';
 import { refusal } from '../../support/expect.js';
 import { Bench, effectText, met, START_MS, split } from './bench.js';
 import { peer, shape, shapeText } from './shorthand.js';

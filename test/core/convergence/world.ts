@@ -29,8 +29,13 @@ import {
   shapeOf,
 } from '../../../src/core/layout/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
-import { PULSAR_OPERATIONS } from '../../../src/simulator/layout-host-port.js';
-import { checkPlan, checkRemoval, checkStatement, checkWrite } from '../../../src/simulator/layout-invariants.js';
+import {
+  checkPlan,
+  checkRemoval,
+  checkStatement,
+  checkWrite,
+} from '../../../src/simulator/checks/layout-invariants.js';
+import { PULSAR_OPERATIONS } from '../../../src/simulator/controllers/layout-host-port.js';
 import { type LinkFaults, LossyNetwork, seededRandom, type Transit } from '../../../src/testing/lossy-network.js';
 import { VirtualClock } from '../../../src/testing/virtual-clock.js';
 

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { MessageFields } from '../../../src/core/entry/index.js';
 import { FULL_RANGE, hashKey } from '../../../src/core/ring/index.js';
 import {
-  isDone,
+  coversMessage,
   type Rectangle,
   type RemoteLayout,
   rebatch,
@@ -179,13 +179,14 @@ describe('re-batching without acknowledged messages', () => {
     expect(rest && bodiesOf(rest)).toEqual(['body 2', 'body 3']);
   });
 
-  it('isDone is true for a message whose hashes are in at least one stored range, and a range includes its first and last hash', () => {
+  it('coversMessage is true for a message whose hashes are in at least one stored range, and a range includes its first and last hash', () => {
     const rectangles: Rectangle[] = [
       { range: { start: 0x2719, end: 0x2719 }, buckets: { start: 0x1473, end: 0x1473 } },
       { range: { start: 0, end: 0x1fff }, buckets: FULL_RANGE },
     ];
     const source: SourceSegment = { segmentId: 0, range: { start: 0x4000, end: 0xffff }, legacy: false };
-    const at = (segment: number, bucket: number) => isDone(rectangles, source, segment * 0x10000 + 0xabc, bucket);
+    const at = (segment: number, bucket: number) =>
+      coversMessage(rectangles, source, segment * 0x10000 + 0xabc, bucket);
     expect([at(0x2719, 0x1473), at(0x2719, 0x1474), at(0x271a, 0x1473), at(0x1fff, 0), at(0x2000, 0)]).toEqual([
       true,
       false,
@@ -193,9 +194,9 @@ describe('re-batching without acknowledged messages', () => {
       true,
       false,
     ]);
-    expect(isDone([], source, hashKey('d'), 0x1473)).toBe(false);
-    expect(isDone(rectangles, source, -1, 0)).toBe(false);
-    expect(isDone(rectangles, { ...source, range: { start: 0x10, end: 0xff } }, -1, 0)).toBe(true);
+    expect(coversMessage([], source, hashKey('d'), 0x1473)).toBe(false);
+    expect(coversMessage(rectangles, source, -1, 0)).toBe(false);
+    expect(coversMessage(rectangles, { ...source, range: { start: 0x10, end: 0xff } }, -1, 0)).toBe(true);
   });
 });
 

@@ -1,7 +1,7 @@
 /** An application that uses the classic topics of one namespace through one of Pulsar's clients. */
 import { randomUUID } from 'node:crypto';
-import type { Cluster } from '../../../scripts/pulsar/brokers.js';
-import { rest } from '../../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../../scripts/real-brokers/brokers.js';
+import { rest } from '../../../scripts/real-brokers/rest.js';
 import type { Program } from './program.js';
 
 /** The address of an application. It is all that a move may change. */

@@ -5,8 +5,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
-import type { Cluster } from '../../../scripts/pulsar/brokers.js';
-import { rest } from '../../../scripts/pulsar/rest.js';
+import type { Cluster } from '../../../scripts/real-brokers/brokers.js';
+import { rest } from '../../../scripts/real-brokers/rest.js';
 import { Application, type Place, type Seen, type Sent } from './application.js';
 import { type Client, Program } from './program.js';
 

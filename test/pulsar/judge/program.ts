@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CLIENT_STACK, javaTools4 } from '../../../scripts/pulsar/java.js';
+import { CLIENT_STACK, javaTools4 } from '../../../scripts/real-brokers/java.js';
 
 export type Client = 'java' | 'python';
 

@@ -279,7 +279,7 @@ export class Lanes implements LaneControl {
     }
     let isOpen = true;
     for (const sealed of this.layout?.segments.values() ?? []) {
-      if (sealed.state !== 'sealed' || this.questions.isDone(sealed.segmentId)) continue;
+      if (sealed.state !== 'sealed' || this.questions.isAnswered(sealed.segmentId)) continue;
       if (!isBefore(sealed) || !this.state.touchesSource(sealed)) continue;
       isOpen = false;
       this.questions.begin(sealed.segmentId);

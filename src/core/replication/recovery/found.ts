@@ -38,7 +38,7 @@ export interface FoundCopy {
 }
 
 /** The position of the source entry from which an entry was copied; undefined if it was not copied from `sourceCluster`. */
-export function sourceOf({ metadata }: Entry, sourceCluster: string): SourcePosition | undefined {
+export function originalPositionOf({ metadata }: Entry, sourceCluster: string): SourcePosition | undefined {
   const { replicatedFrom, markerType, sourcePosition } = metadata;
   if (replicatedFrom !== sourceCluster || markerType !== undefined || sourcePosition === undefined) return undefined;
   return parseSourcePosition(sourcePosition);
@@ -56,7 +56,7 @@ export function readCopy(
 ): FoundCopy | undefined {
   try {
     const entry = parseEntry(stored.bytes);
-    const source = sourceOf(entry, sourceCluster);
+    const source = originalPositionOf(entry, sourceCluster);
     if (source === undefined) return undefined;
     const { ledgerId, entryId, part } = source;
     const { chunk, publishTimeMs, stamp } = entry.metadata;

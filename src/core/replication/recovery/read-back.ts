@@ -251,7 +251,8 @@ export class ReadBack implements RemoteCopies {
   private complete(): void {
     if (this.table.isComplete || this.layout === undefined) return;
     const touched = [...this.layout.segments.values()].filter((segment) => this.state.touchesSource(segment));
-    if (touched.some(({ segmentId, state }) => state === 'sealed' && !this.lanes.questions.isDone(segmentId))) return;
+    if (touched.some(({ segmentId, state }) => state === 'sealed' && !this.lanes.questions.isAnswered(segmentId)))
+      return;
     this.table.complete(touched);
   }
 
@@ -284,7 +285,7 @@ export class ReadBack implements RemoteCopies {
   /** A remote segment without copies needs no lane until an entry goes there. If it is sealed, it needs no question either. */
   private noteIfUnused({ segmentId, state }: Segment): void {
     const { table, lanes } = this;
-    if (lanes.bySegment.has(segmentId) || lanes.questions.isDone(segmentId) || !this.knowsCopies(segmentId)) return;
+    if (lanes.bySegment.has(segmentId) || lanes.questions.isAnswered(segmentId) || !this.knowsCopies(segmentId)) return;
     table.markUnused(segmentId);
     if (state === 'active' || lanes.questions.isOpen(segmentId)) return;
     if (table.drop(segmentId)) this.state.cursor.writeSoon();

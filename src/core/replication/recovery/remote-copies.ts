@@ -54,7 +54,7 @@ export interface RemoteCopies {
 export interface LaneControl {
   /** By remote segment. */
   readonly bySegment: ReadonlyMap<number, Lane>;
-  readonly questions: Pick<SealedQuestions, 'isDone' | 'isOpen'>;
+  readonly questions: Pick<SealedQuestions, 'isAnswered' | 'isOpen'>;
   /** Returns the lane that waits for the producer with this id. */
   opening(laneId: number | undefined): Lane | undefined;
   /** Asks the sealed segments before a remote segment. True if all have answered, so that a send cannot overtake one to them. */

@@ -18,7 +18,7 @@ export class SealedQuestions {
     private readonly ask: (segmentId: number) => void,
   ) {}
 
-  isDone(segmentId: number): boolean {
+  isAnswered(segmentId: number): boolean {
     return this.done.has(segmentId);
   }
 

@@ -5,7 +5,7 @@ import type { RequestListener } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { loadBalancer } from '../../../../scripts/pulsar/gateways.js';
+import { loadBalancer } from '../../../../scripts/real-brokers/gateways.js';
 import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
 import { serve } from '../../../support/http.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sniProxy } from '../../../../scripts/pulsar/gateways.js';
+import { sniProxy } from '../../../../scripts/real-brokers/gateways.js';
 import type { ProducerOptions, PulsarClient } from '../../../../src/adapters/pulsar/protocol/index.js';
 import { HandClock } from '../../../support/hand-clock.js';
 import { until } from '../../../support/until.js';

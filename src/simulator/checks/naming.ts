@@ -1,0 +1,115 @@
+/**
+ * Checks the field `completeTo` of sends. While a chunked message is incomplete on a remote segment, this field
+ * holds the source position before its first chunk. If the remote segment is sealed then, the whole message is resent to the
+ * child segments. The children inherit the dedup state only up to `completeTo`, so that they do not drop the resent chunks as
+ * duplicates. As an accepted side effect, other entries after `completeTo` can be stored twice.
+ */
+import { comparePositions, isSameEntry } from '../../core/dedup/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
+import type { Send } from '../../ports/index.js';
+import type { SegmentLog } from '../cluster/log.js';
+import type { Topic } from '../cluster/topic.js';
+import type { Repeat, SourceEntry, Truth } from './truth.js';
+
+export interface SentMessages {
+  readonly segmentId: number;
+  /**
+   * Maps the position of each chunked message's first chunk to the remote segment that receives the message, or to `givenUp` if
+   * the replicator has abandoned the message.
+   */
+  readonly messages: Map<string, number | 'givenUp'>;
+}
+
+/**
+ * A range of source positions in which duplicates are allowed (`after` exclusive, `to` inclusive). A remote segment has stored
+ * these entries, but its child segments do not inherit the dedup state for them.
+ */
+interface HeldBack {
+  readonly after: SourcePosition | null;
+  readonly to: SourcePosition;
+}
+
+export class Naming {
+  private readonly heldBack = new Map<number, Map<number, HeldBack>>();
+
+  constructor(
+    private readonly truth: Truth,
+    private readonly source: Topic,
+    private readonly remote: Topic,
+    /** True if the replicator may have skipped this chunk of a chunked message, leaving the message incomplete on the remote. */
+    private readonly mayBePassed: (entry: SourceEntry) => boolean,
+  ) {}
+
+  /** Called when the source or remote topic was deleted and created again. */
+  recreated(): void {
+    this.heldBack.clear();
+  }
+
+  /** Checks that a send has the field `completeTo` only while a chunked message is incomplete. Returns the violation, if any. */
+  sent({ segmentId, messages }: SentMessages, log: SegmentLog, { position, completeTo }: Send): string | undefined {
+    const entry = this.entryOf(position);
+    const begin = entry?.chunk === undefined ? undefined : entry.messages[0]?.entries[0];
+    if (begin !== undefined) {
+      const name = formatSourcePosition(begin.position);
+      if (messages.get(name) !== 'givenUp') messages.set(name, log.segmentId);
+    }
+    if (completeTo === undefined) return undefined;
+    const isOpen = this.messagesAfter(segmentId, completeTo).some((first) => {
+      if (messages.get(formatSourcePosition(first.position)) !== log.segmentId) return false;
+      const [message] = first.messages;
+      const last = message?.entries[(first.chunk?.numChunks ?? 0) - 1];
+      if (last === undefined || comparePositions(last.position, position) > 0) return true;
+      return message?.entries.some((chunk) => this.mayBePassed(chunk)) === true;
+    });
+    if (isOpen) return undefined;
+    const after = completeTo === null ? 'the start' : formatSourcePosition(completeTo);
+    return `${formatSourcePosition(position)} holds back the positions after ${after}, and no message is incomplete there`;
+  }
+
+  /**
+   * Returns the first chunk of each chunked message that the replicator could have read next after the given source position.
+   * Eviction can make this ambiguous, because the replicator may or may not have read an entry before it was evicted.
+   */
+  private messagesAfter(segmentId: number, after: SourcePosition | null): SourceEntry[] {
+    const entries = this.truth.inSegment(this.source.cluster, segmentId);
+    const from = after === null ? 0 : entries.findIndex(({ position }) => comparePositions(position, after) > 0);
+    const trimmed = this.source.logs.get(segmentId)?.trimmed ?? entries.length;
+    const firsts: SourceEntry[] = [];
+    for (let i = from < 0 ? entries.length : from; i < entries.length; i++) {
+      const entry = entries[i] as SourceEntry;
+      if (entry.chunk?.chunkId === 0) firsts.push(entry);
+      if (i >= trimmed) break;
+    }
+    return firsts;
+  }
+
+  private entryOf({ ledgerId, entryId }: SourcePosition): SourceEntry | undefined {
+    return this.truth.at(this.source.cluster, { ledgerId, entryId });
+  }
+
+  accepted(log: SegmentLog, { position, completeTo }: Send): void {
+    const entry = this.entryOf(position);
+    if (entry === undefined) return;
+    let bySource = this.heldBack.get(log.segmentId);
+    if (bySource === undefined) {
+      bySource = new Map();
+      this.heldBack.set(log.segmentId, bySource);
+    }
+    if (completeTo === undefined) bySource.delete(entry.segmentId);
+    else bySource.set(entry.segmentId, { after: completeTo, to: position });
+  }
+
+  /** True if a duplicate is legitimate: a remote segment was sealed in the middle of a chunked message, which forced a resend. */
+  allows({ entry, before, segmentId }: Repeat): boolean {
+    const { remote } = this;
+    return [...this.heldBack].some(([id, bySource]) => {
+      const held = bySource.get(entry.segmentId);
+      if (held === undefined || id === segmentId || !remote.descends(segmentId, id)) return false;
+      const isAfter = held.after === null || comparePositions(entry.position, held.after) > 0;
+      if (!isAfter || (comparePositions(entry.position, held.to) > 0 && !isSameEntry(entry.position, held.to))) {
+        return false;
+      }
+      return before.some((other) => remote.descends(id, other));
+    });
+  }
+}
