@@ -13,7 +13,7 @@ describe('metricsText', () => {
         '# TYPE pulsar_replication_backlog gauge',
         `pulsar_replication_backlog{${at},segment="0",full_topic="topic://public/default/orders",${namespace}} 7`,
         `pulsar_replication_delay_in_seconds{${at},segment="0",full_topic="topic://public/default/orders",${namespace}} 2.5`,
-        '# HELP isthmus_replication_entries_total Source entries stored on the remote, by path: verbatim or rebatched.',
+        '# HELP isthmus_replication_entries_total Source entries stored on the destination, by path: verbatim or rebatched.',
         '# TYPE isthmus_replication_entries_total counter',
         `isthmus_replication_entries_total{${at},path="verbatim",${namespace}} 12`,
         `isthmus_replication_bytes_total{${at},path="verbatim",${namespace}} 0`,

@@ -60,4 +60,10 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
     'this.feed.passEmpty(upTo);',
     'void upTo;',
   ),
+  inLedgers(
+    'a topic that is acknowledged up to an empty ledger counts as empty',
+    'source.ts',
+    ': lock.lastAcknowledged();',
+    ': undefined;',
+  ),
 ];
