@@ -3,7 +3,7 @@
 import { messageOf } from '../../../core/errors.js';
 import { parseUrl, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
-import type { TokenProvider } from './index.js';
+import type { TokenProvider } from './types.js';
 
 /** The options of `oauth2Token`. */
 export interface OAuth2Options {
