@@ -8,15 +8,16 @@ import { exitOnSignals, type Step, Steps } from './steps.js';
 
 const script = (name: string): Step => ({ name, command: `npm run --silent ${name}` });
 
+/** The scripts that need no other step, the longest first. */
+const ALONE = ['types', 'demo', 'types:src', 'docs', 'layers', 'surface', 'lint', 'demo:remote', 'portable'];
+
 exitOnSignals();
 const steps = new Steps();
 await steps.run({ name: 'npm test', command: 'npm test', hasTests: true });
 await steps.runInPairs([
   [provide('pulsar', 'postgres')],
   [build(steps.scratch), script('packages'), script('old-programs')],
-  ...['types', 'surface', 'docs', 'types:src', 'layers', 'lint', 'portable'].map((name) => [script(name)]),
+  ...ALONE.map((name) => [script(name)]),
 ]);
-await steps.run(script('demo'));
-await steps.run(script('demo:remote'));
 for (const step of TEST_STEPS) await steps.run(step);
 process.exitCode = steps.finish();

@@ -78,10 +78,11 @@ describe('the trace of a live replicator', () => {
       const append = (...keys: string[]) =>
         a.append(0, { head: encodeEntry('entry', keys, START_MS), payload: new Uint8Array() });
       const lines: string[] = [];
+      const remote = { ...b.remote('a', { dedup }) };
       const replicator = createReplicator(
         {
           source: a.source('b'),
-          remote: b.remote('a', { dedup }),
+          remote,
           cursors: a.cursors('b'),
           clock: new HandClock(START_MS),
         },
@@ -94,6 +95,9 @@ describe('the trace of a live replicator', () => {
       b.change((layout) => splitSegment(layout, 0, { nowMs: START_MS }));
       append('5.8', '1.2', 'd.1');
       await until(() => a.backlog(0, 'b') === 0);
+      remote.maxEntryBytes = 10;
+      append('2.7');
+      await until(() => replicator.status().segments[0]?.held?.reason === 'tooLarge');
       await replicator.stop();
       expect(lines).toContain('> layout 0/1 4000/1 8000/1');
       expect((await play(lines.join('\n'))).split('\n')).toEqual(lines);

@@ -3,8 +3,7 @@
  * If it has more segments than its share, it gives back those that it has claimed last.
  */
 
-import { backoffMs } from '../../../core/backoff.js';
-import { after, callHost, deferred, Notifier } from '../../../platform/index.js';
+import { after, Backoff, callHost, deferred, Notifier, RETRY } from '../../../platform/index.js';
 import type { Clock, SegmentClaim } from '../../../ports/index.js';
 import { isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import type { Members } from '../state/index.js';
@@ -35,7 +34,6 @@ interface Claimed {
   readonly cancelReturn: (() => void) | undefined;
 }
 
-const RETRY = { initialMs: 250, maxMs: 10_000 };
 /**
  * How long a process that already has its fair share of segments waits before it tries to claim another, in milliseconds. This is
  * a fallback in case the other processes cannot take the segment, for example because they cannot reach the source.
@@ -61,7 +59,7 @@ export class Claims {
       refusal = reason;
     };
     try {
-      for (let retries = 0; ; retries++) {
+      for (const backoff = new Backoff(this.options.clock, RETRY.lock); ; ) {
         if (!this.hasRoom(segmentId)) report();
         const isInShare = await this.waitForRoom(segmentId, signal);
         signal.throwIfAborted();
@@ -71,7 +69,7 @@ export class Claims {
           if (!signal.aborted && (!isInShare || this.hasRoom(segmentId))) return this.got(segmentId, result);
           await result.close();
         }
-        await this.changed.changedWithin(this.options.clock, backoffMs(RETRY, retries), signal);
+        await this.changed.changedWithin(this.options.clock, backoff.nextMs(), signal);
       }
     } finally {
       report();
