@@ -465,7 +465,9 @@ describe('pulsarSource: claims', () => {
     const source = topic.source({ clock, onRefused: (_, reason) => refusals.push(reason) });
     const claiming = source.claim(0, signal);
     await expect.poll(() => slept.length).toBeGreaterThan(7);
-    expect(slept.slice(0, 8)).toEqual([250, 500, 1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
+    // Jitter shortens each delay by up to a half.
+    const shares = [500, 1_000, 2_000, 4_000, 8_000, 10_000, 10_000].map((ms, i) => (slept[i] ?? 0) / ms);
+    expect(shares.filter((share) => share < 0.5 || share > 1)).toEqual([]);
     expect(refusals).toEqual([]);
     topic.broker.refusals.push({ type: 'refused', code: 4, message: 'not allowed' });
     await expect.poll(() => refusals).toEqual(['not allowed (error 4)', undefined]);
