@@ -63,6 +63,13 @@ describe('retry and dead-letter topics', () => {
 });
 
 describe('schemas', () => {
+  /** Without it, only the brokers of the destination would delete these topics, which have no subscription. */
+  const KEEP = {
+    inactiveTopicDeleteMode: 'delete_when_no_subscriptions',
+    maxInactiveDurationSeconds: 60,
+    deleteWhileInactive: false,
+  };
+
   const record = (...fields: object[]) => ({
     type: 'record',
     name: 'Order',
@@ -93,6 +100,7 @@ describe('schemas', () => {
       async move(source, destination) {
         await onNamespace(destination, 'PUT', 'schemaCompatibilityStrategy', 'BACKWARD');
         await onNamespace(destination, 'POST', 'retention', FOR_EVER);
+        await onNamespace(destination, 'POST', 'inactiveTopicPolicies', KEEP);
         expect(await cutOverAll(await startMoves(source, destination), 2)).not.toContain('left behind');
       },
       async after(app) {
@@ -115,6 +123,7 @@ describe('schemas', () => {
     await register(source, 'orders', WITHOUT_NOTE);
     await rest(from, 'DELETE', `schemas/${source.nameOf('orders')}/schema`);
     await register(source, 'orders', WITH_NOTE);
+    await onNamespace(destination, 'POST', 'inactiveTopicPolicies', KEEP);
 
     expect(await cutOverAll(await startMoves(source, destination))).toContain('all equal');
     expect(await versionsOf(destination, 'orders')).toEqual([[0, 2]]);

@@ -1,9 +1,11 @@
 /** Runs the simulator or a test file with one change in the sources. */
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { SimulationFailure } from 'isthmus/simulator';
 import { build, type Plugin, type Rolldown } from 'vite';
+import config from '../../vitest.config.js';
 import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -45,13 +47,18 @@ async function firstFailedTest(test: string, plugins: Plugin[]): Promise<string 
   const options = {
     root,
     watch: false,
-    project: ['quick', 'slow', 'simulations'],
+    // The projects of the configuration would not get the plugin.
+    config: false as const,
+    setupFiles: ['test/support/fixed-seed.ts'],
+    testTimeout: 120_000,
     bail: 1,
     maxWorkers: 1,
     reporters: [{}],
-    experimental: { fsModuleCache: false },
   };
-  const vitest = await startVitest('test', [join(root, 'test', test)], options, { plugins });
+  const vitest = await startVitest('test', [join(root, 'test', test)], options, {
+    plugins,
+    resolve: config.resolve ?? {},
+  });
   return vitest.state.getTestModules().flatMap(({ children }) => [...children.allTests('failed')])[0]?.name;
 }
 

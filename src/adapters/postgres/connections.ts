@@ -12,9 +12,13 @@ const areLeases = (keys: readonly string[]) => keys.length > 0 && keys.every((ke
 export class Connections {
   /** All calls but those for leases. They leave one connection free, unless there is only one. */
   private readonly ordinary: ConcurrencyLimit;
+  /** Transactions and reads of entries queue here first, so that a read of records never waits after thousands of them. */
+  private readonly long: ConcurrencyLimit;
   /** How many more transactions may wait for a lock on the server, where they get it in turn. */
   private waitingPlaces: number;
   private readonly calls = new Set<Promise<unknown>>();
+  /** When a call of the queue last succeeded. */
+  private answeredAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
   constructor(
@@ -23,11 +27,13 @@ export class Connections {
     private readonly timeoutMs: number,
   ) {
     this.ordinary = new ConcurrencyLimit(Math.max(1, max - 1));
+    this.long = new ConcurrencyLimit(Math.max(1, max - 1));
     this.waitingPlaces = Math.floor(max / 4);
   }
 
+  /** Pass `keys` for a read of records. */
   use<Result>(work: (client: PoolClient) => Promise<Result>, keys: readonly string[] = []): Promise<Result> {
-    return this.track(() => (areLeases(keys) ? this.connected(work) : this.inTurn(work)));
+    return this.track(() => (areLeases(keys) ? this.connected(work) : this.inTurn(work, keys.length === 0)));
   }
 
   /**
@@ -40,16 +46,17 @@ export class Connections {
   ): Promise<Result> {
     const isLease = areLeases(keys);
     return this.track(async () => {
-      const endMs = systemClock.now() + this.timeoutMs;
       const backoff = new Backoff(systemClock, RETRY);
-      for (let isFirst = true; ; isFirst = false) {
-        const waits = !isFirst && !isLease && this.waitingPlaces > 0;
+      // The time in the queue before the first attempt does not count as waiting for the lock.
+      for (let endMs: number | undefined; ; ) {
+        const waits = endMs !== undefined && !isLease && this.waitingPlaces > 0;
         const work = (client: PoolClient) => attempt(client, waits);
         if (waits) this.waitingPlaces--;
-        const result = await (isLease ? this.connected(work) : this.inTurn(work)).finally(() => {
+        const result = await (isLease ? this.connected(work) : this.inTurn(work, true)).finally(() => {
           if (waits) this.waitingPlaces++;
         });
         if (result !== undefined) return result;
+        endMs ??= systemClock.now() + this.timeoutMs;
         if (systemClock.now() >= endMs)
           throw new Error(`another transaction has locked one of ${show(keys)} for ${this.timeoutMs} ms`);
         if (isLease || this.waitingPlaces === 0) await backoff.wait(NEVER);
@@ -70,13 +77,24 @@ export class Connections {
     return call.finally(() => this.calls.delete(call));
   }
 
-  private async inTurn<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+  private async inTurn<Result>(work: (client: PoolClient) => Promise<Result>, isLong: boolean): Promise<Result> {
     const timeout = new AbortController();
-    const cancel = after(systemClock, this.timeoutMs, () => {
-      timeout.abort(new Error(`no connection has become free within ${this.timeoutMs} ms`));
-    });
-    const release = await this.ordinary.acquire(timeout.signal).finally(cancel);
-    return this.connected(work).finally(release);
+    // A long queue is no failure while it moves, as when thousands of topics start.
+    const check = () => {
+      const leftMs = this.answeredAtMs + this.timeoutMs - systemClock.now();
+      if (leftMs > 0) cancel = after(systemClock, leftMs, check);
+      else timeout.abort(new Error(`no connection has become free within ${this.timeoutMs} ms`));
+    };
+    let cancel = after(systemClock, this.timeoutMs, check);
+    const start = () => {
+      cancel();
+      return this.connected(work).then((result) => {
+        this.answeredAtMs = systemClock.now();
+        return result;
+      });
+    };
+    const queue = () => this.ordinary.run(start, timeout.signal);
+    return isLong ? this.long.run(queue, timeout.signal) : queue();
   }
 
   private async connected<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {

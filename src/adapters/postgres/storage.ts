@@ -15,7 +15,8 @@ export interface PostgresStorageOptions {
   /** The most connections for reads and transactions; default 10, of which one is kept for leases. One more listens for notifications. */
   readonly maxConnections?: number;
   /**
-   * How long a statement, or the wait for a connection or a lock, may take, in milliseconds; default 30,000. The server ends the transaction of a
+   * How long a statement or the wait for a lock may take, and the queue for connections may stand still, in milliseconds; default
+   * 30,000. The server ends the transaction of a
    * process that is silent for a third of this time, so that a frozen process does not keep its locks.
    */
   readonly timeoutMs?: number;

@@ -40,11 +40,12 @@ export class SegmentEvidence {
 
   /** Call this with the result of each send. */
   answered(segmentId: number, send: Send, result: SendResult): void {
-    if (result.type !== 'stored' && result.type !== 'duplicate') return;
+    // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
+    if (result.type !== 'stored') return;
     if (this.hasWindows) {
       // The watermark of an incomplete chunked message is before its first chunk.
       if (send.completeTo === undefined) this.saw(segmentId, { position: send.position });
-    } else if (result.type === 'stored' && result.at !== undefined && this.remote.holds !== undefined) {
+    } else if (result.at !== undefined && this.remote.holds !== undefined) {
       this.newest.set(segmentId, { at: result.at, send });
     }
   }

@@ -3,6 +3,7 @@ import { segmentIdentity } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
+  createdAtMsOf,
   type Decoding,
   type Evidence,
   earliest,
@@ -59,11 +60,21 @@ export class Copies {
     return result.watermark && { position: result.watermark, checksum: result.checksum };
   }
 
+  /** True if a first segment of the remote has another creation time. A restore would bring back the same one. */
+  private get isOfDeletedTopic(): boolean {
+    const segments = this.ports.remoteLayout()?.segments;
+    return (this.record.lastCopies ?? []).some(({ segmentId, createdAtMs }) => {
+      const segment = segments?.get(segmentId);
+      return segment?.createdAtEpoch === 0 && createdAtMsOf(segment) !== createdAtMs;
+    });
+  }
+
   /** Says whether a remote segment still has its last copy. `deleted` is as in `fateOf`. */
   async stateOf(copy: LastCopy): Promise<'kept' | 'lost' | 'deleted'> {
     const { segmentId } = copy;
     const { remote, clock, remoteLayout } = this.ports;
     const fate = () => fateOf(copy, remoteLayout()?.segments ?? new Map());
+    if (this.isOfDeletedTopic) return 'deleted';
     for (let ms = 0; fate() === 'undone'; ms += LAYOUT_POLL_MS) {
       if (ms >= LAYOUT_WAIT_MS) return 'lost';
       await clock.sleep(LAYOUT_POLL_MS, this.signal);

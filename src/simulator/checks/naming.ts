@@ -31,6 +31,7 @@ interface HeldBack {
 
 export class Naming {
   private readonly heldBack = new Map<number, Map<number, HeldBack>>();
+  private readonly wasSent = new WeakSet<SourceEntry>();
 
   constructor(
     private readonly truth: Truth,
@@ -53,9 +54,13 @@ export class Naming {
       const name = formatSourcePosition(begin.position);
       if (messages.get(name) !== 'givenUp') messages.set(name, log.segmentId);
     }
+    // A first send can wait for its turn while the replicator gives its message up.
+    const isFirst = entry !== undefined && !this.wasSent.has(entry);
+    if (entry !== undefined) this.wasSent.add(entry);
     if (completeTo === undefined) return undefined;
     const isOpen = this.messagesAfter(segmentId, completeTo).some((first) => {
-      if (messages.get(formatSourcePosition(first.position)) !== log.segmentId) return false;
+      const place = messages.get(formatSourcePosition(first.position));
+      if (place !== log.segmentId) return place === 'givenUp' && isFirst;
       const [message] = first.messages;
       const last = message?.entries[(first.chunk?.numChunks ?? 0) - 1];
       if (last === undefined || comparePositions(last.position, position) > 0) return true;
