@@ -23,6 +23,8 @@ export class RestoreJudge {
   private deleted: readonly (StoredEntry & { readonly segmentId: number })[] = [];
   /** The messages that a remote with dedup windows may store twice, because a backup had them as not acknowledged. */
   private readonly repeatable = new Set<number>();
+  /** The messages that the source had deleted when a loss was reported. */
+  private readonly lostOnce = new Set<number>();
   private restoredAtMs: number | undefined;
   private isRemoteRestored = false;
   private hasCrashed = false;
@@ -69,6 +71,11 @@ export class RestoreJudge {
     if (event.type === 'failed' && !event.willRetry) world.broken(`error: ${messageOf(event.error)}`);
     if (event.type === 'stoppedBy' && event.reason !== 'fenced') world.broken(`progress: ${event.message}`);
     if (event.type === 'lostAtSource' && !this.isRemoteRestored) world.broken('reports: a loss that did not happen');
+    if (event.type === 'lostAtSource') {
+      const isMeant = ({ segmentId, position }: (typeof this.deleted)[number]) =>
+        segmentId === event.segmentId && !hasReached(event.from, position) && hasReached(event.to, position);
+      for (const number of this.deleted.filter(isMeant).flatMap(numbersIn)) this.lostOnce.add(number);
+    }
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
     if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
@@ -78,7 +85,8 @@ export class RestoreJudge {
   missing(records: ReadonlyMap<number, CursorRecord>): string | undefined {
     const [source, remote] = this.world.topics;
     const copies = new Set(numbersOn(remote));
-    const kept = numbersOn(source).find((number) => !copies.has(number));
+    // A restored source can bring back a message that it had deleted. It was reported as lost meanwhile, and is not sent again.
+    const kept = numbersOn(source).find((number) => !copies.has(number) && !this.lostOnce.has(number));
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
