@@ -1,5 +1,5 @@
 /** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
-import type { Mutant, SourceChange } from './mutants.js';
+import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
 const CHECK = 'runtime/step-backs/check.ts';
 
@@ -42,12 +42,6 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: "true ? 'kept' : 'lost'",
   }),
   withRestores('window', {
-    what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
-    file: 'runtime/step-backs/witnessed-producers.ts',
-    from: '? LOST : answer',
-    to: '? answer : answer',
-  }),
-  withRestores('window', {
     what: 'restore: a watermark of an entry that the source has forgotten is believed',
     file: CHECK,
     from: 'const isDoubted = !hasReached(settled, entry.position);',
@@ -78,3 +72,12 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: '',
   }),
 ];
+
+/** The simulator does not find this one in 1,000 seeds. */
+export const TESTED_RESTORE_MUTANT: TestedMutant = {
+  what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
+  file: 'runtime/step-backs/witnessed-producers.ts',
+  from: '? LOST : answer',
+  to: '? answer : answer',
+  test: 'runtime/witnessed-producers.test.ts',
+};
