@@ -137,6 +137,8 @@ async function play(
     ending.abort();
   }
   const confirmed = await Promise.all(producing);
+  // The fence also locks out consumers, and the judge has to read the source.
+  await Promise.all(fleet.processes.map((process) => process.end('SIGKILL')));
   const verdicts = topics.flatMap(({ name, source, destination }, i) =>
     SUBSCRIPTIONS.map(async (subscription) => {
       const [originals = [], copies = []] = await Promise.all(
