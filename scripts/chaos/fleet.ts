@@ -16,7 +16,7 @@ export interface Programs {
 const STEP_MS = 300_000;
 
 export class Fleet {
-  protected readonly processes: IsthmusProcess[] = [];
+  readonly processes: IsthmusProcess[] = [];
   protected clusters: readonly RunCluster[] = [];
   protected readonly closing = new AbortController();
 

@@ -5,6 +5,7 @@ import { configuredMove, matches, type Selection } from '../../../core/selection
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 import { directionOf, type NamedDirection } from '../topic/index.js';
 
+/** @internal */
 export function* stateConditions(
   cluster: string,
   state: Pick<StateTopic, 'isConnected' | 'known'>,

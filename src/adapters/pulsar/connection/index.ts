@@ -2,7 +2,11 @@
 
 export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
 export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
-export { isConfiguredMove, stateConditions } from './conditions.js';
+export {
+  isConfiguredMove,
+  /** @internal */
+  stateConditions,
+} from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
