@@ -2,11 +2,9 @@
 
 export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
 export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
-export {
-  isConfiguredMove,
-  /** @internal */
-  stateConditions,
-} from './conditions.js';
+export { isConfiguredMove } from './conditions.js';
+/** @internal */
+export { stateConditions } from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
