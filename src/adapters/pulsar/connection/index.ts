@@ -3,8 +3,6 @@
 export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
 export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn } from './checks.js';
 export { isConfiguredMove } from './conditions.js';
-/** @internal */
-export { stateConditions } from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
@@ -13,3 +11,8 @@ export { readPolicies, unknownName } from './policies.js';
 export { policyFindings, statePolicyFindings } from './policy-findings.js';
 export { retain } from './retain.js';
 export { checkRights } from './rights.js';
+
+// Its declaration is left out of the package.
+
+/** @internal */
+export { stateConditions } from './conditions.js';
