@@ -89,11 +89,14 @@ export async function giveAttributes(
   const reasons: string[] = [];
   const missing = { properties: {}, policies: {}, subscriptions: {} };
   // A new topic is unavailable until it has a controller. All requests share one time, so that their number does not multiply it.
-  const endMs = systemClock.now() + RETRY.moment.forMs;
+  let endMs: number | undefined;
+  const isFailure = ({ type }: Awaited<ReturnType<AdminHttp['call']>>) => {
+    if (type !== 'unavailable') return false;
+    endMs ??= systemClock.now() + RETRY.moment.forMs;
+    return systemClock.now() < endMs;
+  };
   for (const { label, part, call } of requestsFor(path, attributes)) {
-    const result = await retry(() => http.call({ ...call, as: 'layout' }), RETRY.moment, {
-      isFailure: ({ type }) => type === 'unavailable' && systemClock.now() < endMs,
-    });
+    const result = await retry(() => http.call({ ...call, as: 'layout' }), RETRY.moment, { isFailure });
     if (result.type === 'ok' || result.type === 'conflict') continue;
     reasons.push(`${label}: ${result.reason}`);
     for (const kind of KINDS) missing[kind] = { ...missing[kind], ...part[kind] };
