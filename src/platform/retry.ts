@@ -1,4 +1,4 @@
-/** Repeats what has failed. All delays grow and have jitter, so that thousands of topics do not hit a recovering cluster in step. */
+/** Repeats what has failed. The delays have jitter, so that thousands of topics do not hit a recovering cluster in step. */
 import { type BackoffLimits, backoffMs, withJitter } from '../core/backoff.js';
 import type { Clock, Random } from '../ports/index.js';
 import { systemClock } from './clock.js';
@@ -16,7 +16,7 @@ export const RETRY = {
   moment: { initialMs: 100, maxMs: 1_000, forMs: 4_000 },
   /** A connection or a watch has ended. */
   connection: { initialMs: 100, maxMs: 10_000 },
-  /** A lock or a claim cannot be taken, kept or given back. */
+  /** A lock or a claim cannot be taken, kept or released. */
   lock: { initialMs: 500, maxMs: 10_000 },
   /** A call without which a replicator cannot continue. */
   call: { initialMs: 1_000, maxMs: 3_000 },

@@ -16,8 +16,8 @@ export interface PostgresStorageOptions {
   readonly maxConnections?: number;
   /**
    * How long a statement or the wait for a lock may take, and the queue for connections may stand still, in milliseconds; default
-   * 30,000. The server ends the transaction of a
-   * process that is silent for a third of this time, so that a frozen process does not keep its locks.
+   * 30,000. The server ends the transaction of a process that is silent for a third of this time, so that a frozen process does
+   * not keep its locks.
    */
   readonly timeoutMs?: number;
   /**

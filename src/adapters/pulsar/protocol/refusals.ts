@@ -1,6 +1,6 @@
 import { type Refusal, SERVER_ERROR } from './types.js';
 
-/** Brokers use one error code for both "too many clients" and "name in use". Only the error message tells them apart. */
+/** Brokers use one error code for both "too many clients" and "name in use". Only the error message distinguishes them. */
 export function isClientLimit(message: string): boolean {
   return /reached max (producers|consumers) limit/i.test(message);
 }

@@ -1,4 +1,4 @@
-/** What the source, the destination and the subscriptions of a topic share: its names, admin requests and schemas. */
+/** The names, admin requests and schemas of a topic. Its source, its destination and its subscriptions share them. */
 export {
   type DirectionNames,
   directionNames,

@@ -50,7 +50,7 @@ export interface RemoteCopies {
   followed?(): readonly FollowedSegment[];
 }
 
-/** What an answer can do to the lanes. */
+/** The operations on lanes that the answer of a remote can cause. */
 export interface LaneControl {
   /** By remote segment. */
   readonly bySegment: ReadonlyMap<number, Lane>;
