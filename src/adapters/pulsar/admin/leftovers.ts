@@ -51,10 +51,15 @@ const LAYOUT_CHANGE_MS = 500;
  */
 export async function replaceTerminated(admin: PulsarAdmin, topic: string): AdminReply<readonly number[]> {
   const replaced: number[] = [];
+  const seen = new Set<number>();
   for (;;) {
     const terminated = await admin.terminatedSegments(topic);
     if (terminated.type !== 'ok') return terminated;
     if (terminated.value.length === 0) return { type: 'ok', value: replaced };
+    // Replication waits for this call, so it must end even if a broker keeps reporting a segment that is not active.
+    const stuck = terminated.value.find((segmentId) => seen.has(segmentId));
+    if (stuck !== undefined) return { type: 'unavailable', reason: `segment ${stuck} is still reported as terminated` };
+    for (const segmentId of terminated.value) seen.add(segmentId);
     await systemClock.sleep(LAYOUT_CHANGE_MS, new AbortController().signal);
     const layout = await admin.scalableLayout(topic);
     if (layout.type !== 'ok') return layout;
