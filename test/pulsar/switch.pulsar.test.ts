@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import type { JavaConsumer, ReadSettings } from '../../scripts/real-brokers/java-client.js';
-import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
+import { isConverged, type ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { waitFor, write } from './scenario.js';
 import { CHECK, expectOk, type Side, Stage } from './stage.js';
@@ -153,6 +153,8 @@ it('if a cluster is killed under load, its consumers fail over without loss, and
     const topic = await doomed.topic('lost', [1, 2]);
     const { a, b } = doomed;
     const replicator = await replicate(doomed, topic);
+    // A Java consumer can stall if its segment is replaced while it subscribes.
+    await replicator.until('the layouts are equal', isConverged);
     const ratePerSecond = 50;
     void write(a, topic, { count: 100_000, ratePerSecond, seed: 1 }).catch(() => undefined);
     let isKilled = false;
