@@ -204,7 +204,7 @@ const FULL_RECORD: Required<CursorRecord> = {
   remoteCreatedAtMs: { 3: 0, 12: 1_700_000_000_001 },
   readBack: 'checkpoints',
   firstNewSegmentId: 4,
-  lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1 },
+  lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1, publishedUpToMs: 1_700_000_000_007 },
   lastCopies: [{ segmentId: 12, createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }],
   renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
   stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },

@@ -42,7 +42,7 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
     checkpoints: bySegment(place),
     readBack: fc.constantFrom('checkpoints', 'nothing'),
     firstNewSegmentId: fc.nat({ max: 9 }),
-    lastRead: fc.record({ position: place, checksum }, plain),
+    lastRead: fc.record({ position: place, checksum, publishedUpToMs: time }, plain),
     lastCopies: fc.uniqueArray(
       fc.record(
         { segmentId: fc.nat({ max: 9 }), createdAtMs: time, position: place, checksum },

@@ -20,8 +20,14 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
     file: 'runtime/step-backs/evidence.ts',
-    from: 'this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes) };',
-    to: 'this.lastRead = { position: last.position };',
+    from: 'checksum: entryChecksum(last.bytes), publishedUpToMs',
+    to: 'publishedUpToMs',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a subscription that has passed new entries is believed after the cursors were restored too',
+    file: CHECK,
+    from: 'publishTimeOf(entry.bytes) > knownMs',
+    to: 'false',
   }),
   withRestores('readBack', {
     what: 'restore: a drained segment is not read again when the source has forgotten its seal',

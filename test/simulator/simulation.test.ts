@@ -163,6 +163,27 @@ it.each(['window', 'readBack'] as const)(
   },
 );
 
+it('a restored source loses nothing when the remote and its cursors then go back to an earlier time', async () => {
+  const events = [
+    ['backUp', 0, 0, 0],
+    ['single', 0, 0, 0],
+    ['single', 0, 0, 0],
+    ['backUp', 1, 0, 394],
+    ['restore', 0, 95, 0],
+    ['single', 0, 0, 0],
+    ['rest', 0, 0, 0],
+    ['restore', 1, 0, 0],
+  ] as const;
+  const { counts } = await runSimulation({
+    ...{ seed: 714670510, segments: [1, 1], buckets: [1, 1], hosts: [], classic: -1, processes: 1, restores: true },
+    ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 0, delayMs: 3, ttlMs: 0 },
+    remotes: 'readBack',
+    directions: 'first',
+    happenings: events.map(([type, at, pick, afterMs]) => ({ type, at, pick, afterMs })),
+  });
+  expect(counts.get('noticed source')).toBe(2);
+});
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,

@@ -2,6 +2,7 @@
  * Compares the evidence of one source segment with both clusters. If a cluster has gone back in time, the check returns the cursor
  * records from which replication has to start again.
  */
+import { isSameEntry } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
@@ -10,6 +11,7 @@ import {
   type Evidence,
   earliest,
   hasReached,
+  publishTimeOf,
   readFromOf,
   recordOf,
   stepBack,
@@ -17,6 +19,7 @@ import {
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
+import { nextEntry, positionBefore } from '../segment/rebuilt-source.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
 
@@ -92,12 +95,31 @@ export class StepBackCheck {
     const reached = this.evidence.lastRead?.position ?? readFromOf(record);
     const acknowledged = await source.acknowledged(this.segment.segmentId, { isStart: true });
     // A subscription that has passed the lost entry has passed new entries too.
-    const from = hasReached(acknowledged, reached) ? undefined : earliest(acknowledged, record.settled);
+    const hasPassedNew = hasReached(acknowledged, reached) || (await this.isNewerThanCursor(acknowledged));
+    const from = hasPassedNew ? undefined : earliest(acknowledged, record.settled);
     return afterSourceWentBack(
       record,
       stepBack('source', this.nowMs, from, reached),
       remote.supports.dedup === 'window',
     );
+  }
+
+  /**
+   * True if the entry at a position was published after all that the cursor knows. Then an earlier run has found this step back
+   * and gone on, and its cursors were lost in another restore, perhaps with its copies.
+   */
+  private async isNewerThanCursor(position: SourcePosition | undefined): Promise<boolean> {
+    const { source, clock } = this.ports;
+    const { segmentId } = this.segment;
+    const knownMs = this.evidence.lastRead?.publishedUpToMs;
+    if (position === undefined || knownMs === undefined || source.deletedUpTo === undefined) return false;
+    if (hasReached(await source.deletedUpTo(segmentId), position)) return false;
+    const entry = await withSignals([this.signal], (signal) => {
+      // The position can be that of a marker, after which the read waits.
+      const late = orUndefined(() => clock.sleep(LAYOUT_WAIT_MS, signal)).then(() => undefined);
+      return Promise.race([nextEntry(source, segmentId, positionBefore(position), position, signal), late]);
+    });
+    return entry !== undefined && isSameEntry(entry.position, position) && publishTimeOf(entry.bytes) > knownMs;
   }
 
   /** False if a drained segment takes entries again, because the source has gone back to before its seal. */

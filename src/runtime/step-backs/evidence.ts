@@ -8,12 +8,13 @@ import {
   hasReached,
   type LastCopy,
   lastReadOf,
+  publishTimeOf,
   type StepBack,
 } from '../../core/replication/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 
 export class SegmentEvidence {
-  lastRead: Evidence | undefined;
+  lastRead: CursorRecord['lastRead'];
   stepBack: StepBack | undefined;
   private readonly copies: Map<number, LastCopy>;
   /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
@@ -35,7 +36,8 @@ export class SegmentEvidence {
   read(entries: readonly StoredEntry[]): void {
     const last = entries.at(-1);
     if (last === undefined || !hasReached(last.position, this.lastRead?.position)) return;
-    this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes) };
+    const publishedUpToMs = Math.max(this.lastRead?.publishedUpToMs ?? 0, publishTimeOf(last.bytes));
+    this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes), publishedUpToMs };
   }
 
   /** Call this with the result of each send. */

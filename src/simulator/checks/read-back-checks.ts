@@ -4,6 +4,7 @@
  */
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy } from '../../core/layout/index.js';
+import { fateOf } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';
@@ -63,6 +64,10 @@ export class ReadBackChecks {
     if (!this.isFirstSearchOver) return undefined;
     const { source, remote } = this.link;
     const { records } = source.toward(remote.cluster);
+    // A rebuilt remote whose clock is behind looks like a restored one, and is searched from its start.
+    const copies = [...records.values()].flatMap(({ lastCopies = [] }) => lastCopies);
+    if (remote.incarnation > 0 && copies.some((copy) => fateOf(copy, remote.layout.segments) === 'undone'))
+      return undefined;
     const uses = [...(this.firstUse.get(log) ?? [])].filter(([id]) => {
       const segment = source.layout.segments.get(id);
       const record = records.get(id);

@@ -80,7 +80,7 @@ function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial
   const { lastRead, lastCopies, renamed, stepBack, acceptedUpToMs } = cursor;
   if (lastCopies !== undefined && !Array.isArray(lastCopies)) refuse('lastCopies', lastCopies, 'must be a list');
   return {
-    ...(lastRead !== undefined && { lastRead: parseEvidence(lastRead) }),
+    ...(lastRead !== undefined && { lastRead: parseLastRead(lastRead) }),
     ...(lastCopies !== undefined && { lastCopies: lastCopies.map(parseLastCopy) }),
     ...(renamed !== undefined && { renamed: parseRenamed(renamed) }),
     ...(stepBack !== undefined && { stepBack: parseStepBack(stepBack) }),
@@ -91,6 +91,11 @@ function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial
 function parseEvidence(value: unknown): Evidence {
   const { position: at, checksum } = object(value, 'an evidence');
   return { position: position(at), ...(checksum !== undefined && { checksum: integer(checksum, 'a checksum') }) };
+}
+
+function parseLastRead(value: unknown): NonNullable<CursorRecord['lastRead']> {
+  const { publishedUpToMs: ms } = object(value, 'lastRead');
+  return { ...parseEvidence(value), ...(ms !== undefined && { publishedUpToMs: integer(ms, 'publishedUpToMs') }) };
 }
 
 function parseLastCopy(value: unknown): LastCopy {

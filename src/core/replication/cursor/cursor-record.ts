@@ -100,8 +100,11 @@ export interface CursorRecord {
    * cursor, none of its entries was ever sent. Only for remotes that are read back. A store may leave the field out.
    */
   readonly firstNewSegmentId?: number;
-  /** The last entry that was read. If a store leaves the field out, a source that goes back in time may go unnoticed. */
-  readonly lastRead?: Evidence;
+  /**
+   * The last entry that was read. `publishedUpToMs` is the latest publish time that a read has ended with. If a store leaves the
+   * field out, a source that goes back in time may go unnoticed.
+   */
+  readonly lastRead?: Evidence & { readonly publishedUpToMs?: number | undefined };
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
   /**

@@ -23,6 +23,16 @@ export function entryChecksum(bytes: Uint8Array): number {
   }
 }
 
+/** The publish time of a stored entry, in milliseconds since the epoch. 0 if the entry is damaged, or its time cannot be stored. */
+export function publishTimeOf(bytes: Uint8Array): number {
+  try {
+    const { publishTimeMs } = parseEntry(bytes).metadata;
+    return Number.isSafeInteger(publishTimeMs) ? Math.max(0, publishTimeMs) : 0;
+  } catch {
+    return 0;
+  }
+}
+
 /** Leaves out the headers, which a broker may add or remove. Stored cursors and dedup windows contain the result. */
 export function checksumOf({ bytes, metadataEnd: start, metadata }: Entry): number {
   const end = bytes.length;

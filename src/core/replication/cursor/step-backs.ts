@@ -7,7 +7,6 @@ import type { SourcePosition } from '../../entry/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
 import { createdAtMsOf, hasReached } from './cursor.js';
 import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
-import type { Evidence } from './evidence.js';
 
 export function stepBack(
   side: StepBack['side'],
@@ -29,7 +28,7 @@ export function readFromOf({ settled, emptyUpTo }: CursorRecord): SourcePosition
 }
 
 /** The source entry that a record relies on. A record of an earlier release has only its position. */
-export function lastReadOf(record: CursorRecord): Evidence | undefined {
+export function lastReadOf(record: CursorRecord): CursorRecord['lastRead'] {
   const position = readFromOf(record);
   return record.lastRead ?? (position && { position: record.settled ?? position });
 }
