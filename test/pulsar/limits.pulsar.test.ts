@@ -65,8 +65,7 @@ it.concurrent(
     const topic = await stage.topic('left');
     const replicator = await stage.replicate(topic, FORTH, 'left');
     const writing = write(stage.a, topic, { count: 1_500, seed: 4, ratePerSecond: 300 });
-    // A producer that is late sends all its messages in a few batches.
-    await untilCopied(replicator, 1);
+    await untilCopied(replicator);
     expectOk(await stage.b.admin.split(topic, 0));
     const written = await writing;
     await settle(stage, topic, replicator);

@@ -95,11 +95,17 @@ export async function settle(
   }
 }
 
-/** Waits until a process has stored a number of copies since its start, so that a fault hits it while it replicates. */
+/**
+ * Waits until a process has stored a number of copies since its start, so that a fault hits it while it replicates. Each kilobyte
+ * counts as a copy too, because a producer that is late sends its messages in a few large batches.
+ */
 export async function untilCopied(replicator: ReplicatorProcess, entries = 20): Promise<void> {
   await replicator.until(`${entries} entries are copied`, ({ topics }) => {
     const all = topics.flatMap(({ directions }) => directions.map(({ counters }) => counters));
-    return all.reduce((sum, { verbatimEntries, parts }) => sum + verbatimEntries + parts, 0) >= entries;
+    const counts = all.map((one) =>
+      Math.max(one.verbatimEntries + one.parts, (one.verbatimBytes + one.rebatchedBytes) / 1_000),
+    );
+    return counts.reduce((sum, count) => sum + count, 0) >= entries;
   });
 }
 
