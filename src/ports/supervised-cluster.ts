@@ -33,6 +33,8 @@ export interface SupervisedCluster {
   ): SupervisedTopic | Promise<SupervisedTopic>;
   /** Called once for each result of `openTopic`, when nothing uses it any more. Not repeated if it rejects. */
   closeTopic?(topic: SupervisedTopic): void | Promise<void>;
+  /** True while calls queue for the cluster. With this method, topics are opened in turns, so that thousands can start. */
+  isBusy?(): boolean;
   /** The limits for the layout of a topic; default 64 segments of 1,024 buckets. */
   readonly caps?: Caps;
   /**

@@ -57,6 +57,8 @@ export interface Broker {
   lead(signal: AbortSignal): Promise<Lease>;
   /** One topic as `switchSubscription`, `failOverSubscription` and the setting `subscriptions` use it. */
   subscriptions(topic: string): SubscriptionCluster;
+  /** For a supervisor: true while many transactions wait for the storage. */
+  isBusy?(): boolean;
   /** For a supervisor: reports all topics now and after each change, whatever the namespace. Rejects when the signal aborts. */
   watchTopics(namespace: string, onUpdate: (update: TopicListUpdate) => void, signal: AbortSignal): Promise<never>;
 }
@@ -146,6 +148,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
         onUpdate({ type: 'snapshot', topics: brokerIn(values).topics });
       }
     },
+    isBusy: () => records.isBusy,
     subscriptions: (name) => subscriptionCluster(storeOf(name)),
     lease: (name, signal) => acquireLease(records, name, leaseMs, signal),
     lead: (signal) => acquireLease(records, 'leader', leaseMs, signal),

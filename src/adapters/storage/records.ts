@@ -8,6 +8,7 @@ import { Turns } from './turns.js';
 import { Wakeups } from './wakeups.js';
 
 const NO_CHANGE: StorageChange = { puts: [], deletes: [], appends: [], trims: [] };
+const BUSY = { updates: 16, updateMs: 100 };
 
 /** The values of some records. */
 export class Values {
@@ -70,6 +71,9 @@ export class Records {
   readonly limits: Limits;
   /** True if other processes may wait for so many records that they poll `CHANGES` in their place. */
   isLarge = false;
+  /** The number of transactions that run or wait, and the time that the last one took. */
+  private updates = 0;
+  private lastUpdateMs = 0;
   private readonly reads: SharedReads;
   private readonly turns: Turns;
   private readonly wakeups: Wakeups;
@@ -85,6 +89,11 @@ export class Records {
     this.turns = new Turns(clock, storage.isOptimistic === true);
     this.wakeups = new Wakeups(this.reads, clock, pollMs);
     storage.watch?.((key) => this.wakeups.wake(key));
+  }
+
+  /** True if transactions queue. Many quick ones do not count, and neither do a few that wait for a lock. */
+  get isBusy(): boolean {
+    return this.updates > BUSY.updates && this.lastUpdateMs > BUSY.updateMs;
   }
 
   /** Reads records without locks. Two of them may be from different moments. */
@@ -121,7 +130,14 @@ export class Records {
       }
       return change;
     };
-    await this.turns.run(distinct, () => this.storage.update(distinct, decide));
+    const begunAtMs = this.clock.now();
+    this.updates++;
+    try {
+      await this.turns.run(distinct, () => this.storage.update(distinct, decide));
+    } finally {
+      this.updates--;
+      this.lastUpdateMs = this.clock.now() - begunAtMs;
+    }
     const changed = [...change.puts.map((put) => put.key), ...change.deletes];
     for (const key of changed) this.wakeups.wake(key);
     if (this.isLarge && changed.some((key) => key !== CHANGES && !isLeaseKey(key))) this.announce();

@@ -1,6 +1,7 @@
 import type { Codecs } from '../../core/entry/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
 import type { SharedLimit } from '../shared-limit.js';
+import type { Admission } from './admission.js';
 import type { Place, SupervisorEvent, SupervisorOptions } from './types.js';
 
 /** The resources that all parts of one supervisor share. */
@@ -14,6 +15,8 @@ export interface Context {
   /** The rate limit of each destination cluster. */
   readonly rates: ReadonlyMap<string, SharedLimit>;
   readonly clusters: ReadonlyMap<string, SupervisedCluster>;
+  /** The clusters whose topics start in turns, by name. */
+  readonly admissions: ReadonlyMap<string, Admission>;
   /** The number of replicated topics that the supervisor has found so far. */
   topicCount(): number;
   codecs(): Promise<Codecs>;

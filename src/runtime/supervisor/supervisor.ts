@@ -16,6 +16,7 @@ import {
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { createExchangeHandler } from '../exchange.js';
 import { SharedLimit } from '../shared-limit.js';
+import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
 import { competeFor, type Leadership } from './leadership.js';
@@ -89,6 +90,7 @@ class RunningSupervisor implements Supervisor {
       stopping: this.stopping.signal,
       slowPath: this.slowPath,
       rates: this.rates,
+      admissions: admissionsOf(clusters, clock),
       topicCount: () => this.topics.byName.size,
       codecs: () => (codecs ??= defaultCodecs()),
       emit: (event) => {

@@ -139,6 +139,8 @@ export class ReplicatedTopic implements TopicControl {
     const onRecreated = (deleted?: Layout) => {
       if (!signal.aborted) this.recreated(name, deleted);
     };
+    const admission = this.context.admissions.get(name);
+    if (admission !== undefined) await admission.admit(signal);
     const ports = await member.cluster.openTopic(this.name, { signal, onRecreated });
     member.ports = ports;
     this.reconcile();

@@ -1,7 +1,7 @@
 /** A Pulsar cluster as the supervisor uses it. */
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
-import { deferred, orAborted, systemClock } from '../../../platform/index.js';
+import { deferred, orAborted } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { TerminatedWatch, twinFilter } from '../admin/index.js';
 import {
@@ -17,7 +17,6 @@ import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
-import { Admission } from './admission.js';
 import { prepareCluster } from './internal-topics.js';
 import { leaderships } from './leader.js';
 import { allOperations } from './operations.js';
@@ -45,7 +44,6 @@ const CONNECTIONS = new WeakMap<SupervisedCluster, PulsarConnection>();
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const terminated = new TerminatedWatch(admin);
-  const admission = new Admission(systemClock, () => admin.isBusy);
   const cluster: SupervisedCluster = {
     name,
     caps,
@@ -59,14 +57,11 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     conditions: (selection) => stateConditions(name, state, selection),
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
-    async openTopic(topic, { signal, onRecreated }) {
-      await admission.admit(signal);
-      return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
-    },
+    isBusy: () => admin.isBusy,
+    openTopic: async (topic, { onRecreated }) => new PulsarTopic(connection, topic, caps, onRecreated, terminated),
     async openMove(move, destination, context) {
       const to = CONNECTIONS.get(destination);
       if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');
-      await admission.admit(context.signal);
       return openMove(move, connection, to, context);
     },
     operations(clusters) {
