@@ -25,6 +25,8 @@ export class RestoreJudge {
   private readonly repeatable = new Set<number>();
   /** The messages that the source had deleted when a loss was reported. */
   private readonly lostOnce = new Set<number>();
+  /** The messages below this number were written before a restore that left no cursor. */
+  private beforeFirstStart = 0;
   private restoredAtMs: number | undefined;
   private isRemoteRestored = false;
   private hasCrashed = false;
@@ -40,6 +42,11 @@ export class RestoreJudge {
 
   crashed(): void {
     this.hasCrashed = true;
+  }
+
+  /** The next start cannot be told from a first one, so what the source has deleted by then needs no report. */
+  lostAllCursors(): void {
+    this.beforeFirstStart = this.keys.length;
   }
 
   trimmed(segmentId: number, entries: readonly StoredEntry[]): void {
@@ -91,7 +98,8 @@ export class RestoreJudge {
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
       const isReported = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
-      return !isReported && numbersIn({ position, bytes }).some((number) => !copies.has(number));
+      const isOwed = (number: number) => number >= this.beforeFirstStart && !copies.has(number);
+      return !isReported && numbersIn({ position, bytes }).some(isOwed);
     });
     return lost && `reports: message ${numbersIn(lost)[0]} is lost without a report`;
   }

@@ -190,5 +190,7 @@ export class RestoreWorld implements ProcessHost {
     this.count(`restore of ${topic.cluster}`);
     this.backups.delete(topic);
     undo();
+    if (topic !== this.keeper || topic === this.topics[0]) return;
+    void this.cursors.load().then(({ size }) => size === 0 && this.judge.lostAllCursors());
   }
 }
