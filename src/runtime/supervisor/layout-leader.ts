@@ -8,6 +8,7 @@ import { createLayoutController, type LayoutController } from '../layout-control
 import { type Context, reportFailure } from './context.js';
 import type { Leadership } from './leadership.js';
 import { noticingRecreation } from './recreation.js';
+import { wakingTogether } from './repeated-exchanges.js';
 import { type Instance, Restarter } from './restarter.js';
 import type { Obstacle } from './types.js';
 
@@ -135,7 +136,7 @@ export class LayoutLeader {
 
   private run({ topic, leadership, members }: LayoutPlan, replaced: AbortSignal): Running | undefined {
     const { context, place } = this;
-    const { clock, random } = context;
+    const [clock, random] = [wakingTogether(context.clock), context.random];
     const { channel, holds } = leadership;
     if (topic.layoutHost === undefined) return undefined;
     const host = noticingRecreation(topic.layoutHost(holds), () => {

@@ -3,6 +3,7 @@
  * and the number of requests at rest does not grow with the number of topics.
  */
 import type { ExchangeRequest } from '../../core/convergence/index.js';
+import { timeOfDay } from '../../platform/index.js';
 import type { Clock, PeerChannel } from '../../ports/index.js';
 import { batchExchanges } from '../exchange.js';
 
@@ -11,6 +12,8 @@ const CHANGES = { maxTopics: 10, lingerMs: 100 };
 /** A handler for HTTP takes 1 MiB by default. So a state counts as a repeat only up to `MAX_REPEAT_LENGTH` characters. */
 const REPEATS = { maxTopics: 500, lingerMs: 5_000 };
 const MAX_REPEAT_LENGTH = 1_500;
+/** Only the wait for the next repeat is that long. */
+const LONG_WAITS = { minMs: 45_000, stepMs: 10_000 };
 /** Bounds the memory for topics that have ended. */
 const MAX_REMEMBERED = 200_000;
 
@@ -31,6 +34,17 @@ export function collectExchanges(channel: PeerChannel, clock: Clock): PeerChanne
       if (isAccepted && text.length <= MAX_REPEAT_LENGTH) accepted.set(key, text);
       return reply;
     },
+  };
+}
+
+/** Returns a clock for controllers whose long waits end together, so that their reloads of the layouts can share a query. */
+export function wakingTogether(clock: Clock): Clock {
+  const { minMs, stepMs } = LONG_WAITS;
+  const rounded = (ms: number) => Math.ceil((clock.now() + ms) / stepMs) * stepMs - clock.now();
+  return {
+    now: () => clock.now(),
+    timeOfDay: () => timeOfDay(clock),
+    sleep: (ms, signal) => clock.sleep(ms < minMs ? ms : rounded(ms), signal),
   };
 }
 

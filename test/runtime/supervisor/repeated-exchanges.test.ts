@@ -3,7 +3,7 @@ import { shapeOf } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { DEFAULT_CAPS } from '../../../src/core/convergence/index.js';
 import type { PeerChannel } from '../../../src/ports/index.js';
-import { collectExchanges } from '../../../src/runtime/supervisor/repeated-exchanges.js';
+import { collectExchanges, wakingTogether } from '../../../src/runtime/supervisor/repeated-exchanges.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 
@@ -33,4 +33,17 @@ it('400 unchanged layouts share one request, while changed and refused ones go a
   expect([await round(0), await round(0), await round(1)]).toEqual([atOnce, [[], [400]], atOnce]);
   isDown = true;
   expect([await round(1), await round(1)]).toEqual([[[], [400]], atOnce]);
+});
+
+it('long waits that begin at different times end together, and short ones stay exact', async () => {
+  const ends: number[] = [];
+  for (const [nowMs, ms] of [
+    [1_234, 60_000],
+    [8_765, 60_000],
+    [1_234, 30_000],
+  ] as const) {
+    const sleep = async (waitMs: number) => void ends.push(nowMs + waitMs);
+    await wakingTogether({ now: () => nowMs, sleep }).sleep(ms, new AbortController().signal);
+  }
+  expect(ends).toEqual([70_000, 70_000, 31_234]);
 });
