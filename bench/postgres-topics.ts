@@ -12,7 +12,7 @@ const [FEW, MANY] = [100, 1_000];
 const MESSAGES = 20;
 const KEYS = 7;
 const BACKLOG = 10_000;
-/** Replicators poll alone for a while after the last message, and together only then. */
+/** The clusters are at rest when they have written nothing but leases for this time. */
 const SETTLE_MS = 40_000;
 /** Layout controllers repeat their layouts at this interval with 1,000 topics, so a shorter time would leave that out. */
 const REST_MS = 100_000;
@@ -68,23 +68,32 @@ export async function postgresTopicRows(): Promise<Row[]> {
 async function withPair<T>(
   url: string,
   schema: string,
-  work: (pair: Pair, calls: () => number) => Promise<T>,
+  work: (pair: Pair, calls: () => number, quietMs: () => number) => Promise<T>,
 ): Promise<T> {
   const open = (database: string) => openPostgresStorage({ url: url.replace(/postgres$/, database), schema });
   const storages = [await open('east'), await open('west')] as const;
   let calls = 0;
+  let writtenAtMs = performance.now();
   const counting =
     <Call extends unknown[], Result>(method: (...call: Call) => Result) =>
     (...call: Call) => {
       calls++;
       return method(...call);
     };
-  const side = (inner: BrokerStorage) => ({
-    storage: { ...inner, get: counting(inner.get), read: counting(inner.read), update: counting(inner.update) },
-  });
+  const side = (inner: BrokerStorage) => {
+    const update: BrokerStorage['update'] = (keys, decide) => {
+      if (!keys.every((key) => key.startsWith('lease/'))) writtenAtMs = performance.now();
+      return inner.update(keys, decide);
+    };
+    return { storage: { ...inner, get: counting(inner.get), read: counting(inner.read), update: counting(update) } };
+  };
   const pair = await storagePair(side(storages[0]), side(storages[1]));
   try {
-    return await work(pair, () => calls);
+    return await work(
+      pair,
+      () => calls,
+      () => performance.now() - writtenAtMs,
+    );
   } finally {
     await pair.stop();
     await Promise.all(storages.map((storage) => storage.close()));
@@ -114,7 +123,7 @@ async function arrives(consumer: Consumer, count: number): Promise<boolean> {
 
 /** Each topic has one segment on the source and two on the destination, so the layouts also have to converge. */
 function manyTopics(url: string, count: number) {
-  return withPair(url, `topics_${count}`, async ({ east, west, start }, calls) => {
+  return withPair(url, `topics_${count}`, async ({ east, west, start }, calls, quietMs) => {
     const consumers: Consumer[] = [];
     for (let i = 0; i < count; i++) {
       const [source, copy] = await Promise.all([
@@ -129,7 +138,8 @@ function manyTopics(url: string, count: number) {
     const results = await Promise.all(consumers.map((consumer) => arrives(consumer, MESSAGES)));
     const arrivalNs = (performance.now() - begun) * 1e6;
     console.error(`${count} topics have arrived after ${Math.round(arrivalNs / 1e9)} s`);
-    await sleep(SETTLE_MS);
+    while (quietMs() < SETTLE_MS && performance.now() - begun < ARRIVAL_LIMIT_MS) await sleep(1_000);
+    console.error(`the last write was after ${Math.round((performance.now() - begun - quietMs()) / 1_000)} s`);
     const requests = () => east.seen.requests + west.seen.requests;
     const before = { requests: requests(), calls: calls(), cpu: process.cpuUsage() };
     await sleep(REST_MS);
