@@ -28,7 +28,9 @@ for (const mutant of chosen) {
   const seeds = Array.from({ length: mutant.seeds }, (_, i) => i + 1);
   const failure = await firstCaught(mutant, seeds);
   if (failure === undefined) complain(mutant.what, `not caught in ${mutant.seeds} seeds`);
-  else if (!mutant.breaks.includes(failure.invariant)) {
+  else if ((await firstCaught(mutant, [failure.seed], false)) !== undefined) {
+    complain(mutant.what, `seed ${failure.seed} fails without this mutant too`);
+  } else if (!mutant.breaks.includes(failure.invariant)) {
     complain(mutant.what, `breaks ${failure.invariant} at seed ${failure.seed}: ${failure.message}`);
   } else {
     caught++;

@@ -136,20 +136,11 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 400,
   },
   {
-    what: 'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
-    file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (before === undefined || !isReplaced(before, layout)) return false;',
-    to: 'if (before === undefined || layout !== undefined) return false;',
-    breaks: ['order', 'cursor', 'loss', 'progress', 'duplicates'],
-    seeds: 100,
-    options: { faults: ['recreate', 'recreateSource', 'rebuild'] },
-  },
-  {
     what: 'a checkpoint in a remote that was rebuilt is applied to the new one (R12c, rebuilt source)',
     file: 'core/replication/cursor/cursor.ts',
     from: 'return createdAtMs === createdAtMsOf(remote) ? record?.checkpoints',
     to: 'return createdAtMs >= 0 ? record?.checkpoints',
-    breaks: ['checkpoint', 'duplicates', 'progress'],
+    breaks: ['checkpoint', 'duplicates', 'progress', 'reading'],
     seeds: 600,
     options: { ...READ_BACK, faults: ['rebuild', 'crash', 'tear'] },
   },
@@ -158,7 +149,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'runtime/segment/rebuilt-source.ts',
     from: 'comparePositions(last, settled) < 0',
     to: 'comparePositions(last, settled) >= 0',
-    breaks: ['duplicates', 'cursor', 'progress'],
+    breaks: ['duplicates', 'cursor', 'progress', 'reports'],
     seeds: 400,
     options: { hosts: 'none' },
   },
@@ -761,6 +752,13 @@ export const MUTANTS: readonly Mutant[] = [
 
 /** Mutants in code that the simulator does not run. A test file catches each of them. */
 export const TESTED_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (before === undefined || !isReplaced(before, layout)) return false;',
+    to: 'if (before === undefined || layout !== undefined) return false;',
+    test: 'runtime/rebuilt-source.test.ts',
+  },
   {
     what: 'the metrics show a direction of unknown lag as up to date',
     file: 'runtime/health-metrics.ts',

@@ -18,16 +18,20 @@ export function timesFound({ file, from }: SourceChange): number {
   return readFileSync(join(root, 'src', file), 'utf8').split(from).length - 1;
 }
 
-/** The first failure that a mutant causes; undefined if no seed fails. */
+/** The first failure in the world of a mutant, with or without its bug; undefined if no seed fails. */
 export async function firstCaught(
   mutant: Mutant,
   seeds: readonly number[],
+  isInjected = true,
 ): Promise<Pick<SimulationFailure, 'seed' | 'invariant' | 'message'> | undefined> {
   if (mutant.world === 'supervisor') {
-    const { simulateSupervisors } = await buildModule<Supervision>('src/simulator/supervision/index.ts', mutant);
+    const entry = 'src/simulator/supervision/index.ts';
+    const { simulateSupervisors } = await (isInjected
+      ? buildModule<Supervision>(entry, mutant)
+      : unchanged<Supervision>(entry));
     return (await simulateSupervisors({ seeds })).failure;
   }
-  const { simulate } = await buildSimulator(mutant);
+  const { simulate } = await (isInjected ? buildSimulator(mutant) : unchanged<Simulator>('src/simulator/index.ts'));
   const { failure } = await simulate({ ...mutant.options, seeds, shrinks: false });
   return failure;
 }
@@ -73,6 +77,13 @@ function changing({ file, from, to }: Omit<SourceChange, 'what'>): Plugin {
 /** Builds the simulator as a new module each time, so that mutants share no state. */
 export function buildSimulator(change?: Omit<SourceChange, 'what'>): Promise<Simulator> {
   return buildModule('src/simulator/index.ts', change);
+}
+
+const originals = new Map<string, Promise<unknown>>();
+
+function unchanged<Module>(entry: string): Promise<Module> {
+  if (!originals.has(entry)) originals.set(entry, buildModule(entry));
+  return originals.get(entry) as Promise<Module>;
 }
 
 async function buildModule<Module>(entry: string, change?: Omit<SourceChange, 'what'>): Promise<Module> {

@@ -138,7 +138,7 @@ export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
     '() => undefined',
   ),
   simulated(
-    ['term', 'layouts'],
+    ['term', 'layouts', 'delivery'],
     'the term of a controller ignores the term of the lease',
     'leadership',
     'term * CONTROLLERS_PER_LEASE + ',
