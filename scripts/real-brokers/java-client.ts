@@ -337,10 +337,18 @@ export class JavaCluster {
     return this.#consumer('checkpoint', topic, group, {});
   }
 
+  /** Tries again while the subscription is busy, as the manual demands: isthmus holds a standby subscription for a moment. */
   async #consumer(kind: string, topic: string, subscription: string, settings: ConsumerSettings) {
-    const consumer = this.clients.nextName('consumer');
-    await this.#open('consumer', { ...settings, client: this.name, consumer, kind, topic, subscription });
-    return new JavaConsumer(this.clients, consumer);
+    for (let attemptsLeft = 20; ; attemptsLeft--) {
+      const consumer = this.clients.nextName('consumer');
+      try {
+        await this.#open('consumer', { ...settings, client: this.name, consumer, kind, topic, subscription });
+        return new JavaConsumer(this.clients, consumer);
+      } catch (error) {
+        if (attemptsLeft === 0 || !String(error).includes('ConsumerBusyException')) throw error;
+        await sleep(250);
+      }
+    }
   }
 
   /**
