@@ -6,7 +6,7 @@ import type { Step } from './steps.js';
 
 export interface Area {
   readonly about: string;
-  /** The time that the area takes on two cores. */
+  /** The time that the area takes on two cores, if another job runs beside it. */
   readonly minutes: number;
   readonly tools?: readonly Tool[];
   /** True if its steps use the packed package. */
@@ -43,11 +43,11 @@ const faultRun = (name: string, options: string): Step => ({
 });
 
 export const AREAS: Readonly<Record<string, Area>> = {
-  replication: onBrokers('replication', 10, 'takeovers, outages, limits, three clusters, many topics'),
-  moves: onBrokers('moves', 10, 'moves and cut-overs, also from older versions of Pulsar'),
-  operations: onBrokers('operations', 10, 'switch, verify, check, losses, policies, topic creation'),
-  deployments: onBrokers('deployments', 10, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
-  adapter: onBrokers('adapter', 5, 'each port of the Pulsar adapter'),
+  replication: onBrokers('replication', 18, 'takeovers, outages, limits, three clusters, many topics'),
+  moves: onBrokers('moves', 26, 'moves and cut-overs, also from older versions of Pulsar'),
+  operations: onBrokers('operations', 22, 'switch, verify, check, losses, policies, topic creation'),
+  deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
+  adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',
     minutes: 20,
@@ -61,7 +61,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   mutants: {
     about: 'each deliberate error in the source must be caught',
-    minutes: 15,
+    minutes: 45,
     steps: [project('mutants'), { name: 'mutants:all', command: 'npm run --silent mutants' }],
   },
   installs: {
