@@ -64,7 +64,7 @@ export class ReadBackChecks {
     if (!this.isFirstSearchOver) return undefined;
     const { source, remote } = this.link;
     const { records } = source.toward(remote.cluster);
-    // A rebuilt remote whose clock is behind looks like a restored one, and is searched from its start.
+    // A rebuilt remote whose clock is slow looks like a restored one, and is searched from its start.
     const copies = [...records.values()].flatMap(({ lastCopies = [] }) => lastCopies);
     if (remote.incarnation > 0 && copies.some((copy) => fateOf(copy, remote.layout.segments) === 'undone'))
       return undefined;

@@ -44,7 +44,7 @@ export class RestoreJudge {
     this.hasCrashed = true;
   }
 
-  /** The next start cannot be told from a first one, so what the source has deleted by then needs no report. */
+  /** The next start looks like a first one, so what the source has deleted by then needs no report. */
   lostAllCursors(): void {
     this.beforeFirstStart = this.keys.length;
   }
