@@ -26,6 +26,9 @@ const SLOW = [
   'test/cli/{health,operate,suggested,switch,verify}.test.ts',
   // Tests with very many cases, messages or topics.
   'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
+  'test/adapters/pulsar/{ledgers,layouts}.test.ts',
+  'test/runtime/{rebuilt-source,claims,replicator-gates}.test.ts',
+  'test/core/replication/fingerprint.test.ts',
 ];
 const SIMULATIONS = 'test/{simulator/*,runtime/audit/simulation}.test.ts';
 const MUTANTS = 'test/simulator/mutants.test.ts';
