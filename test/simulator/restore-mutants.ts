@@ -66,6 +66,12 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: 'return { event };',
   }),
   withRestores('readBack', {
+    what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
+    file: 'runtime/step-backs/stale-checkpoints.ts',
+    from: 'if (changes.size > 0)',
+    to: 'if (false)',
+  }),
+  withRestores('readBack', {
     what: 'restore: an earlier layout of the source is taken for a later one',
     file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();',

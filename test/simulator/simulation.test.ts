@@ -184,6 +184,11 @@ it('a restored source loses nothing when the remote and its cursors then go back
   expect(counts.get('noticed source')).toBe(2);
 });
 
+it('a segment whose checkpoint a restored remote has forgotten sends no copy twice', async () => {
+  const { failure, counts } = await simulate({ seeds: [827], steps: 60, scenario: 'restore', remotes: 'readBack' });
+  expect([failure, counts.has('noticed remote')]).toEqual([undefined, true]);
+});
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,

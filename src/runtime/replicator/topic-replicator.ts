@@ -24,6 +24,7 @@ import { keepPin } from '../recovery/pins.js';
 import { type SegmentContext, SegmentDriver } from '../segment/driver.js';
 import type { Rewinds } from '../step-backs/check.js';
 import { POLL_MS } from '../step-backs/guard.js';
+import { dropCheckpoints } from '../step-backs/stale-checkpoints.js';
 import { WatchedCursors } from '../step-backs/watched-cursors.js';
 import { BacklogPolls } from './backlog-polls.js';
 import { DeletedSegments } from './deleted-segments.js';
@@ -182,6 +183,7 @@ export class TopicReplicator implements Run {
     const { signal } = this.tasks;
     const least = this.segments.get(finderId)?.latestRecord.session ?? 0;
     const records = new Map<number, CursorRecord>();
+    const own = new Map(Array.from(this.segments, ([id, driver]) => [id, driver.latestRecord.session]));
     this.segments.get(finderId)?.abandon();
     for (const [segmentId, record] of rewinds) {
       // The higher session number fences the writes of the abandoned segment that are still on their way.
@@ -194,6 +196,10 @@ export class TopicReplicator implements Run {
     }
     await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
     await this.clock.sleep(OTHER_CHECKS_MS, signal);
+    if (this.ports.remote.supports.dedup === 'readBack' && rewinds.get(finderId)?.stepBack?.side === 'remote') {
+      for (const driver of this.segments.values()) driver.abandon();
+      await this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, own));
+    }
     this.restart();
   }
 

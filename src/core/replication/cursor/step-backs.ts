@@ -79,9 +79,13 @@ export function afterRemoteWentBack(record: CursorRecord, step: StepBack, lost: 
 }
 
 /** Without checkpoints, a remote that is read back is searched from its start, so that no copy is sent twice. */
+export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ...rest }: CursorRecord): CursorRecord {
+  return { ...rest, checkpoints: new Map() };
+}
+
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
-  const { settled, settledAtMs, emptyUpTo, lastRead, readBack, searchedTo, remoteCreatedAtMs, ...rest } = record;
-  return { ...rest, ...(step.from && { settled: step.from }), drained: false, checkpoints: new Map(), stepBack: step };
+  const { settled, settledAtMs, emptyUpTo, lastRead, ...rest } = withoutCheckpoints(record);
+  return { ...rest, ...(step.from && { settled: step.from }), drained: false, stepBack: step };
 }
 
 /** The earlier of two positions. Undefined is the start of the segment. */
