@@ -184,8 +184,11 @@ it('a restored source loses nothing when the remote and its cursors then go back
   expect(counts.get('noticed source')).toBe(2);
 });
 
-it('a segment whose checkpoint a restored remote has forgotten sends no copy twice', async () => {
-  const { failure, counts } = await simulate({ seeds: [827], steps: 60, scenario: 'restore', remotes: 'readBack' });
+it.each([
+  ['has forgotten the checkpoint of an idle segment', 827],
+  ['gives the ids of its lost segments to new ones', 957],
+])('nothing is lost or doubled if a restored remote %s', async (_, seed) => {
+  const { failure, counts } = await simulate({ seeds: [seed], steps: 60, scenario: 'restore', remotes: 'readBack' });
   expect([failure, counts.has('noticed remote')]).toEqual([undefined, true]);
 });
 

@@ -48,9 +48,20 @@ export function checkpointOf(remote: Segment, record: Checkpoints | undefined): 
 
 /** True if a cursor record shows that the remote topic was deleted and created again since. */
 export function isRemoteReplaced({ segments }: Pick<Layout, 'segments'>, record: Checkpoints): boolean {
-  return [...segments.values()].some(
-    (segment) => (record.remoteCreatedAtMs?.[segment.segmentId] ?? createdAtMsOf(segment)) !== createdAtMsOf(segment),
-  );
+  return [...segments.values()].some((segment) => {
+    const { segmentId } = segment;
+    const knownMs = record.remoteCreatedAtMs?.[segmentId] ?? createdAtMsOf(segment);
+    return knownMs !== createdAtMsOf(segment) && !hasOlderSegment(segments, segmentId, knownMs);
+  });
+}
+
+/** True if a layout has a segment from before the given one. A restored topic keeps those, and a new topic has none. */
+export function hasOlderSegment(
+  segments: ReadonlyMap<number, Segment>,
+  segmentId: number,
+  createdAtMs: number,
+): boolean {
+  return [...segments.values()].some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
 }
 
 /** The cursor record of a segment of which nothing is replicated yet. */

@@ -5,7 +5,7 @@
 import { comparePositions } from '../../dedup/index.js';
 import type { SourcePosition } from '../../entry/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
-import { createdAtMsOf, hasReached } from './cursor.js';
+import { createdAtMsOf, hasOlderSegment, hasReached } from './cursor.js';
 import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 
 export function stepBack(
@@ -106,7 +106,6 @@ export function fateOf(
   const segment = segments.get(segmentId);
   if (segment !== undefined && createdAtMsOf(segment) === createdAtMs) return 'present';
   const all = [...segments.values()];
-  const hasOlder = all.some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
   const isPruned = segment === undefined && all.some((one) => one.segmentId > segmentId);
-  return hasOlder && !isPruned ? 'undone' : 'deleted';
+  return hasOlderSegment(segments, segmentId, createdAtMs) && !isPruned ? 'undone' : 'deleted';
 }
