@@ -5,6 +5,7 @@ import { openPostgresStorage } from 'isthmus/adapters/postgres';
 import type { Consumer } from 'isthmus/adapters/storage';
 import pg from 'pg';
 import { findPostgres, NOT_INSTALLED, startPostgres } from '../scripts/postgres/server.js';
+import { isLeaseKey } from '../src/adapters/storage/format.js';
 import { storagePair } from '../test/support/storage-pair.js';
 import { atMost, type Row } from './harness.js';
 
@@ -82,7 +83,7 @@ async function withPair<T>(
     };
   const side = (inner: BrokerStorage) => {
     const update: BrokerStorage['update'] = (keys, decide) => {
-      if (!keys.every((key) => key.startsWith('lease/'))) writtenAtMs = performance.now();
+      if (!keys.every(isLeaseKey)) writtenAtMs = performance.now();
       return inner.update(keys, decide);
     };
     return { storage: { ...inner, get: counting(inner.get), read: counting(inner.read), update: counting(update) } };

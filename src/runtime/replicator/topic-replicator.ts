@@ -181,9 +181,9 @@ export class TopicReplicator implements Run {
 
   private async rewind(finderId: number, rewinds: Rewinds): Promise<void> {
     const { signal } = this.tasks;
-    const least = this.segments.get(finderId)?.latestRecord.session ?? 0;
+    const sessions = new Map(Array.from(this.segments, ([id, driver]) => [id, driver.latestRecord.session]));
+    const least = sessions.get(finderId) ?? 0;
     const records = new Map<number, CursorRecord>();
-    const own = new Map(Array.from(this.segments, ([id, driver]) => [id, driver.latestRecord.session]));
     this.segments.get(finderId)?.abandon();
     for (const [segmentId, record] of rewinds) {
       // The higher session number fences the writes of the abandoned segment that are still on their way.
@@ -198,7 +198,7 @@ export class TopicReplicator implements Run {
     await this.clock.sleep(OTHER_CHECKS_MS, signal);
     if (this.ports.remote.supports.dedup === 'readBack' && rewinds.get(finderId)?.stepBack?.side === 'remote') {
       for (const driver of this.segments.values()) driver.abandon();
-      await this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, own));
+      await this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, sessions));
     }
     this.restart();
   }

@@ -2,8 +2,9 @@ import { withoutCheckpoints } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 
 /**
- * Call this with the sessions of the abandoned segments after the remote has gone back in time. A segment that has lost no copy can still have a
- * checkpoint in the part that the remote has forgotten, and a search from there would miss the copies that it has sent since.
+ * Call this after the remote has gone back in time. A segment that has lost no copy can still have a checkpoint in the part that
+ * the remote has forgotten, and a search from there would miss the copies that it has sent since. `sessions` has the session
+ * number of each abandoned segment.
  */
 export async function dropCheckpoints(cursors: CursorStore, sessions: ReadonlyMap<number, number>): Promise<void> {
   const stored = await cursors.load();

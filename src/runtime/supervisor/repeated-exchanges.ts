@@ -12,7 +12,7 @@ const CHANGES = { maxTopics: 10, lingerMs: 100 };
 /** A handler for HTTP takes 1 MiB by default. So a state counts as a repeat only up to `MAX_REPEAT_LENGTH` characters. */
 const REPEATS = { maxTopics: 500, lingerMs: 5_000 };
 const MAX_REPEAT_LENGTH = 1_500;
-/** Only the wait for the next repeat is that long. */
+/** A wait of at least `minMs` ends at a multiple of `stepMs`. By default, only the wait for the next repeat is that long. */
 const LONG_WAITS = { minMs: 45_000, stepMs: 10_000 };
 /** Bounds the memory for topics that have ended. */
 const MAX_REMEMBERED = 200_000;
