@@ -112,6 +112,8 @@ it("Pulsar's replicator from another region stops the cut-over, and can go on se
   }
   await Promise.all([source.create('orders', 0, ['app']), far.create('orders', 0, ['app'])]);
   await onNamespace(far, 'POST', 'replication', [region.name, to.name]);
+  // Pulsar's replicator copies only the messages that are sent after its start.
+  await expect.poll(() => far.admin('GET', 'orders', 'stats'), WAIT).toHaveProperty(['replication', to.name]);
   await far.send('orders', numbered(0, 10));
   await expect.poll(() => source.admin('GET', 'orders', 'stats'), WAIT).toHaveProperty(['replication', region.name]);
 
