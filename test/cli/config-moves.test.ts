@@ -28,11 +28,11 @@ function faults(text: string): readonly string[] {
 describe('a valid file with moves', () => {
   it('each setting of a move is read, and names lose their scheme', () => {
     const { moves } = parse(`${TWO}moves:
-  persistent://t/n/a: { from: east, to: west, as: 'topic://t/m/b', segments: 2, accept: 'grown, compacted' }
+  persistent://t/n/a: { from: east, to: west, as: 'topic://t/m/b', segments: 2, accept: 'grown, sequenceIds' }
   t/n/c*: { from: east, to: west, partitions: '5', hash: Java, rate: { messagesPerSecond: 10 } }
 `);
     expect(Object.fromEntries(moves ?? [])).toEqual({
-      't/n/a': { ...EAST_WEST, as: 't/m/b', segments: 2, accept: ['grown', 'compacted'] },
+      't/n/a': { ...EAST_WEST, as: 't/m/b', segments: 2, accept: ['grown', 'sequenceIds'] },
       't/n/c*': { ...EAST_WEST, partitions: 5, hash: 'java', rate: { messagesPerSecond: 10 } },
     });
   });

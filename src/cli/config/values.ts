@@ -118,7 +118,7 @@ export function choice<const T extends string>(...choices: readonly T[]): Kind<T
   return {
     rule: `one of ${choices.join(', ')}`,
     json: { anyOf: [{ enum: choices }, VARIABLE] },
-    read: (given) => choices.find((known) => known === given.toLowerCase()) ?? new Unfit(),
+    read: (given) => choices.find((known) => known.toLowerCase() === given.toLowerCase()) ?? new Unfit(),
   };
 }
 
