@@ -53,7 +53,7 @@ export interface ReplicatorSettings {
 
 export class ReplicatorProcess {
   private readonly folder = mkdtempSync(join(tmpdir(), 'isthmus-replicator-'));
-  private readonly file = join(this.folder, 'config.json');
+  readonly file = join(this.folder, 'config.json');
   private config: Readonly<Record<string, unknown>>;
   private child: ChildProcess | undefined;
   private output = '';

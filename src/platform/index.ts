@@ -12,6 +12,7 @@ export { orUndefined } from './or-undefined.js';
 export * from './parse-url.js';
 export * from './promises.js';
 export * from './retry.js';
+export * from './scratch-file.js';
 export * from './similar.js';
 export * from './split-hosts.js';
 export * from './tasks.js';

@@ -20,6 +20,8 @@ export interface AuditedTopic {
   end(segment: Segment): Promise<SourcePosition | undefined>;
   /** Entries up to this position may be deleted, and all later ones are kept. Undefined only if none was ever deleted. */
   deletedUpTo(segment: Segment): Promise<SourcePosition | undefined>;
+  /** About how many bytes the entries of the topic have. With it, a long comparison tells the time that remains. */
+  storedBytes?(): Promise<number>;
   /**
    * Yields the entries after the position `after`, up to `through` or to the end of a sealed segment. Leaves out deleted entries, and
    * may leave out markers.
@@ -31,7 +33,7 @@ export interface AuditedTopic {
   ): AsyncIterable<readonly StoredEntry[]>;
 }
 
-/** Keeps the progress of the continuous audit of one direction, as a JSON object. All processes see the same value. */
+/** Keeps the progress of a comparison of one direction, as a JSON object. All processes see the same value. */
 export interface AuditStore {
   /** Returns the last saved value; undefined if there is none. */
   load(): Promise<unknown>;
@@ -46,6 +48,8 @@ export interface AuditPorts {
   /** The cursors of the direction's replicator. */
   readonly cursors: Pick<CursorStore, 'load'>;
   readonly store: AuditStore;
+  /** Keeps the progress of a long `verify`, so that an interrupted one continues. */
+  readonly verifyStore?: AuditStore | undefined;
   /** The names under which a producer may list the destination. Default: only the name of its cluster. */
   readonly toNames?: readonly string[] | undefined;
   /** Present if the direction is a move, as in the options of its replicator. */

@@ -116,7 +116,10 @@ it('verify prints its progress while it works', async () => {
     return b.scalableLayout(topic);
   };
   const { said } = await called(topics, `verify ${TOPIC}`, { admins: [a, { ...b, scalableLayout } as PulsarAdmin] });
-  expect(said[0]).toBe(`${DIRECTION}: reading a: segment 1 of 1, 1 entry so far`);
+  expect(said.slice(0, 2)).toEqual([
+    `${DIRECTION}: waiting for an answer of a or b`,
+    `${DIRECTION}: reading a: 0 of 1 segment done, 1 entry so far`,
+  ]);
 });
 
 it('verify --repair ends the report of the audit, and isthmus end removes its progress', async () => {

@@ -78,10 +78,11 @@ export function progressLine({ step, done, segments }: CompareStep, entries: num
   if (step === 'replication') return 'waiting for the latest messages to be replicated';
   if (segments === 0) return `waiting for an answer of ${from} or ${to}`;
   const what = {
+    both: `reading ${from} and ${to}`,
     source: `reading ${from}`,
     destination: `reading ${to}`,
     differingCopies: `examining the differences on ${to}`,
     differingEntries: `examining the differences on ${from}`,
   };
-  return `${what[step]}: segment ${done + 1} of ${segments}, ${plural(entries, 'entry', 'entries')} so far`;
+  return `${what[step]}: ${done} of ${plural(segments, 'segment')} done, ${plural(entries, 'entry', 'entries')} so far`;
 }

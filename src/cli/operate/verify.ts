@@ -2,7 +2,13 @@
 import type { Verdict } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
 import { defaultCodecs, systemClock } from '../../platform/index.js';
-import type { CompareStep, VerifyEvent, VerifyResult } from '../../runtime/audit/index.js';
+import {
+  type CompareStep,
+  type Spool,
+  type VerifyEvent,
+  type VerifyResult,
+  withSpool,
+} from '../../runtime/audit/index.js';
 import { verifyStored } from '../../runtime/operations/index.js';
 import type { Job } from '../jobs.js';
 import { plural } from '../status/index.js';
@@ -13,11 +19,19 @@ import { eventLines, progressLine, resultLines } from './verify-text.js';
 const MAX_LISTED = 1_000;
 const PROGRESS_MS = 5_000;
 
-export async function verify(operator: Operator, directions: readonly Direction[]): ReturnType<Job['run']> {
+export function verify(operator: Operator, directions: readonly Direction[]): ReturnType<Job['run']> {
+  return withSpool(directions, (spool) => verifyEach(operator, directions, spool));
+}
+
+async function verifyEach(
+  operator: Operator,
+  directions: readonly Direction[],
+  spool: Spool | undefined,
+): ReturnType<Job['run']> {
   const verdicts: Verdict[] = [];
   for (const direction of directions) {
     try {
-      verdicts.push(report(operator, direction, await compare(operator, direction)));
+      verdicts.push(report(operator, direction, await compare(operator, direction, spool)));
     } catch (error) {
       const doubt = messageOf(error);
       operator.report(direction, `cannot tell: ${doubt}`, { result: 'cannotTell', doubt });
@@ -27,7 +41,7 @@ export async function verify(operator: Operator, directions: readonly Direction[
   return verdicts.includes('different') ? 'different' : verdicts.includes('cannotTell') ? 'cannotTell' : 'done';
 }
 
-async function compare(operator: Operator, direction: Direction): Promise<VerifyResult> {
+async function compare(operator: Operator, direction: Direction, spool: Spool | undefined): Promise<VerifyResult> {
   const { topic, repair, lastSeconds } = operator.operation;
   const { from, to } = direction;
   const selection = await operator.withPolicies([operator.cluster(from)]);
@@ -37,16 +51,19 @@ async function compare(operator: Operator, direction: Direction): Promise<Verify
   };
   let step: CompareStep = { step: 'source', done: 0, segments: 0 };
   let entries = 0;
-  const progress = setInterval(
-    () => operator.progress(`${topic}, ${from} -> ${to}: ${progressLine(step, entries, direction)}`),
-    PROGRESS_MS,
-  );
+  let estimate = '';
+  const onNote = (text: string) => operator.progress(`${topic}, ${from} -> ${to}: ${text}`);
+  const progress = setInterval(() => onNote(`${progressLine(step, entries, direction)}${estimate}`), PROGRESS_MS);
   const { result, isCleared } = await verifyStored(operator.session.operations, selection, direction, {
-    ...{ repair, clock: systemClock, signal: operator.signal, codecs: await defaultCodecs(), onEvent },
+    ...{ repair, clock: systemClock, signal: operator.signal, codecs: await defaultCodecs(), onEvent, onNote, spool },
     sinceMs: lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000,
     onStep(next) {
       if (next.step !== step.step) entries = 0;
+      if (next.step !== 'both' && step.step === 'both') estimate = '';
       step = next;
+    },
+    onProgress(text) {
+      estimate = `; ${text}`;
     },
     async pace(page) {
       entries += page.length;

@@ -5,11 +5,12 @@
  */
 import { type Codecs, type Entry, entryKey, parseEntry, type SourcePosition } from '../entry/index.js';
 import { IsthmusError } from '../errors.js';
-import { isLegacy, type Layout, type Segment } from '../layout/index.js';
+import type { Layout, Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
-import { contains, type PartitionHash, type SegmentHash } from '../ring/index.js';
+import type { PartitionHash, SegmentHash } from '../ring/index.js';
 import { Absences } from './absences.js';
 import { type Copy, CopyReader, eachComparedMessage } from './copies.js';
+import { CopyOrder } from './copy-order.js';
 import { IGNORED, Ledger } from './ledger.js';
 import { LeftOut, whyLeftOut } from './left-out.js';
 import { isAtOrAfter, Retention, type SegmentPlace } from './retention.js';
@@ -137,16 +138,9 @@ export class Comparison {
    * have to pass them, because a cut-over must not end before these messages are copied.
    */
   private readonly lastChunks: DifferingSpan[] = [];
-  /** Detects reordering: maps each 16-bit key hash to the highest source sequence number seen on the destination so far. */
-  private last: Float64Array | undefined;
-  /**
-   * Detects reordering of messages without a readable key. Maps each source segment id to the highest source sequence number seen
-   * so far. Covers only the destination segment that is being read.
-   */
-  private lastUnkeyed = new Map<number, number>();
+  private readonly order = new CopyOrder();
   /** The positions of the parts that count as out of order, by the order of their source entry. */
   private readonly movedParts = new Map<number, readonly SourcePosition[]>();
-  private segment: Segment | undefined;
 
   constructor(readonly options: ComparisonOptions) {
     this.reader = new CopyReader(options.from);
@@ -154,7 +148,7 @@ export class Comparison {
     this.absences = new Absences(options, this.retention);
   }
 
-  /** Adds an entry of the source. Add the segments in ascending order of their ids, and all entries of each in stored order. */
+  /** Adds an entry of the source. Add the entries of each segment in stored order, and after those of its ancestors. */
   addEntry(segment: Segment, { position, bytes }: StoredEntry): void {
     const ledger = this.ledgerOf(segment, position);
     let entry: Entry;
@@ -202,6 +196,12 @@ export class Comparison {
     return ledger;
   }
 
+  /** True if the added entries of a source segment have only some chunks of a message. @internal */
+  hasOpenChunks({ segmentId }: Segment): boolean {
+    for (const key of this.chunks.keys()) if (key.startsWith(`${segmentId} `)) return true;
+    return false;
+  }
+
   /** Leaves out the chunks of incomplete messages, because a sealed segment need not keep their copies. @internal */
   endSource(): void {
     for (const { positions, last } of this.chunks.values()) {
@@ -245,16 +245,10 @@ export class Comparison {
   }
 
   /**
-   * Adds an entry of the destination, after all entries of the source. Add the segments in ascending order of their ids, and all
-   * entries of each in stored order.
+   * Adds an entry of the destination, after all entries of the source. Add the entries of each segment in stored order, and
+   * after those of its ancestors.
    */
   addCopy(segment: Segment, stored: StoredEntry): void {
-    if (segment !== this.segment) {
-      this.lastUnkeyed = new Map();
-      // The partitions of a classic topic have no order among them, and can each have keys with the same segment hash.
-      if (isLegacy(segment)) this.last = undefined;
-    }
-    this.segment = segment;
     for (const copy of this.reader.read(segment, stored)) this.count(segment, copy);
   }
 
@@ -275,7 +269,7 @@ export class Comparison {
       left--;
       sum -= checksum;
       // If all messages of the source entry already have copies, this copy is a duplicate, and its order does not matter.
-      if (missing > 0 && this.isAfterLater(ledger.segment, keyHash, order)) isMoved = true;
+      if (missing > 0 && this.order.isAfterLater(segment, ledger.segment, keyHash, order)) isMoved = true;
     });
     ledger.missing[index] = left;
     ledger.sums[index] = sum;
@@ -288,9 +282,21 @@ export class Comparison {
     this.retention.add(segment, at, { segment: ledger.segment, order });
     if (!isMoved || left < 0) return;
     if (source.part !== undefined) this.movedParts.set(order, [...(this.movedParts.get(order) ?? []), at]);
-    if (++this.counts.moved > MAX_MOVED) return;
-    const { segmentId } = ledger.segment;
-    this.moved.push({ segmentId, position: source, copySegmentId: segment.segmentId, at });
+    this.addMoved({ segmentId: ledger.segment.segmentId, position: source, copySegmentId: segment.segmentId, at });
+  }
+
+  /** Checks the order of a copy whose original is before all compared entries of the source segment `segmentId`. @internal */
+  checkEarlierCopy(segment: Segment, { entry, source: position, at }: Copy, segmentId: number): void {
+    const source = this.options.layout.segments.get(segmentId);
+    let isMoved = false;
+    eachComparedMessage(entry, this.options, (_, keyHash) => {
+      isMoved ||= source !== undefined && this.order.isAfterLater(segment, source, keyHash, 0);
+    });
+    if (isMoved) this.addMoved({ segmentId, position, copySegmentId: segment.segmentId, at });
+  }
+
+  private addMoved(copy: MovedCopy): void {
+    if (++this.counts.moved <= MAX_MOVED) this.moved.push(copy);
   }
 
   /** A second copy of a part looks like one that is out of order, until the other parts of its entry have been counted too. */
@@ -301,20 +307,6 @@ export class Comparison {
       if (listed >= 0) this.moved.splice(listed, 1);
     }
     this.movedParts.delete(order);
-  }
-
-  /** True if this copy is out of order: a later message with the same key has already been seen. */
-  private isAfterLater(source: Segment, keyHash: number, order: number): boolean {
-    const hash = keyHash >>> 16;
-    if (keyHash < 0 || isLegacy(source) || !contains(source.range, hash)) {
-      const last = this.lastUnkeyed.get(source.segmentId) ?? 0;
-      if (order > last) this.lastUnkeyed.set(source.segmentId, order);
-      return order < last;
-    }
-    this.last ??= new Float64Array(0x10000);
-    const last = this.last[hash] as number;
-    if (order > last) this.last[hash] = order;
-    return order < last;
   }
 
   /**
@@ -334,7 +326,7 @@ export class Comparison {
       const last = ledger.positionAt(index);
       spans.set(segment, { segment, first: spans.get(segment)?.first ?? last, last });
     }
-    return [...spans.values()];
+    return [...spans.values()].sort((a, b) => a.segment.segmentId - b.segment.segmentId);
   }
 
   /** @internal */

@@ -7,4 +7,5 @@ export * from './copy-marks.js';
 export type { NotCompared, NotComparedReason } from './left-out.js';
 export * from './message-differences.js';
 export { isAtOrAfter, type KeptSegment, type SegmentPlace } from './retention.js';
+export * from './slice.js';
 export * from './verdict.js';

@@ -57,13 +57,13 @@ export class Retention {
 
   constructor(private readonly source: Pick<Layout, 'segments'>) {}
 
-  /** Records a copy. Add the segments in ascending order of their ids, and the copies of each in stored order. */
+  /** Records a copy. Add the copies of each segment in stored order. */
   add(segment: Segment, at: SourcePosition, original: Omit<Original, 'publishedAtMs'>): void {
     let bySource = this.copies.get(segment.segmentId);
     if (bySource === undefined) {
       bySource = new Map();
       this.copies.set(segment.segmentId, bySource);
-      this.kept.push({ segment, deletedUpTo: { ...at, entryId: at.entryId - 1n } });
+      this.learn([...this.kept, { segment, deletedUpTo: { ...at, entryId: at.entryId - 1n } }]);
     }
     const { order } = original;
     const known = bySource.get(original.segment.segmentId);

@@ -1,6 +1,6 @@
 /** Sums up a comparison. Two topics are equal only if nothing differs, and no message is in doubt. */
 import type { Comparison } from './comparison.js';
-import type { NotCompared } from './left-out.js';
+import { LeftOut, type NotCompared } from './left-out.js';
 
 /** Whether a topic and its copy are equal. `cannotTell` means that no difference was found, but some messages are in doubt. */
 export type Verdict = 'equal' | 'different' | 'cannotTell';
@@ -37,6 +37,16 @@ export function summaryOf(comparison: Comparison): ComparisonSummary {
   }));
   const notCompared = [...absent, ...leftOut.list].filter(({ messages }) => messages > 0);
   return { compared, missing, changed, extra, outOfOrder, unexamined, sentAgain, notCompared };
+}
+
+/** Sums up two comparisons of different entries. */
+export function sumOf(a: Partial<ComparisonSummary>, b: ComparisonSummary): ComparisonSummary {
+  const leftOut = new LeftOut();
+  for (const { messages, ...cause } of [...(a.notCompared ?? []), ...b.notCompared]) leftOut.add(cause, messages);
+  const sum = { ...b, notCompared: leftOut.list };
+  for (const name of ['compared', 'missing', 'changed', 'extra', 'outOfOrder', 'unexamined', 'sentAgain'] as const)
+    sum[name] += a[name] ?? 0;
+  return sum;
 }
 
 export function hasDifferences({ missing, changed, extra, outOfOrder, unexamined }: DifferenceCounts): boolean {

@@ -9,6 +9,7 @@
  * 2. The subscription on the source has acknowledged everything that the source stored of the message.
  *    - Planned switch (unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
+ *    - Cut-over of a move (moved-position.ts): the cursor of the subscription lists the original as acknowledged.
  *    - Failover (standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.
  *
@@ -25,7 +26,10 @@
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './cuts.js';
+export * from './moved-position.js';
+export * from './partition-pass.js';
 export * from './plan.js';
+export { type PositionRanges, unionOf } from './position-ranges.js';
 export * from './segment-progress.js';
 export * from './standby-position.js';
 export * from './standby-tracker.js';

@@ -11,11 +11,13 @@ import {
   isAtOrAfter,
   type KeptSegment,
   MessageDifferences,
+  type Places,
   type SegmentPlace,
+  type Slice,
   skippedIn,
 } from '../../core/comparison/index.js';
 import type { Codecs } from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
+import type { Layout, Segment } from '../../core/layout/index.js';
 import { recordOf } from '../../core/replication/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
 import { positionBefore } from '../segment/rebuilt-source.js';
@@ -29,12 +31,12 @@ export interface CompareOptions extends ReaderOptions {
   readonly ttlMs: number;
   /** Messages that were published before this time are left out. */
   readonly sinceMs?: number | undefined;
-  /** Called when a step begins, and when it turns to another segment. */
+  /** Called when a step begins, and when it has finished a segment. */
   readonly onStep?: ((step: CompareStep) => void) | undefined;
 }
 
 export interface CompareStep {
-  readonly step: 'source' | 'replication' | 'destination' | 'differingCopies' | 'differingEntries';
+  readonly step: 'both' | 'source' | 'replication' | 'destination' | 'differingCopies' | 'differingEntries';
   /** The step has finished `done` of its `segments`. */
   readonly done: number;
   readonly segments: number;
@@ -52,6 +54,9 @@ export interface DifferingEntry {
 
 /** The pause between two looks at the cursors is a share of the time waited so far, so it prolongs a wait only by that share. */
 const CURSOR_POLL = { minMs: 200, maxMs: 5_000, share: 0.2 };
+
+/** While a slice lacks copies, it reads this many entries further in each segment, and then four times as many. */
+const FIRST_OVERRUN = 1_000;
 
 export function timeOfDay(clock: Clock): number {
   return Math.floor(clock.timeOfDay?.() ?? clock.now());
@@ -91,23 +96,31 @@ export class Compare {
     return new Compare(ports, options, readers, { ...snapshot, atMs }, comparison, cursors);
   }
 
-  /** Reads at most `maxEntries`. Returns how far each segment was read. */
-  async readSource(starts: Starts, maxEntries = Number.POSITIVE_INFINITY): Promise<ReadonlyMap<number, SegmentPlace>> {
+  /** Reads about `maxEntries` at most. Returns how far each segment was read. */
+  async readSource(starts: Starts, maxEntries: number, slice?: Slice): Promise<Places> {
     const { layout, ends } = this.source;
-    const reached = new Map<number, SegmentPlace>();
+    const reached = new Map(Array.from(layout.segments.keys(), (segmentId) => [segmentId, starts(segmentId)]));
     let entries = 0;
-    for (const segment of this.during('source', [...layout.segments.values()])) {
+    await this.sideBySide('source', layout, async (segment) => {
       const { segmentId } = segment;
       let at = starts(segmentId);
-      if (entries < maxEntries) {
+      let goesOn = entries < maxEntries;
+      if (goesOn) {
         await this.readers.source.read(segment, at, ends.get(segmentId), (entry) => {
           this.comparison.addEntry(segment, entry);
+          slice?.addEntry(segment, entry.position);
           at = entry.position;
-          return ++entries < maxEntries;
+          // A message whose chunks are in two slices could not be compared.
+          goesOn =
+            ++entries < maxEntries ||
+            (slice !== undefined && entries < 2 * maxEntries && this.comparison.hasOpenChunks(segment));
+          return goesOn;
         });
       }
-      reached.set(segmentId, entries < maxEntries && !isAtOrAfter(at, ends.get(segmentId)) ? ends.get(segmentId) : at);
-    }
+      reached.set(segmentId, goesOn && !isAtOrAfter(at, ends.get(segmentId)) ? ends.get(segmentId) : at);
+      return goesOn;
+    });
+    slice?.endSource(reached, ends);
     this.comparison.endSource();
     return reached;
   }
@@ -157,33 +170,29 @@ export class Compare {
       readonly needsRecord: boolean;
       /** The copies were stored after these places, also those that are deleted. */
       readonly copiesAfter: Starts;
+      readonly slice?: Slice;
       readonly onEntry?: (segment: Segment, entry: StoredEntry) => void;
       readonly onDifference: (entry: DifferingEntry) => void | Promise<void>;
     },
   ): Promise<Snapshot> {
     const { comparison, readers } = this;
-    const snapshot = await readers.destination.snapshot();
-    const read = async (step: CompareStep['step'], visit: (segment: Segment, entry: StoredEntry) => void) => {
-      for (const segment of this.during(step, [...snapshot.layout.segments.values()])) {
-        const { segmentId } = segment;
-        await readers.destination.read(segment, starts(segmentId), snapshot.ends.get(segmentId), (entry) =>
-          visit(segment, entry),
-        );
-      }
-    };
-    await read('destination', (segment, entry) => {
-      comparison.addCopy(segment, entry);
-      options.onEntry?.(segment, entry);
-    });
+    const snapshot = await this.readCopies(starts, options.slice, options.onEntry);
     const examination = new MessageDifferences(comparison);
     // The first pass only finds which entries differ. Read them again to identify their messages.
-    if (comparison.hasDifferingCopies)
-      await read('differingCopies', (segment, entry) => examination.addCopy(segment, entry));
+    if (comparison.hasDifferingCopies) {
+      await this.sideBySide('differingCopies', snapshot.layout, async (segment) => {
+        const [start, end] = [starts(segment.segmentId), snapshot.ends.get(segment.segmentId)];
+        await readers.destination.read(segment, start, end, (entry) => examination.addCopy(segment, entry));
+        return true;
+      });
+    }
     if (!comparison.hasDifferences) return snapshot;
     const destination = await this.keptOn(snapshot, options.copiesAfter);
     const nowMs = timeOfDay(this.options.clock);
     comparison.absences.learn({ nowMs, cursors: this.cursors, destination, needsRecord: options.needsRecord });
-    for (const { segment, first, last } of this.during('differingEntries', comparison.differences())) {
+    const spans = comparison.differences();
+    for (const [done, { segment, first, last }] of spans.entries()) {
+      this.options.onStep?.({ step: 'differingEntries', done, segments: spans.length });
       await readers.source.read(segment, positionBefore(first), last, (stored) => {
         const difference = examination.judge(segment, stored);
         return difference && options.onDifference({ segment, stored, difference });
@@ -191,6 +200,32 @@ export class Compare {
     }
     comparison.endExamination();
     return snapshot;
+  }
+
+  /** Reads to the ends of the destination, or until a slice has found all its copies. */
+  private async readCopies(
+    starts: Starts,
+    slice: Slice | undefined,
+    onEntry: ((segment: Segment, entry: StoredEntry) => void) | undefined,
+  ): Promise<Snapshot> {
+    const { comparison, readers } = this;
+    const { layout, ends } = await readers.destination.snapshot();
+    const reached = new Map(Array.from(layout.segments.keys(), (segmentId) => [segmentId, starts(segmentId)]));
+    for (let overrun = 0; ; overrun = Math.max(FIRST_OVERRUN, 4 * overrun)) {
+      const isAtEnds = await this.sideBySide('destination', layout, async (segment) => {
+        const { segmentId } = segment;
+        let [at, left] = [reached.get(segmentId), overrun];
+        await readers.destination.read(segment, at, ends.get(segmentId), (entry) => {
+          (slice ?? comparison).addCopy(segment, entry, at);
+          onEntry?.(segment, entry);
+          at = entry.position;
+          return slice?.hasPassed(segmentId) !== true || --left >= 0;
+        });
+        reached.set(segmentId, left < 0 ? at : ends.get(segmentId));
+        return left >= 0;
+      });
+      if (isAtEnds || !comparison.hasDifferences) return { layout, ends: reached };
+    }
   }
 
   private async keptOn({ layout }: Snapshot, starts: Starts): Promise<readonly KeptSegment[]> {
@@ -210,10 +245,15 @@ export class Compare {
     return kept.map((one) => (segments.has(one.segment.segmentId) ? one : { ...one, deletedUpTo: 'end' }));
   }
 
-  private *during<T>(step: CompareStep['step'], segments: readonly T[]): Generator<T, void, undefined> {
-    for (const [done, segment] of segments.entries()) {
-      this.options.onStep?.({ step, done, segments: segments.length });
-      yield segment;
-    }
+  private sideBySide(step: CompareStep['step'], layout: Layout, work: (segment: Segment) => Promise<boolean>) {
+    const { onStep } = this.options;
+    const segments = layout.segments.size;
+    let done = 0;
+    onStep?.({ step, done, segments });
+    return this.readers[step === 'source' ? step : 'destination'].each(layout, async (segment) => {
+      const isDone = await work(segment);
+      if (++done < segments) onStep?.({ step, done, segments });
+      return isDone;
+    });
   }
 }

@@ -1,10 +1,12 @@
 /** Reads one side of a comparison. Continues after an interruption, and goes on without a segment that is pruned meanwhile. */
 import { backoffMs } from '../../core/backoff.js';
 import { isAtOrAfter, type SegmentPlace } from '../../core/comparison/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { isReplaced } from '../../core/replication/index.js';
-import { after, orAborted, withSignals } from '../../platform/index.js';
+import { overlaps } from '../../core/ring/index.js';
+import { after, allEnded, ConcurrencyLimit, orAborted, withSignals } from '../../platform/index.js';
 import type { AuditedTopic, Clock, StoredEntry } from '../../ports/index.js';
 
 export interface ReaderOptions {
@@ -12,6 +14,8 @@ export interface ReaderOptions {
   readonly signal: AbortSignal;
   /** Called with each page of entries. The next one is read when the returned promise has resolved. */
   readonly pace?: ((entries: readonly StoredEntry[]) => Promise<void>) | undefined;
+  /** How many segments are read side by side. */
+  readonly segmentsAtOnce?: number;
 }
 
 /** The segments of a topic, and where each ended at one moment. */
@@ -27,10 +31,16 @@ const MAX_RETRIES = 8;
 const SILENCE_MS = 20_000;
 const MAX_SILENCES = 3;
 
+const SEGMENTS_AT_ONCE = 128;
+
 class Silence extends Error {}
 
 export class TopicReader {
+  /** The first and the furthest entry that were read, by segment id. */
+  readonly extents = new Map<number, { segment: Segment; first: SourcePosition; last: StoredEntry }>();
   private first: Layout | undefined;
+  /** The first failure in `each`, which ends the reads of the other segments. */
+  private failure: { readonly error: unknown } | undefined;
 
   constructor(
     private readonly topic: AuditedTopic,
@@ -59,6 +69,38 @@ export class TopicReader {
     return this.place(segment, () => this.topic.deletedUpTo(segment));
   }
 
+  /**
+   * Works on the segments side by side. A segment begins when `work` has returned true for all that can have older messages of its
+   * keys, and is left out otherwise. Returns true if `work` has done so for all segments.
+   */
+  async each(
+    { segments }: Layout,
+    work: (segment: Segment) => Promise<boolean>,
+    follows = hasKeysOf,
+  ): Promise<boolean> {
+    const turns = new ConcurrencyLimit(this.options.segmentsAtOnce ?? SEGMENTS_AT_ONCE);
+    const calls = new Map<Segment, Promise<boolean>>();
+    const run = async (segment: Segment) => {
+      if (this.failure !== undefined) throw this.failure.error;
+      return work(segment).catch((error: unknown) => {
+        this.failure ??= { error };
+        throw this.failure.error;
+      });
+    };
+    for (const segment of segments.values()) {
+      const before = Promise.all([...calls].flatMap(([older, call]) => (follows(segment, older) ? call : [])));
+      calls.set(
+        segment,
+        before.then((results) => results.every(Boolean) && turns.run(() => run(segment))),
+      );
+    }
+    try {
+      return (await allEnded([...calls.values()])).every(Boolean);
+    } finally {
+      this.failure = undefined;
+    }
+  }
+
   /** Visits the entries after the place `from`, up to `through`. Stops early if `visit` returns false. */
   async read(
     segment: Segment,
@@ -77,7 +119,9 @@ export class TopicReader {
             const next = await untilSilence(pages.next(), clock, reading).catch((error: unknown) => ({ error }));
             if ('error' in next) return next;
             if (next.done) return undefined;
+            if (this.failure !== undefined) throw this.failure.error;
             failures = 0;
+            this.extend(segment, next.value);
             for (const entry of next.value) {
               at = entry.position;
               const result = visit(entry);
@@ -91,6 +135,13 @@ export class TopicReader {
       });
       if (failure === undefined || !(await this.mayRetry(segment, failure.error, failures++))) return;
     }
+  }
+
+  private extend(segment: Segment, page: readonly StoredEntry[]): void {
+    const known = this.extents.get(segment.segmentId);
+    const [first, last] = [known?.first ?? page[0]?.position, page.at(-1)];
+    if (first && last && !isAtOrAfter(known?.last.position, last.position))
+      this.extents.set(segment.segmentId, { segment, first, last });
   }
 
   private async loadLayout(): Promise<Layout> {
@@ -129,6 +180,11 @@ export class TopicReader {
       return clock.sleep(backoffMs(RETRY, failures), signal);
     throw new Error(`${what} on ${this.topic.cluster} cannot be read: ${messageOf(error)}`);
   }
+}
+
+/** The partitions of a classic topic have no order among them. */
+function hasKeysOf(segment: Segment, older: Segment): boolean {
+  return !(isLegacy(segment) && isLegacy(older)) && overlaps(segment.range, older.range);
 }
 
 function untilSilence<T>(reading: Promise<T>, clock: Clock, signal: AbortSignal): Promise<T> {

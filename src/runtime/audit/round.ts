@@ -40,7 +40,8 @@ export async function auditRound(
   before: AuditProgress | undefined,
   options: RoundOptions,
 ): Promise<Round | undefined> {
-  const compare = await Compare.begin(ports, options);
+  // The audit is in no hurry, and each waiting reader would hold a full buffer.
+  const compare = await Compare.begin(ports, { ...options, segmentsAtOnce: 1 });
   const { source, comparison, readers } = compare;
   const isValid =
     before !== undefined &&

@@ -7,13 +7,19 @@ import {
   isInDoubt,
   type MovedCopy,
   type NotCompared,
+  Slice,
   summaryOf,
+  sumOf,
   type Verdict,
 } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
-import { ACCEPTED_ID, isAlarming, recordOf } from '../../core/replication/index.js';
-import type { RepairPorts, VerifyMarks } from '../../ports/index.js';
-import { Compare, type ComparedPorts, type CompareOptions, type Starts } from './compare.js';
+import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
+import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
+import { CHECKPOINT, type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from './checkpoint.js';
+import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+import { integer, record } from './forms.js';
+import { Progress } from './progress.js';
+import { ProgressStore } from './progress-store.js';
 import { TopicReader } from './reader.js';
 import { Repair } from './repair.js';
 
@@ -30,6 +36,12 @@ export interface VerifyOptions extends CompareOptions {
   /** Ends that wait earlier, if the replication makes no progress for this time, in milliseconds. Default: no limit. */
   readonly maxStallMs?: number;
   readonly onEvent: (event: VerifyEvent) => void;
+  /** Called every few seconds with the share that is done, and the time that remains. */
+  readonly onProgress?: ((text: string) => void) | undefined;
+  /** Called with a sentence about the stored progress. */
+  readonly onNote?: ((text: string) => void) | undefined;
+  /** How many entries of the source are compared at a time. */
+  readonly sliceEntries?: number | undefined;
 }
 
 /** What a verification reports while it runs. */
@@ -51,67 +63,152 @@ export interface VerifyResult extends ComparisonSummary {
   readonly doubt?: string;
 }
 
-/** Rejects if a cluster cannot be read before any difference is known. */
+/** An entry takes at most 26 bytes. */
+export const SLICE_ENTRIES = 1_000_000;
+/** An interrupted verification is continued for this time. A later one is a new question. */
+const RESUME_MS = 24 * 3_600_000;
+const INTERRUPTED = record<{ atMs: number; checkpoint: Checkpoint }>({ atMs: integer, checkpoint: CHECKPOINT });
+
+/** Continues an interrupted call. Rejects if a cluster cannot be read before any difference is known. */
 export async function verifyDirection(ports: VerifyPorts, options: VerifyOptions): Promise<VerifyResult> {
-  const compare = await Compare.begin(ports, options);
-  await compare.readSource(fromStart);
-  return judge(compare, ports, options, fromStart, doubtAboutSource);
+  const { clock, sinceMs, onNote = () => undefined } = options;
+  const store = new ProgressStore(sinceMs === undefined ? ports.verifyStore : undefined, INTERRUPTED, onNote);
+  const stored = await store.load(async ({ atMs, checkpoint }) =>
+    timeOfDay(clock) > atMs + RESUME_MS
+      ? 'the earlier run was interrupted more than a day ago'
+      : whyOutdated(ports, checkpoint, { ...options, needsCopies: false }),
+  );
+  let isStored = stored !== undefined;
+  const { result } = await verifyAfter(ports, options, stored === 'outdated' ? undefined : stored?.checkpoint, {
+    findDoubt: doubtAboutSource,
+    onCheckpoint(checkpoint) {
+      isStored = true;
+      return store.save({ atMs: timeOfDay(clock), checkpoint });
+    },
+  });
+  if (isStored) await store.save(undefined);
+  return result;
 }
 
-/** Compares the entries after the marks of an earlier call, or all. A source without entries counts as equal. */
+/** A checkpoint, or only its marks. */
+export type Start = Partial<Checkpoint> & { readonly marks: VerifyMarks };
+
+/** Compares the entries after an earlier call, or all. The result includes the counts of a checkpoint. */
 export async function verifyAfter(
   ports: VerifyPorts,
-  options: VerifyOptions,
-  marks: VerifyMarks | undefined,
-): Promise<{ readonly result: VerifyResult; readonly marks: VerifyMarks }> {
-  const { ends: destination } = await new TopicReader(ports.destination, options).snapshot();
-  const compare = await Compare.begin(ports, options);
-  const source = await compare.readSource((segmentId) => marks?.source.get(segmentId));
-  const result = await judge(compare, ports, options, (segmentId) => marks?.destination.get(segmentId));
-  return { result, marks: { source, destination } };
+  given: VerifyOptions,
+  start: Start | undefined,
+  hooks: {
+    /** Without it, a source without entries counts as equal. */
+    readonly findDoubt?: typeof doubtAboutSource;
+    /** Called between two slices, while nothing differs and nothing is pending. */
+    readonly onCheckpoint?: (checkpoint: Checkpoint) => Promise<void>;
+  } = {},
+): Promise<{ readonly result: VerifyResult; readonly checkpoint: Checkpoint }> {
+  const progress = new Progress([ports.source, ports.destination], given.clock, given.onProgress, start?.readBytes);
+  const pace = async (page: readonly StoredEntry[]) => {
+    await progress.add(page);
+    await given.pace?.(page);
+  };
+  const options = { ...given, pace };
+  // The marks of a checkpoint can be after copies that were deleted before they were read.
+  const copiesAfter = start?.slices === undefined ? start?.marks.destination : undefined;
+  let done: Sliced | undefined;
+  let doubt: string | undefined;
+  do {
+    try {
+      done = await compareSlice(ports, options, done?.checkpoint ?? start, copiesAfter, done);
+      doubt = done.doubt;
+    } catch (error) {
+      if (done === undefined || !hasDifferences(done.summary)) throw error;
+      doubt = endedEarly(error);
+    }
+    const isPending = done.summary.notCompared.some(({ reason }) => reason === 'pending');
+    if (isPending) options.patienceMs = 0;
+    else if (!done.isLast && !hasDifferences(done.summary))
+      await hooks.onCheckpoint?.({ ...done.checkpoint, readBytes: progress.readBytes });
+  } while (!done.isLast && doubt === undefined);
+  const { compare, summary, repaired } = done;
+  doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
+  doubt ??= await hooks.findDoubt?.(compare, summary);
+  const isDifferent = hasDifferences({ ...summary, missing: Math.max(0, summary.missing - repaired) });
+  const notCompared = summary.notCompared.map((group) => ({ ...group, isInDoubt: isInDoubt(group, options.senders) }));
+  const isCertain = doubt === undefined && !notCompared.some((group) => group.isInDoubt);
+  const result = isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell';
+  return {
+    result: { result, ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) },
+    checkpoint: { ...done.checkpoint, readBytes: progress.readBytes },
+  };
 }
 
-const fromStart: Starts = () => undefined;
+/** The state after a slice. The counts include the slices before it. */
+interface Sliced {
+  readonly compare: Compare;
+  readonly summary: ComparisonSummary;
+  readonly repaired: number;
+  readonly doubt: string | undefined;
+  readonly isLast: boolean;
+  readonly checkpoint: Omit<Checkpoint, 'readBytes'>;
+}
 
-/** Takes a comparison that has read the source to its end. */
-async function judge(
-  compare: Compare,
+async function compareSlice(
   ports: VerifyPorts,
   options: VerifyOptions,
-  starts: Starts,
-  findDoubt?: typeof doubtAboutSource,
-): Promise<VerifyResult> {
-  const { clock, patienceMs, maxStallMs = Number.POSITIVE_INFINITY, senders, onEvent } = options;
+  start: Start | undefined,
+  copiesAfter: VerifyMarks['destination'] | undefined,
+  before: Sliced | undefined,
+): Promise<Sliced> {
+  const { clock, patienceMs, maxStallMs = Number.POSITIVE_INFINITY, sliceEntries = SLICE_ENTRIES, onEvent } = options;
+  // The readers of the slice before notice a topic that was created again.
+  await before?.compare.readers.source.layout();
+  const { ends } = await (
+    before?.compare.readers.destination ?? new TopicReader(ports.destination, options)
+  ).snapshot();
+  const compare = await Compare.begin(ports, options);
+  const { comparison, readers } = compare;
+  const stepBackMs = lastStepBackMs(compare.cursors);
+  checkStepBack(start, compare.cursors);
+  const slice = new Slice(comparison, start?.slices ?? []);
+  const source = await compare.readSource((id) => start?.marks.source.get(id), sliceEntries, slice);
   const endMs = clock.now() + patienceMs;
-  await compare.awaitReplication((stalledMs) => clock.now() < endMs && stalledMs < maxStallMs);
+  const isReplicated = await compare.awaitReplication((stalledMs) => clock.now() < endMs && stalledMs < maxStallMs);
   const onFailure = (difference: Difference, reason: string) => onEvent({ type: 'notRepaired', difference, reason });
   const repair =
     ports.repair && new Repair({ ...ports, repair: ports.repair }, options, compare.source.layout, onFailure);
-  let doubt: string | undefined;
+  let [seen, doubt]: [typeof ends, string?] = [ends];
   try {
-    await compare.readDestination(starts, {
-      needsRecord: true,
-      copiesAfter: starts,
-      onDifference(entry) {
-        onEvent({ type: 'difference', difference: entry.difference });
-        return repair?.add(entry);
-      },
-    });
+    // After bare marks, the destination has only to be read for new entries of the source.
+    if (!slice.isEmpty || start === undefined || start.slices !== undefined) {
+      ({ ends: seen } = await compare.readDestination((id) => start?.marks.destination.get(id), {
+        slice,
+        needsRecord: true,
+        copiesAfter: (id) => copiesAfter?.get(id),
+        onDifference(entry) {
+          onEvent({ type: 'difference', difference: entry.difference });
+          return repair?.add(entry);
+        },
+      }));
+    }
   } catch (error) {
-    if (!hasDifferences(summaryOf(compare.comparison))) throw error;
-    doubt = `the comparison has ended early: ${messageOf(error)}`;
+    if (!hasDifferences(summaryOf(comparison))) throw error;
+    doubt = endedEarly(error);
   }
   repair?.end();
-  for (const copy of compare.comparison.moved) onEvent({ type: 'outOfOrder', copy });
-  const summary = summaryOf(compare.comparison);
-  const repaired = repair?.sent ?? 0;
-  doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
-  doubt ??= await findDoubt?.(compare, summary);
-  const isDifferent = hasDifferences({ ...summary, missing: Math.max(0, summary.missing - repaired) });
-  const notCompared = summary.notCompared.map((group) => ({ ...group, isInDoubt: isInDoubt(group, senders) }));
-  const isCertain = doubt === undefined && !notCompared.some((group) => group.isInDoubt);
-  const result = isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell';
-  return { result, ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) };
+  for (const copy of comparison.moved) onEvent({ type: 'outOfOrder', copy });
+  const summary = sumOf(start?.counts ?? {}, summaryOf(comparison));
+  const { resume, slices } = slice.finish(seen, ends, isReplicated);
+  return {
+    ...{ compare, summary, doubt, isLast: slice.isLast, repaired: (before?.repaired ?? 0) + (repair?.sent ?? 0) },
+    checkpoint: {
+      ...{ marks: { source, destination: resume }, slices, counts: summary, stepBackMs },
+      source: withWitnesses(start?.source, readers.source),
+      destination: withWitnesses(start?.destination, readers.destination),
+    },
+  };
+}
+
+function endedEarly(error: unknown): string {
+  return `the comparison has ended early: ${messageOf(error)}`;
 }
 
 /** Messages that the source has lost before they were replicated are on neither cluster, so only the cursors show them. */

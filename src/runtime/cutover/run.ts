@@ -2,8 +2,12 @@
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { type InventoryItem, whyStopped } from '../../core/inventory/index.js';
-import type { Clock, CutoverPorts, VerifyMarks } from '../../ports/index.js';
-import { verifyAfter } from '../audit/index.js';
+import type { Clock, CursorRecord, CutoverPorts, VerifyMarks } from '../../ports/index.js';
+import { type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from '../audit/checkpoint.js';
+import { ProgressStore } from '../audit/progress-store.js';
+import type { TopicReader } from '../audit/reader.js';
+import { type Start, verifyAfter } from '../audit/verify.js';
+import { NO_POSITIONS, PREPARATION, type PreparedPositions } from './preparation.js';
 import type { CutoverOptions } from './types.js';
 
 /** Another process takes a move over within this time. If it copies nothing for longer, it needs an operator. */
@@ -14,6 +18,10 @@ export class CutoverRun {
   compared = 0;
   readonly overridden: string[] = [];
   leftBehind: readonly InventoryItem[] | undefined;
+  positions = NO_POSITIONS;
+  /** The end of the preparation's comparison. */
+  private checkpoint: Checkpoint | undefined;
+  private isStorable = true;
   private step = '';
 
   constructor(
@@ -40,13 +48,73 @@ export class CutoverRun {
     if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
   }
 
+  /** The first comparison. It continues a stored one, or else after the marks of an interrupted fence. */
+  async prepare(after?: VerifyMarks): Promise<VerifyMarks> {
+    const { ports, options } = this;
+    const stored = await this.store.load(({ checkpoint }) =>
+      whyOutdated(ports.compared, checkpoint, { ...options, needsCopies: true }),
+    );
+    if (typeof stored === 'object') this.positions = stored.positions;
+    const start = stored === 'outdated' ? undefined : (stored?.checkpoint ?? (after && { marks: after }));
+    const keep = async (checkpoint: Checkpoint) => {
+      this.checkpoint = checkpoint;
+      // Bare marks have no witnesses, so a later run could not check them.
+      this.isStorable &&= stored !== undefined || after === undefined;
+      await this.save();
+    };
+    const { checkpoint } = await this.compare(start, options.isDryRun ? 0 : Number.POSITIVE_INFINITY, keep);
+    await keep(checkpoint);
+    return checkpoint.marks;
+  }
+
   /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for a move that makes progress. */
   async verify(after: VerifyMarks | undefined, patienceMs: number): Promise<{ marks: VerifyMarks; compared: number }> {
-    const { clock, signal, codecs, isDryRun } = this.options;
-    const { result, marks } = await verifyAfter(
+    const start = after && { marks: after, ...(this.checkpoint && { stepBackMs: this.checkpoint.stepBackMs }) };
+    const { checkpoint, compared } = await this.compare(start, patienceMs);
+    return { marks: checkpoint.marks, compared };
+  }
+
+  checkStepBack(cursors: ReadonlyMap<number, CursorRecord>): void {
+    checkStepBack(this.checkpoint, cursors);
+  }
+
+  /** `reader` has read the destination for these positions. */
+  setPositions(positions: PreparedPositions, reader: TopicReader): void {
+    this.positions = positions;
+    this.checkpoint &&= { ...this.checkpoint, destination: withWitnesses(this.checkpoint.destination, reader) };
+  }
+
+  /** Throws, unless the cut-over is forced. */
+  dropPositions(reason: string): void {
+    this.object(reason);
+    this.positions = NO_POSITIONS;
+  }
+
+  /** Stores nothing after an objection was overridden, because a later run has to raise it again. */
+  async save(): Promise<void> {
+    const { checkpoint, positions } = this;
+    if (checkpoint === undefined || !this.isStorable || this.options.isDryRun || this.overridden.length > 0) return;
+    await this.store.save({ checkpoint, positions });
+  }
+
+  private get store() {
+    return new ProgressStore(this.ports.preparation, PREPARATION, this.report);
+  }
+
+  private async compare(
+    start: Start | undefined,
+    patienceMs: number,
+    onCheckpoint?: (checkpoint: Checkpoint) => Promise<void>,
+  ) {
+    const { clock, signal, codecs, isDryRun, sliceEntries } = this.options;
+    // Only the preparation knows how much was read before it.
+    const onProgress = onCheckpoint && ((text: string) => this.report(`comparing: ${text}`));
+    const options = { clock, signal, codecs, patienceMs, sliceEntries, onProgress, maxStallMs: MAX_STALL_MS };
+    const { result, checkpoint } = await verifyAfter(
       this.ports.compared,
-      { clock, signal, codecs, patienceMs, maxStallMs: MAX_STALL_MS, ttlMs: 0, senders: [], onEvent: () => undefined },
-      after,
+      { ...options, ttlMs: 0, senders: [], onEvent: () => undefined },
+      start,
+      onCheckpoint && { onCheckpoint },
     );
     const { compared, doubt, notCompared } = result;
     const pending = notCompared.find(({ reason }) => reason === 'pending');
@@ -66,6 +134,8 @@ export class CutoverRun {
     if (objections.length > 0)
       this.object(`the destination is not known to equal the source: ${objections.join(', ')}`);
     this.compared += compared;
-    return { marks, compared };
+    // Single chunks cannot be compared, but they show that the source is not quiet.
+    const chunks = notCompared.find(({ reason }) => reason === 'incomplete')?.messages ?? 0;
+    return { checkpoint, compared: compared + chunks };
   }
 }

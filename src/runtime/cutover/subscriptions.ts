@@ -1,87 +1,101 @@
-/** Moves all subscriptions of a source to the destination. Nothing is acknowledged until all of them are planned. */
-import { IsthmusError } from '../../core/errors.js';
+/** Moves all subscriptions of a source to the destination. The stop acknowledges nothing until all of them are planned. */
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
-import { ConcurrencyLimit } from '../../platform/index.js';
+import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from '../../ports/index.js';
 import { layoutOf, waitForArrivals } from '../subscriptions/arrival.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 import { type PlannedTransfer, planTransfer } from '../subscriptions/transfer.js';
+import { planPositions, preparePositions } from './positions.js';
 import type { CutoverRun } from './run.js';
 import type { CutoverResult } from './types.js';
 
-const CONSUMER_WAIT_MS = 600_000;
 /** A wait for copies is reported after this time. */
 const QUIET_WAIT_MS = 10_000;
-const POLL_MS = 250;
-/** How many subscriptions are read at once. */
-const AT_ONCE = 8;
+/** How many backlogs are read at once, and how many subscriptions acknowledge at once. */
+const AT_ONCE = { reading: 8, acknowledging: 128 };
+const MAX_NAMED = 10;
 
-/** Moves the subscriptions, and keeps their consumers locked out on both topics while `then` runs. */
-export async function withMovedSubscriptions<T>(
+type Locks = Pick<LockedSubscription, 'close'>[];
+
+/** Does all that can be done while the consumers run. Another call costs only what has changed. */
+export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
+  const { positions } = run.ports;
+  if (positions === undefined) return;
+  const attempt = async () => {
+    const names = namesOf(run, await run.ports.subscriptions());
+    if (names.length > 0) await preparePositions(run, positions, names);
+  };
+  // An attempt that has made progress does not count, because a preparation can take hours.
+  for (let isDone = false; !isDone; ) {
+    const before = run.positions.readBytes;
+    const unlessAdvanced = (error: unknown) => {
+      if (run.positions.readBytes <= before) throw error;
+      return false;
+    };
+    isDone = await withAttempts(() => attempt().then(() => true, unlessAdvanced), run.options, run.report);
+  }
+}
+
+/** Moves subscriptions whose consumers have stopped, and keeps the consumers locked out on both topics until `release`. */
+export async function moveSubscriptions(
   run: CutoverRun,
-  then: (moved: CutoverResult['subscriptions']) => Promise<T>,
-): Promise<T> {
-  const locks: LockedSubscription[] = [];
-  const unlock = () => Promise.all(locks.splice(0).map((locked) => locked.close()));
-  const lock = async (cluster: SubscriptionCluster, name: string) => {
-    const locked = await cluster.lock(name);
-    locks.push(locked);
-    await locked.ends();
-    return locked;
+  subscriptions: readonly MovedSubscription[],
+): Promise<{ readonly moved: CutoverResult['subscriptions']; release(): Promise<void> }> {
+  const locks: Locks = [];
+  const release = async () => void (await Promise.all(locks.splice(0).map((locked) => locked.close())));
+  const names = namesOf(run, subscriptions);
+  if (names.length === 0) return { moved: [], release };
+  const attempt = async () => {
+    await release();
+    run.report(
+      `moving ${names.length > MAX_NAMED ? `${names.length} subscriptions` : `the subscriptions ${names.join(', ')}`}`,
+    );
+    const plans = await planAll(run, names, locks);
+    for (const [index, { notDelivered }] of plans.entries()) {
+      const why = 'because they are acknowledged or deleted there, or were never copied';
+      if (notDelivered > 0)
+        run.object(`${names[index]} would not get ${notDelivered} of its messages on the destination, ${why}`);
+    }
+    await each(plans, AT_ONCE.acknowledging, (transfer) => transfer.apply());
+    return plans.map(({ apply: _, ...transfer }, index) => ({
+      ...(subscriptions[index] as MovedSubscription),
+      transfer,
+    }));
   };
   try {
-    const subscriptions = await untilStopped(run);
-    const attempt = async () => {
-      await unlock();
-      if (subscriptions.length > 0)
-        run.report(`moving the subscriptions ${subscriptions.map(({ name }) => name).join(', ')}`);
-      const plans = await each(subscriptions, async (one) => ({ ...one, transfer: await plan(run, one.name, lock) }));
-      for (const {
-        name,
-        transfer: { notDelivered },
-      } of plans) {
-        const why = 'because they are acknowledged or deleted there, or were never copied';
-        if (notDelivered > 0)
-          run.object(`${name} would not get ${notDelivered} of its messages on the destination, ${why}`);
-      }
-      await each(plans, ({ transfer }) => transfer.apply());
-      return plans.map(({ transfer: { apply: _, ...counts }, ...one }) => ({ ...one, transfer: counts }));
-    };
-    return await then(await withAttempts(attempt, run.options, run.report));
-  } finally {
-    await unlock();
+    return { moved: await withAttempts(attempt, run.options, run.report), release };
+  } catch (error) {
+    await release();
+    throw error;
   }
 }
 
-/** No call is in flight when it rejects. */
-async function each<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<readonly R[]> {
-  const turns = new ConcurrencyLimit(AT_ONCE);
-  const calls = items.map((item) => turns.run(() => work(item)));
-  await Promise.allSettled(calls);
-  return Promise.all(calls);
-}
-
-async function untilStopped({ ports, options, report }: CutoverRun): Promise<readonly MovedSubscription[]> {
-  const { clock, signal, consumerWaitMs = CONSUMER_WAIT_MS } = options;
-  for (const limitMs = clock.now() + consumerWaitMs; ; await clock.sleep(POLL_MS, signal)) {
-    const subscriptions = await ports.subscriptions();
-    const used = subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? name : [])).join(', ');
-    if (used === '') return subscriptions;
-    if (clock.now() >= limitMs)
-      throw new IsthmusError('invalidOperation', `consumers still use ${used}. Stop them first`);
-    report(`stop the consumers of ${used} now`);
+/** Warns of prepared subscriptions that are gone. */
+function namesOf(run: CutoverRun, subscriptions: readonly MovedSubscription[]): readonly string[] {
+  const names = subscriptions.map(({ name }) => name);
+  for (const name of run.positions.subscriptions.keys()) {
+    if (!names.includes(name))
+      run.report(`warning: the source no longer has the subscription ${name}. Delete it on the destination too`);
   }
+  return names;
 }
 
-async function plan(
-  { ports, options, report }: CutoverRun,
-  name: string,
-  lock: (cluster: SubscriptionCluster, name: string) => Promise<LockedSubscription>,
-): Promise<PlannedTransfer> {
+function each<T, R>(items: readonly T[], atOnce: number, work: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const turns = new ConcurrencyLimit(atOnce);
+  return allEnded(items.map((item) => turns.run(() => work(item))));
+}
+
+async function planAll(run: CutoverRun, names: readonly string[], locks: Locks): Promise<readonly PlannedTransfer[]> {
+  const { positions, destination } = run.ports;
+  if (positions === undefined) return each(names, AT_ONCE.reading, (name) => planFromBacklogs(run, name, locks));
+  await allEnded<unknown>([positions.create(names, () => undefined), arrived(run, destination.cluster, true)]);
+  return planPositions(run, positions, names, locks);
+}
+
+function arrived({ ports, options: { clock, signal }, report }: CutoverRun, cluster: string, trustsCursors = false) {
   const { source, destination } = ports;
-  const { clock, signal, codecs } = options;
   const topic = {
-    cluster: (cluster: string) => [source, destination].find((one) => one.cluster === cluster),
+    cluster: (name: string) => [source, destination].find((one) => one.cluster === name),
     directions: () => [[source.cluster, destination.cluster] as const],
   };
   const begunAtMs = clock.now();
@@ -89,11 +103,24 @@ async function plan(
     if (clock.now() - begunAtMs > QUIET_WAIT_MS)
       report('waiting for the move to copy the latest messages; its status says more');
   };
-  const from = await lock(source, name);
-  await ports.createSubscription(name);
+  return waitForArrivals(cluster, { topic, clock, signal, isMove: true, trustsCursors, onWaiting });
+}
+
+/** For topics that show what a subscription has acknowledged only by delivering the rest. */
+async function planFromBacklogs(run: CutoverRun, name: string, locks: Locks): Promise<PlannedTransfer> {
+  const { source, destination } = run.ports;
+  const { signal, codecs } = run.options;
+  const lock = async (cluster: SubscriptionCluster) => {
+    const locked = await cluster.lock(name);
+    locks.push(locked);
+    await locked.ends();
+    return locked;
+  };
+  const from = await lock(source);
+  await run.ports.createSubscription(name);
   return planTransfer({
-    ...{ from, to: await lock(destination, name), codecs, signal, isMove: true },
-    arrived: (cluster) => waitForArrivals(cluster, { topic, clock, signal, isMove: true, onWaiting }),
+    ...{ from, to: await lock(destination), codecs, signal, isMove: true },
+    arrived: (cluster) => arrived(run, cluster),
     async mayHaveDeletedUnread() {
       const layout = await layoutOf(source);
       return layout.segments.size < layout.nextSegmentId && mayHaveDeletedUnread(layout, await source.observe(name));

@@ -5,6 +5,7 @@ import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selec
 import type { Clock, DirectionOperations, NamedDirection } from '../../ports/index.js';
 import { clearDifferences } from '../audit/auditor.js';
 import { timeOfDay } from '../audit/compare.js';
+import type { Spool } from '../audit/spool.js';
 import { type VerifyOptions, type VerifyResult, verifyDirection } from '../audit/verify.js';
 
 /** How long a comparison waits for messages that a running process has not replicated yet. */
@@ -12,7 +13,10 @@ const PATIENCE_MS = 30_000;
 /** If it is unknown whether a process runs, a cursor that rests for this time ends that wait. */
 const STALL_MS = 5_000;
 
-export interface Verification extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onStep' | 'pace'> {
+export interface Verification
+  extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
+  /** Keeps what is read for other directions. */
+  readonly spool?: Spool | undefined;
   readonly repair: boolean;
   readonly codecs: Codecs;
   readonly clock: Clock;
@@ -24,7 +28,7 @@ export async function verifyStored(
   operations: DirectionOperations,
   selection: Selection,
   direction: NamedDirection,
-  { repair: isRepairing, ...options }: Verification,
+  { repair: isRepairing, spool, ...options }: Verification,
 ): Promise<{ readonly result: VerifyResult; readonly isCleared: boolean }> {
   const { topic, from, to, as } = direction;
   const { clock } = options;
@@ -36,7 +40,7 @@ export async function verifyStored(
     }
     const startMs = timeOfDay(clock);
     const result = await verifyDirection(
-      { ...ports, repair: isRepairing ? repair : undefined },
+      { ...((await spool?.around(ports, options)) ?? ports), repair: isRepairing ? repair : undefined },
       {
         ...options,
         ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,

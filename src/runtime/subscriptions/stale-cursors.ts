@@ -2,7 +2,7 @@
 import { isSameEntry } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { type Evidence, entryChecksum, hasReached, recordOf } from '../../core/replication/index.js';
-import { deferred, withSignals } from '../../platform/index.js';
+import { allEnded, deferred, withSignals } from '../../platform/index.js';
 import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
 import { positionBefore } from '../segment/rebuilt-source.js';
 
@@ -24,14 +24,15 @@ export async function staleSegment(
   const records = await cursorsOf(from, to);
   if ([...records.values()].every(({ lastRead }) => lastRead === undefined)) return undefined;
   const [layout, ends] = [await from.layout(), await from.ends()];
-  for (const segment of layout?.segments.values() ?? []) {
+  const checks = Array.from(layout?.segments.values() ?? [], async (segment) => {
     const { segmentId } = segment;
     const [lastRead, end] = [recordOf(segment, records)?.lastRead, ends.get(segmentId)];
-    if (lastRead === undefined || end === undefined) continue;
+    if (lastRead === undefined || end === undefined) return [];
     if (!hasReached(end, lastRead.position) || (await isReplaced(from, segmentId, lastRead, end, signal)))
-      return segmentId;
-  }
-  return undefined;
+      return [segmentId];
+    return [];
+  });
+  return (await allEnded(checks)).flat()[0];
 }
 
 async function isReplaced(

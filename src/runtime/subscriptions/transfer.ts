@@ -3,6 +3,7 @@ import type { Codecs } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { hasReached } from '../../core/replication/index.js';
 import { AcknowledgementPlan, type Arrivals, Unacknowledged } from '../../core/subscriptions/index.js';
+import { allEnded } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 
 /** The options of `planTransfer`. */
@@ -95,6 +96,5 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
 export async function applyPlan(to: LockedSubscription, plan: AcknowledgementPlan): Promise<void> {
   await to.cover?.();
   const calls = Array.from(plan.segments, ([segmentId, acknowledgement]) => to.acknowledge(segmentId, acknowledgement));
-  await Promise.allSettled(calls);
-  await Promise.all(calls);
+  await allEnded(calls);
 }

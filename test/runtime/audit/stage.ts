@@ -4,7 +4,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { joinBuffers, type OuterFields, parseEntry, type Segment, type SourcePosition } from 'isthmus/core';
 import { countMessages, type Entry } from '../../../src/core/entry/index.js';
 import { deferred, orAborted, sharedAbortController } from '../../../src/platform/index.js';
-import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../src/ports/index.js';
+import type { AuditedTopic, AuditPorts, AuditStore, RepairPorts } from '../../../src/ports/index.js';
 import { type VerifyEvent, verifyDirection } from '../../../src/runtime/audit/index.js';
 import type { VerifyOptions } from '../../../src/runtime/audit/verify.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
@@ -198,6 +198,34 @@ export function interrupted(topic: AuditedTopic, interrupt: (segment: Segment) =
         yield page;
         interrupt(segment);
       }
+    },
+  };
+}
+
+/** Returns a topic that delivers one entry at a time, and counts them. It awaits `before` for each. */
+export function counted(topic: AuditedTopic, before?: (count: number) => unknown): AuditedTopic & { entries: number } {
+  const counting: ReturnType<typeof counted> = {
+    ...topic,
+    entries: 0,
+    async *read(segment, range, signal) {
+      for await (const page of topic.read(segment, range, signal)) {
+        for (const entry of page) {
+          counting.entries++;
+          await before?.(counting.entries);
+          yield [entry];
+        }
+      }
+    },
+  };
+  return counting;
+}
+
+export function jsonStore(): AuditStore {
+  let text: string | undefined;
+  return {
+    load: async () => (text === undefined ? undefined : JSON.parse(text)),
+    async save(progress) {
+      text = JSON.stringify(progress);
     },
   };
 }

@@ -89,6 +89,7 @@ export class DirectionRecords {
     const { state } = this.destination;
     const { store } = this;
     await state.audit(store).save(undefined);
+    for (const kind of ['prepared', 'verified'] as const) await state.progress(store, kind).save(undefined);
     for (const segmentId of await state.paused(store)) await state.resume(store, segmentId);
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
     if (this.options.as === undefined) return;

@@ -4,10 +4,10 @@ import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
-import { appliedRetention, isClassic, plainName } from '../admin/index.js';
+import { appliedRetention, isClassic, objectOf, persistentPath, plainName } from '../admin/index.js';
 import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';
 import { addEntry } from '../remote/index.js';
-import { schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
+import { required, schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 import { namesOf } from './names.js';
 
@@ -36,6 +36,7 @@ export async function auditPorts(from: End, to: End, options: AuditOptions): Pro
     destination: auditedTopic(to, options),
     cursors: to.state.cursors(store),
     store: to.state.audit(store),
+    verifyStore: to.state.progress(store, 'verified'),
     toNames: await namesOf(to, from),
   };
 }
@@ -80,6 +81,15 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
       return isKept
         ? undefined
         : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });
+    },
+    async storedBytes() {
+      const sizeIn = (statistics: unknown) => Number(objectOf(statistics).storageSize);
+      const sizes = Array.from((await layoutOf(cluster, given)).segments.values(), (segment) =>
+        isLegacy(segment)
+          ? cluster.admin.read(`${persistentPath(segmentTopic(topic, segment))}/stats`, sizeIn)
+          : cluster.admin.readTopic(topic, `/segments/${segment.segmentId}/stats`, sizeIn),
+      );
+      return (await Promise.all(sizes)).reduce((sum, size) => sum + required(size, `the size of ${topic}`), 0);
     },
     read(segment, range, signal) {
       const place = { client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name };

@@ -41,7 +41,7 @@ async function introduce(socket: BrokerSocket, { proxiedBroker }: Target, settin
   const authentication = await authenticate(socket, settings);
   socket.send({
     connect: {
-      clientVersion: CLIENT_VERSION,
+      clientVersion: settings.clientVersion ?? CLIENT_VERSION,
       protocolVersion: PROTOCOL_VERSION,
       // Announce only token refresh. Some other feature flags would make the broker send entries in a different format.
       featureFlags: { supportsAuthRefresh: true },

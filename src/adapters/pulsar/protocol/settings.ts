@@ -11,6 +11,7 @@ export interface Settings {
   readonly isTls: boolean;
   readonly tls: NonNullable<PulsarClientOptions['tls']>;
   readonly listenerName: string | undefined;
+  readonly clientVersion?: string | undefined;
   readonly sniProxy: ServiceUrl | undefined;
   readonly token: TokenProvider | undefined;
   readonly connectTimeoutMs: number;
@@ -36,6 +37,7 @@ export function readSettings(options: PulsarClientOptions, closing: AbortSignal)
     tls = {},
     token,
     listenerName,
+    clientVersion,
     sniProxyUrl,
   } = options;
   checkInteger('connectTimeoutMs', connectTimeoutMs, 1, MAX_TIMER_MS);
@@ -48,7 +50,7 @@ export function readSettings(options: PulsarClientOptions, closing: AbortSignal)
   const limits = { connectTimeoutMs, requestTimeoutMs, keepAliveMs, maxInFlightBytes, connectionsPerBroker };
   if (listenerName === '') throw new IsthmusError('invalidArgument', 'listenerName is "": a name is not empty');
   const sniProxy = sniProxyUrl === undefined ? undefined : checkSniProxy(sniProxyUrl, isTls);
-  return { serviceUrls, isTls, tls, listenerName, sniProxy, token, ...limits, clock, closing };
+  return { serviceUrls, isTls, tls, listenerName, clientVersion, sniProxy, token, ...limits, clock, closing };
 }
 
 function checkSniProxy(text: string, isTls: boolean): ServiceUrl {

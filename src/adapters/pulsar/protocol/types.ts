@@ -48,6 +48,8 @@ export interface TokenProvider {
 
 /** The options of `createPulsarClient`. */
 export interface PulsarClientOptions {
+  /** Brokers show this name. With another one than the default, isthmus takes the client for an application. @internal */
+  readonly clientVersion?: string;
   /**
    * One or more URLs of brokers, of a load balancer or of a Pulsar proxy, all `pulsar://host[:port]` or all `pulsar+ssl://host[:port]`. The default ports are 6650 and
    * 6651. The client tries them in turn. It also connects to brokers that these brokers name.

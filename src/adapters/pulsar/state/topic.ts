@@ -101,6 +101,11 @@ export class StateTopic {
     };
   }
 
+  /** @internal The progress of a long command. It has the key of a record of a move, which earlier releases ignore. */
+  progress(name: StoreName, kind: 'prepared' | 'verified'): AuditStore {
+    return { load: () => this.loadMove(name, kind), save: (progress) => this.writeMove(name, kind, progress) };
+  }
+
   /** @internal Catches up with the state topic, and returns one record of a move. */
   async loadMove(name: StoreName, kind: string): Promise<unknown> {
     await this.log.sync();

@@ -2,5 +2,6 @@
 export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.js';
 export { lockSubscription } from './locked.js';
 export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
+export { ClassicPositions } from './positions.js';
 export { endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 export { TopicCounter } from './topic-counter.js';

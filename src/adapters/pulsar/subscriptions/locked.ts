@@ -4,25 +4,21 @@
  */
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../../core/errors.js';
-import { sharedAbortController, systemClock } from '../../../platform/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
-import { type AckPosition, type AckType, type Consumer, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { type Consumer, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, entryAt, isAfter, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { topicRequests } from '../topic/index.js';
+import { acknowledgeOn, NEVER } from './acknowledge.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
-import { pendingAcknowledgements } from './transactions.js';
+import { checkTransactions } from './transactions.js';
 
 type Visit = (segmentId: number, entry: DeliveredEntry) => void;
 
 /** Maximum number of prefetched messages. */
 const FLOW_MESSAGES = 10_000;
-/** Maximum number of positions in one acknowledgement command. */
-const ACK_ENTRIES = 1_000;
 const POLL_MS = 200;
-/** By default, a broker stores the position of a subscription at most once a second. It stores a later change up to 60 s later. */
-const STORE_INTERVAL_MS = 1_200;
-const NEVER = sharedAbortController().signal;
 
 /** Takes over a subscription. Throws if the topic has no subscription with this name. */
 export async function lockSubscription(options: PulsarSubscriptionOptions): Promise<LockedSubscription> {
@@ -69,7 +65,9 @@ class Locked implements LockedSubscription {
     await this.lock();
     const isWanted = ([segmentId]: readonly [number, unknown]) => upTo?.has(segmentId) ?? true;
     const locked = new Map([...this.segments].filter(isWanted));
-    await this.checkTransactions([...locked.values()].filter(({ backlog }) => backlog > 0));
+    const topics = [...locked.values()].flatMap(({ backlog, topic }) => (backlog > 0 ? topic : []));
+    const unproven = await checkTransactions(this.options, topics);
+    for (const segment of locked.values()) segment.isBitmapUnproven = unproven.has(segment.topic);
     await this.readLocked(locked, visit, upTo, signal);
     for (const [segmentId, topic] of [...this.uncovered].filter(isWanted)) {
       const { client, subscription: name } = this.options;
@@ -90,37 +88,16 @@ class Locked implements LockedSubscription {
   }
 
   async acknowledge(segmentId: number, { upTo, entries }: Acknowledgement): Promise<void> {
-    const commands: (readonly [AckType, readonly AckPosition[]])[] = [];
-    // Brokers refuse a cumulative acknowledgement of a position that is acknowledged already.
-    if (upTo !== undefined && isAfter(upTo, await this.markDelete(segmentId))) commands.push(['cumulative', [upTo]]);
-    const positions = entries.map(({ position, ackSet }) =>
-      ackSet === undefined ? position : { ...position, ackSet },
+    const isNew = upTo !== undefined && isAfter(upTo, await this.markDelete(segmentId));
+    await acknowledgeOn(
+      this.segments.get(segmentId)?.consumer,
+      { ...(isNew && { upTo }), entries },
+      this.place(segmentId),
     );
-    for (let i = 0; i < positions.length; i += ACK_ENTRIES)
-      commands.push(['individual', positions.slice(i, i + ACK_ENTRIES)]);
-    for (const [index, command] of commands.entries()) {
-      // Delay the last command until the broker stores the position again. It then stores the earlier commands too.
-      if (index > 0 && index === commands.length - 1) await systemClock.sleep(STORE_INTERVAL_MS, NEVER);
-      const result = await this.segments.get(segmentId)?.consumer?.ackAnswered(...command);
-      if (result?.type === 'answered') continue;
-      throw new Error(`${this.place(segmentId)}: ${result === undefined ? 'it is not locked' : reasonOf(result)}`);
-    }
   }
 
   async close(): Promise<void> {
     await Promise.all(Array.from(this.segments.values(), ({ consumer }) => consumer?.close()));
-  }
-
-  /** Throws while the outcome of acknowledgements is open. Ask before the read, because an abort during it would go unnoticed. */
-  private async checkTransactions(segments: readonly LockedSegment[]): Promise<void> {
-    const { admin, subscription } = this.options;
-    const topics = segments.map(({ topic }) => topic);
-    const { open, unknown } = await pendingAcknowledgements(admin, topics, subscription);
-    if (open.length > 0) {
-      const what = `an open transaction has acknowledged messages of ${subscription} on ${open[0]}`;
-      throw new Error(`${this.cluster}: ${what}. Commit or abort it, or wait until its time limit ends it`);
-    }
-    for (const segment of segments) segment.isBitmapUnproven = unknown.has(segment.topic);
   }
 
   /** Waits until each segment has delivered its backlog, or has passed its position in `upTo`. */

@@ -43,6 +43,20 @@ export async function pendingAcknowledgements(
   };
 }
 
+/**
+ * Throws while the outcome of acknowledgements is open. Ask before a read, because an abort during it would go unnoticed. Returns
+ * the topics on which the bitmap of a batch proves nothing.
+ */
+export async function checkTransactions(
+  { admin, cluster, subscription }: { admin: PulsarAdmin; cluster: string; subscription: string },
+  topics: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const { open, unknown } = await pendingAcknowledgements(admin, topics, subscription);
+  if (open.length === 0) return unknown;
+  const what = `an open transaction has acknowledged messages of ${subscription} on ${open[0]}`;
+  throw new Error(`${cluster}: ${what}. Commit or abort it, or wait until its time limit ends it`);
+}
+
 /** A subscription has the state `None` until its first transaction. */
 function countOf(value: unknown): number {
   const { state, ongoingTxnSize } = isRecord(value) ? value : {};

@@ -2,16 +2,16 @@
 import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
 import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { sharedAbortController, systemClock } from '../../../../platform/index.js';
-import { persistentPath, plainName, subscriptionInPath, type Values, valuesOf } from '../../admin/index.js';
+import { type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
-import { directionOf, required, segmentTopic, storeOf } from '../../topic/index.js';
+import { directionOf, storeOf } from '../../topic/index.js';
 import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
 import { APPLY_MS, carrySchemas, createNamespace, registerSchemas, send } from './carry.js';
-import { keepsPartitions } from './clients.js';
 import type { Entry, Facts } from './facts.js';
 import { itemOf, takeInventory } from './fates.js';
-import { readClients, readProperties } from './read.js';
+import { readProperties } from './read.js';
+import { createSubscriptions } from './subscriptions.js';
 import { Survey } from './survey.js';
 import { InventoryWatch } from './watch.js';
 
@@ -116,27 +116,9 @@ export class MoveInventory {
     await to.state.writeMove(store, CARRIED, undefined);
   }
 
-  /** See `CutoverPorts.createSubscription`. Only for a classic destination. */
-  async createSubscription(begun: Begun, name: string): Promise<void> {
-    const { source, destination, subscriptionPrefix } = this.surveyOf(begun).of;
-    const { admin } = destination.cluster;
-    const [wanted, has] = (
-      await Promise.all([readClients(source, subscriptionPrefix), readClients(destination, subscriptionPrefix)])
-    ).map(({ subscriptions }) => subscriptions.find((one) => one.name === name));
-    const { properties = {}, ranges } = wanted ?? {};
-    const isLimited = keepsPartitions(source.partitions, destination.partitions);
-    for (const segment of required(await admin.layout(destination.topic), destination.topic).active) {
-      if (isLimited && ranges?.has(segment.segmentId) === false) continue;
-      const partition = segmentTopic(plainName(destination.topic), segment);
-      if (!has?.ranges.has(segment.segmentId)) {
-        const result = await admin.classic.subscribe(partition, name, properties);
-        if (result.type !== 'conflict') required(result, `subscription ${name}`);
-      } else if (Object.entries(properties).some(([key, value]) => has.properties[key] !== value)) {
-        const path = `${persistentPath(partition)}/subscription/${subscriptionInPath(name)}/properties`;
-        const call = { method: 'PUT', path, body: { ...has.properties, ...properties }, as: 'data' } as const;
-        required(await admin.classic.requests.change(call), `the properties of the subscription ${name}`);
-      }
-    }
+  /** See `MovePositions.create`. Only for a classic destination. */
+  createSubscriptions(begun: Begun, names: readonly string[], onCreated?: (name: string) => void): Promise<void> {
+    return createSubscriptions(this.surveyOf(begun).of, names, onCreated);
   }
 
   /** Only the leader asks the brokers. */

@@ -10,7 +10,7 @@ export function withInventory(ports: CutoverPorts, inventory: MoveInventory, beg
     createSubscription: (name) =>
       begun.destination.partitions === undefined
         ? ports.createSubscription(name)
-        : inventory.createSubscription(begun, name),
+        : inventory.createSubscriptions(begun, [name]),
     async enter(record) {
       await ports.enter(record);
       if (record === undefined) await inventory.takeBackLast(begun);

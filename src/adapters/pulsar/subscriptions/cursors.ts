@@ -1,0 +1,51 @@
+/** Reads the ledgers and the acknowledgements of a partition from its internal statistics. */
+import { checkInteger, show } from '../../../core/errors.js';
+import { type PartitionCursors, type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
+import { objectOf } from '../admin/index.js';
+import type { EntryPosition } from '../protocol/index.js';
+import { boundAt } from '../reading/index.js';
+
+/** Throws for anything unknown, because a ledger that is not listed counts as consumed. */
+export function parseCursors(value: unknown): PartitionCursors {
+  const { ledgers, lastConfirmedEntry, cursors } = objectOf(value);
+  if (!Array.isArray(ledgers) || ledgers.length === 0)
+    throw new Error(`ledgers is ${show(ledgers)}: must list a ledger`);
+  const last = positionIn(lastConfirmedEntry);
+  const ends = ledgers.map(objectOf).map((ledger) => {
+    const ledgerId = BigInt(checkInteger('ledgerId', ledger.ledgerId));
+    // An open ledger is listed without entries.
+    const entryId = ledgerId === last.ledgerId ? last.entryId : BigInt(checkInteger('entries', ledger.entries) - 1);
+    return { ledgerId, entryId };
+  });
+  return {
+    ledgers: ends.filter(({ ledgerId, entryId }) => entryId >= 0n && ledgerId <= last.ledgerId),
+    acknowledged: new Map(Object.entries(objectOf(cursors)).map(([name, one]) => [decoded(name), rangesIn(one)])),
+  };
+}
+
+/** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */
+function decoded(name: string): string {
+  return new URLSearchParams(`name=${name.replaceAll('&', '%26')}`).get('name') ?? name;
+}
+
+function rangesIn(cursor: unknown): PositionRanges {
+  const { markDeletePosition, individuallyDeletedMessages: listed } = objectOf(cursor);
+  const list = /^\[(.*)\]$/.exec(String(listed))?.[1];
+  if (list === undefined) throw new Error(`individuallyDeletedMessages is ${show(listed)}: must be a list of ranges`);
+  const singles = (list === '' ? [] : list.split(',')).flatMap((range) => {
+    const [, after = range, through] = /^ ?\((.+)\.\.(.+)\]$/.exec(range) ?? [];
+    return rangeOf(positionIn(after), positionIn(through));
+  });
+  return unionOf(rangeOf(undefined, positionIn(markDeletePosition)), singles);
+}
+
+function rangeOf(after: EntryPosition | undefined, through: EntryPosition): PositionRanges {
+  const end = boundAt(through);
+  return end === undefined ? [] : [[boundAt(after), end]];
+}
+
+function positionIn(text: unknown): EntryPosition {
+  const [, ledger, entry] = /^(-?\d+):(-?\d+)$/.exec(String(text)) ?? [];
+  if (ledger === undefined || entry === undefined) throw new Error(`a position is ${show(text)}: must be ledger:entry`);
+  return { ledgerId: BigInt(ledger), entryId: BigInt(entry) };
+}

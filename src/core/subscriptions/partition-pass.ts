@@ -1,0 +1,136 @@
+/**
+ * One pass over a partition of the destination of a move, for all subscriptions. The first pass reads everything. A later one reads
+ * the new entries, and for each subscription those between what it had consumed before and what it has consumed now.
+ *
+ * Leaving an entry out can only make a consumer get it again, because an entry is acknowledged only after it was judged.
+ */
+import { type Entry, parseEntry, type SourcePosition } from '../entry/index.js';
+import { hasReached, originalPositionOf, type StoredEntry } from '../replication/index.js';
+import { type Arrivals, hasArrived } from './arrivals.js';
+import type { JudgedEntry, MovedPosition } from './moved-position.js';
+import { countEntries, runsIn } from './position-ranges.js';
+
+/** What the passes so far have learned about a partition. */
+export interface PartitionSurvey {
+  /** The entries from `first` to `seen` were counted. */
+  readonly first?: SourcePosition | undefined;
+  readonly seen?: SourcePosition | undefined;
+  readonly messages: number;
+  /** The messages that the source may never have stored. */
+  readonly unproven: number;
+  /** By source partition: its latest original, and the position of that copy. */
+  readonly latest: ReadonlyMap<number, readonly [original: SourcePosition, at: SourcePosition]>;
+  /** After this position, the copies of each source partition are known to be in the order of their originals. */
+  readonly orderedAfter?: SourcePosition | undefined;
+}
+
+export interface PassOptions {
+  readonly partition: number;
+  /** See `PartitionCursors`. The pass ends with the last of them. */
+  readonly ledgers: readonly SourcePosition[];
+  readonly positions: readonly MovedPosition[];
+  /** The name of the source in the copies. */
+  readonly from: string;
+  /** Lists the entries that the source has forgotten. */
+  readonly arrivals: Arrivals;
+  /** The source partition of each ledger. */
+  readonly partitionOf: ReadonlyMap<bigint, number>;
+  /** Fewer entries than these are read rather than skipped, because a new reader costs several round trips. */
+  readonly minSkipped: number;
+}
+
+/** A pass looks for entries to skip this often during `minSkipped` entries. */
+const LOOKS = 50;
+
+export class PartitionPass {
+  readonly survey: { -readonly [Name in keyof PartitionSurvey]: PartitionSurvey[Name] };
+  private readonly latest: Map<number, readonly [SourcePosition, SourcePosition]>;
+  private readonly positions: readonly MovedPosition[];
+  /** By source partition: the original of the last copy that this pass has read. */
+  private readonly passed = new Map<number, SourcePosition>();
+  private at: SourcePosition | undefined;
+  private sinceLook = 0;
+
+  constructor(
+    private readonly options: PassOptions,
+    before: PartitionSurvey | undefined,
+  ) {
+    this.latest = new Map(before?.latest);
+    this.survey = { messages: 0, unproven: 0, ...before, latest: this.latest };
+    this.positions = options.positions.filter(({ destination }) => destination.has(options.partition));
+  }
+
+  /** Skips what no subscription needs, and returns the position after which reading goes on. */
+  skip(): SourcePosition | undefined {
+    this.at = this.neededAfter();
+    return this.at;
+  }
+
+  /** Adds the next entry. Returns false if the reader should `skip`. */
+  add({ position, bytes }: StoredEntry): boolean {
+    const { partition, ledgers, minSkipped } = this.options;
+    const entry = parseEntry(bytes);
+    const { markerType, numMessagesInBatch: messages = 1 } = entry.metadata;
+    if (markerType !== undefined) return true;
+    const original = this.originalOf(entry);
+    const judged = { position, bytes, partition, messages, original, before: this.at };
+    for (const one of this.positions) one.add(judged);
+    this.at = position;
+    if (original?.partition !== undefined) this.passed.set(original.partition, original.position);
+    if (!hasReached(this.survey.seen, position)) this.count(judged);
+    else if (++this.sinceLook >= minSkipped / LOOKS) {
+      this.sinceLook = 0;
+      const next = this.neededAfter() ?? position;
+      return !hasReached(next, ledgers.at(-1)) && countEntries(runsIn([[position, next]], ledgers)) < minSkipped;
+    }
+    return true;
+  }
+
+  /** Call this when the reader has reached the end. */
+  end(): void {
+    const { partition, ledgers } = this.options;
+    const end = ledgers.at(-1);
+    if (end === undefined || hasReached(this.at, end)) return;
+    for (const one of this.positions) one.addEmpty(partition, this.at, end);
+    this.survey.seen = end;
+  }
+
+  private originalOf(entry: Entry): JudgedEntry['original'] {
+    const { from, arrivals, partitionOf } = this.options;
+    const named = originalPositionOf(entry, from);
+    if (named === undefined) return undefined;
+    const position = { ledgerId: named.ledgerId, entryId: named.entryId };
+    if (!hasArrived(from, arrivals, entry, { cluster: from, position })) return undefined;
+    return { position, partition: partitionOf.get(position.ledgerId) };
+  }
+
+  private count({ position, messages, original }: JudgedEntry): void {
+    const { survey, latest } = this;
+    survey.first ??= position;
+    survey.seen = position;
+    survey.messages += messages;
+    if (original === undefined) survey.unproven += messages;
+    else if (original.partition !== undefined && hasReached(original.position, latest.get(original.partition)?.[0]))
+      latest.set(original.partition, [original.position, position]);
+    else survey.orderedAfter = position;
+  }
+
+  private neededAfter(): SourcePosition | undefined {
+    let next = this.survey.seen;
+    for (const one of this.positions) {
+      const known = one.knownUpTo(this.options.partition, this.at);
+      if (!hasReached(known, next) && !this.isSettledAfter(one, known)) next = known;
+    }
+    return next;
+  }
+
+  /** True if no counted entry after a position is acknowledged, on the source or on the destination. */
+  private isSettledAfter(one: MovedPosition, position: SourcePosition | undefined): boolean {
+    const acknowledged = one.destination.get(this.options.partition)?.at(-1)?.[1];
+    if (!hasReached(position, acknowledged) || !hasReached(position, this.survey.orderedAfter)) return false;
+    for (const [source, [, lastAt]] of this.latest) {
+      if (!hasReached(position, lastAt) && hasReached(one.frontierOf(source), this.passed.get(source))) return false;
+    }
+    return true;
+  }
+}

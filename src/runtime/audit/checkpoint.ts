@@ -1,0 +1,136 @@
+/** The stored state of a comparison that has found no difference so far, and the evidence that it still describes both topics. */
+import {
+  belongTo,
+  type ComparisonSummary,
+  type FinishedSlice,
+  isAtOrAfter,
+  markOf,
+  type NotCompared,
+  type SegmentMark,
+} from '../../core/comparison/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { IsthmusError } from '../../core/errors.js';
+import type { Segment } from '../../core/layout/index.js';
+import { entryChecksum, lastStepBackMs } from '../../core/replication/index.js';
+import type { AuditedTopic, CursorRecord, StoredEntry, VerifyMarks } from '../../ports/index.js';
+import { positionBefore } from '../segment/rebuilt-source.js';
+import type { ComparedPorts } from './compare.js';
+import * as form from './forms.js';
+import { type ReaderOptions, TopicReader } from './reader.js';
+
+/** The first and the last entry that were read of a segment. A restored cluster lacks the last one, or has another in its place. */
+interface Witness extends SegmentMark {
+  readonly first: SourcePosition;
+  readonly last: SourcePosition;
+  readonly checksum: number;
+}
+
+export type Witnesses = ReadonlyMap<number, Witness>;
+
+export interface Checkpoint {
+  readonly marks: VerifyMarks;
+  readonly slices: readonly FinishedSlice[];
+  readonly counts: Pick<ComparisonSummary, 'compared' | 'sentAgain' | 'notCompared'>;
+  readonly readBytes: number;
+  readonly source: Witnesses;
+  readonly destination: Witnesses;
+  /** When a cluster had last gone back in time, according to the cursors. */
+  readonly stepBackMs: number;
+}
+
+const { integer, position, record, list, map, optional } = form;
+const places = map(integer, form.place);
+const witnesses = map(
+  integer,
+  record<Witness>({ createdAtMs: integer, first: position, last: position, checksum: integer }),
+);
+
+export const CHECKPOINT = record<Checkpoint>({
+  marks: record({ source: places, destination: places }),
+  slices: list(
+    record<FinishedSlice>({
+      spans: list(record({ segmentId: integer, first: position, last: position })),
+      seen: optional(places),
+    }),
+  ),
+  counts: record({
+    compared: integer,
+    sentAgain: integer,
+    notCompared: list(
+      record<NotCompared>({
+        reason: form.oneOf(
+          ...(['fromDestination', 'fromOtherCluster', 'restricted', 'older', 'incomplete'] as const),
+          ...(['unreadable', 'expired', 'skipped', 'deleted', 'gone'] as const),
+        ),
+        messages: integer,
+        clusters: optional(list(form.text)),
+      }),
+    ),
+  }),
+  readBytes: integer,
+  source: witnesses,
+  destination: witnesses,
+  stepBackMs: integer,
+});
+
+/** Adds what a reader has read to the witnesses of its topic. */
+export function withWitnesses(before: Witnesses | undefined, { extents }: TopicReader): Witnesses {
+  const all = new Map(before);
+  for (const [segmentId, { segment, first, last }] of extents) {
+    const known = all.get(segmentId);
+    if (isAtOrAfter(known?.last, last.position)) continue;
+    const checksum = entryChecksum(last.bytes);
+    all.set(segmentId, { ...markOf(segment), first: known?.first ?? first, last: last.position, checksum });
+  }
+  return all;
+}
+
+/** Throws if a cluster has gone back in time since a checkpoint was made. */
+export function checkStepBack(
+  since: Partial<Checkpoint> | undefined,
+  cursors: ReadonlyMap<number, CursorRecord>,
+): void {
+  if (since?.stepBackMs !== undefined && lastStepBackMs(cursors) > since.stepBackMs)
+    throw new IsthmusError(
+      'invalidOperation',
+      'a cluster has gone back in time during the comparison. Repeat the command',
+    );
+}
+
+/** Returns why a checkpoint cannot be trusted. With `needsCopies`, the destination must still have all that was compared. */
+export async function whyOutdated(
+  ports: ComparedPorts,
+  checkpoint: Checkpoint,
+  options: ReaderOptions & { readonly needsCopies: boolean },
+): Promise<string | undefined> {
+  if (lastStepBackMs(await ports.cursors.load()) !== checkpoint.stepBackMs) return 'a cluster has gone back in time';
+  for (const side of ['source', 'destination'] as const) {
+    const mayDelete = side === 'source' || !options.needsCopies;
+    if (!(await holds(ports[side], checkpoint[side], mayDelete, options)))
+      return `${ports[side].cluster} no longer has entries that were compared`;
+  }
+  return undefined;
+}
+
+async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, { clock, signal }: ReaderOptions) {
+  const reader = new TopicReader(topic, { clock, signal });
+  const { layout, ends } = await reader.snapshot();
+  const entryAt = async (segment: Segment, at: SourcePosition) => {
+    let found: StoredEntry | undefined;
+    await reader.read(segment, positionBefore(at), ends.get(segment.segmentId), (entry) => {
+      if (isAtOrAfter(at, entry.position)) found = entry;
+      return false;
+    });
+    return found;
+  };
+  if (!belongTo(known, layout)) return false;
+  if (!mayDelete && [...known.keys()].some((segmentId) => !layout.segments.has(segmentId))) return false;
+  return reader.each(layout, async (segment) => {
+    const witness = known.get(segment.segmentId);
+    if (witness === undefined) return true;
+    if (!mayDelete && (await entryAt(segment, witness.first)) === undefined) return false;
+    const last = await entryAt(segment, witness.last);
+    if (last !== undefined) return entryChecksum(last.bytes) === witness.checksum;
+    return mayDelete && isAtOrAfter(await reader.deletedUpTo(segment), witness.last);
+  });
+}

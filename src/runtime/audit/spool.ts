@@ -1,0 +1,135 @@
+/**
+ * Reads a topic once on each cluster, for all its directions. The entries wait in a temporary file. Newer entries, those that do not
+ * fit, and all other questions go to the cluster.
+ */
+import { deserialize, serialize } from 'node:v8';
+import { isAtOrAfter, markOf, type SegmentPlace } from '../../core/comparison/index.js';
+import type { SourcePosition } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { Segment } from '../../core/layout/index.js';
+import { allEnded, type ScratchBlock, ScratchFile } from '../../platform/index.js';
+import type { AuditedTopic, AuditPorts, NamedDirection, StoredEntry } from '../../ports/index.js';
+import { Progress } from './progress.js';
+import { TopicReader } from './reader.js';
+import type { VerifyOptions } from './verify.js';
+
+const MAX_BYTES = 16 * 2 ** 30;
+const BLOCK_BYTES = 256 * 1_024;
+
+type Options = Pick<VerifyOptions, 'clock' | 'signal' | 'pace' | 'onStep' | 'onProgress' | 'onNote'>;
+
+/** The entries of a segment from its start up to `through`. */
+interface Kept {
+  readonly blocks: (ScratchBlock & { readonly last: SourcePosition })[];
+  through: SegmentPlace;
+}
+
+/** Runs the comparisons of one topic. They get no spool if they have nothing to share. */
+export async function withSpool<T>(
+  directions: readonly NamedDirection[],
+  compare: (spool: Spool | undefined) => Promise<T>,
+): Promise<T> {
+  const spool = directions.filter(({ as }) => as === undefined).length > 1 ? new Spool() : undefined;
+  return compare(spool).finally(() => spool?.close());
+}
+
+export class Spool {
+  private readonly clusters = new Set<string>();
+  private readonly kept = new Map<string, Kept>();
+  private file: Promise<ScratchFile> | undefined;
+  private isFull = false;
+
+  constructor(private readonly maxBytes = MAX_BYTES) {}
+
+  /** Reads the clusters of a direction that are new, and returns ports that use what was read. */
+  async around(ports: AuditPorts, options: Options): Promise<AuditPorts> {
+    // A comparison that is continued needs only the rest of the topics.
+    if (ports.move !== undefined || (await ports.verifyStore?.load()) !== undefined) return ports;
+    const { clock, signal, onStep } = options;
+    const topics = [ports.source, ports.destination].filter(({ cluster }) => !this.clusters.has(cluster));
+    const progress = new Progress(topics, clock, options.onProgress);
+    const pace = (page: readonly StoredEntry[]) => progress.add(page).then(() => options.pace?.(page));
+    let [done, segments] = [0, 0];
+    const fills = topics.map(async (topic) => {
+      const reader = new TopicReader(topic, { clock, signal, pace });
+      const { layout, ends } = await reader.snapshot();
+      segments += layout.segments.size;
+      onStep?.({ step: 'both', done, segments });
+      const fill = async (segment: Segment) => {
+        this.kept.set(keyOf(topic, segment), await this.fill(reader, segment, ends.get(segment.segmentId), options));
+        onStep?.({ step: 'both', done: ++done, segments });
+        return true;
+      };
+      await reader.each(layout, fill, () => false);
+      this.clusters.add(topic.cluster);
+    });
+    await allEnded(fills);
+    return { ...ports, source: this.spooled(ports.source), destination: this.spooled(ports.destination) };
+  }
+
+  async close(): Promise<void> {
+    await (await this.file?.catch(() => undefined))?.close();
+  }
+
+  private opened(): Promise<ScratchFile> {
+    this.file ??= ScratchFile.create(this.maxBytes);
+    return this.file;
+  }
+
+  private async fill(reader: TopicReader, segment: Segment, end: SegmentPlace, { onNote }: Options): Promise<Kept> {
+    const kept: Kept = { blocks: [], through: undefined };
+    const page: StoredEntry[] = [];
+    let size = 0;
+    const flush = async () => {
+      const last = page.at(-1)?.position;
+      if (last === undefined || this.isFull) return !this.isFull;
+      try {
+        kept.blocks.push({ ...(await (await this.opened()).append(serialize(page.splice(0)))), last });
+        [kept.through, size] = [last, 0];
+      } catch (error) {
+        if (!this.isFull)
+          onNote?.(
+            `each direction reads the rest itself, because the temporary file takes no more: ${messageOf(error)}`,
+          );
+        this.isFull = true;
+      }
+      return !this.isFull;
+    };
+    if (this.isFull) return kept;
+    await reader.read(segment, undefined, end, (entry) => {
+      page.push(entry);
+      size += entry.bytes.length;
+      return size < BLOCK_BYTES || flush();
+    });
+    if (await flush()) kept.through = end;
+    return kept;
+  }
+
+  private spooled(topic: AuditedTopic): AuditedTopic {
+    return {
+      cluster: topic.cluster,
+      segmentHash: topic.segmentHash,
+      layout: () => topic.layout(),
+      end: (segment) => topic.end(segment),
+      deletedUpTo: (segment) => topic.deletedUpTo(segment),
+      ...(topic.storedBytes && { storedBytes: topic.storedBytes.bind(topic) }),
+      read: (...call) => this.read(topic, ...call),
+    };
+  }
+
+  private async *read(topic: AuditedTopic, ...[segment, { after, through }, signal]: Parameters<AuditedTopic['read']>) {
+    const kept = this.kept.get(keyOf(topic, segment));
+    for (const block of kept?.blocks ?? []) {
+      if (isAtOrAfter(after, block.last)) continue;
+      const page: readonly StoredEntry[] = deserialize(await (await this.opened()).read(block));
+      yield page.filter(({ position }) => !isAtOrAfter(after, position) && isAtOrAfter(through, position));
+      if (isAtOrAfter(block.last, through)) return;
+    }
+    const rest = isAtOrAfter(after, kept?.through) ? after : kept?.through;
+    if (rest !== 'end' && !isAtOrAfter(rest, through)) yield* topic.read(segment, { after: rest, through }, signal);
+  }
+}
+
+function keyOf({ cluster }: AuditedTopic, segment: Segment): string {
+  return `${segment.segmentId} ${markOf(segment).createdAtMs} ${cluster}`;
+}

@@ -1,0 +1,55 @@
+/** What a cut-over stores while the applications run, and its form as JSON. */
+import type { PartitionSurvey, PreparedPosition } from '../../core/subscriptions/index.js';
+import { CHECKPOINT, type Checkpoint } from '../audit/checkpoint.js';
+import { type Form, integer, list, map, optional, pair, position, record, text } from '../audit/forms.js';
+
+export interface PreparedPositions {
+  /** By partition of the destination. */
+  readonly surveys: ReadonlyMap<number, PartitionSurvey>;
+  readonly subscriptions: ReadonlyMap<string, PreparedPosition>;
+  /** The size of the entries that the surveys have counted. */
+  readonly readBytes: number;
+}
+
+export interface Preparation {
+  /** Its witnesses also cover the entries that were read for the positions. */
+  readonly checkpoint: Checkpoint;
+  readonly positions: PreparedPositions;
+}
+
+export const NO_POSITIONS: PreparedPositions = { surveys: new Map(), subscriptions: new Map(), readBytes: 0 };
+
+/** A range takes about 35 bytes, and a broker stores a record of at most 5 MiB by default. */
+const MAX_RANGES = 80_000;
+
+const start = optional(position);
+const ranges = map(integer, list(pair(start, position)));
+const all = map(
+  text,
+  record<PreparedPosition>({ source: ranges, consumed: ranges, messages: integer, entries: integer }),
+);
+
+/** Leaves out the subscriptions that do not fit. A later run works them out again. */
+const subscriptions: Form<PreparedPositions['subscriptions']> = {
+  parse: all.parse,
+  format(positions) {
+    let room = MAX_RANGES;
+    const fitting = [...positions].filter(([, { source, consumed }]) => {
+      const size = [...source.values(), ...consumed.values()].reduce((sum, { length }) => sum + length, 0);
+      if (size > room) return false;
+      room -= size;
+      return true;
+    });
+    return all.format(new Map(fitting));
+  },
+};
+
+const survey = record<PartitionSurvey>({
+  ...{ first: start, seen: start, orderedAfter: start, messages: integer, unproven: integer },
+  latest: map(integer, pair(position, position)),
+});
+
+export const PREPARATION = record<Preparation>({
+  checkpoint: CHECKPOINT,
+  positions: record({ surveys: map(integer, survey), subscriptions, readBytes: integer }),
+});
