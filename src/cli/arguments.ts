@@ -48,6 +48,8 @@ export function parseCall(args: readonly string[], variables: Variables = proces
   const { values } = parseArgs({ args: accepted, options: OPTIONS, allowPositionals: true });
   if (values.undo && values.terminate)
     throw new UsageError('isthmus cutover: give either --undo or --terminate', command);
+  if (values.terminate && (values['keep-clients'] || values['switch-address'] !== undefined))
+    throw new UsageError('isthmus cutover: use --terminate in a later call, when the clients have followed', command);
   const subject = isAbout ? [name ?? ''].filter(isCommand) : given;
   const file = values.config ?? (variables[CONFIG_VARIABLE] || undefined);
   const config = file ?? DEFAULT_CONFIG;
@@ -110,21 +112,26 @@ function argumentsOf(command: CommandName, words: readonly string[], { all = fal
   const given = [...(all ? [ALL_TOPICS] : []), ...words.map((word) => (encoded ? decoded(word, command) : word))];
   if (all && encoded) throw refuse('--encoded is for names, and --all is a pattern');
   if (all && words[0]?.includes('/')) throw refuse(`name either the topic ${words[0]} or --all`);
-  const [unexpected, missing] = [given[takes.length], takes[given.length]];
+  const repeated = takes.find((one) => one.endsWith('...]'));
+  const most = repeated === undefined ? takes.length : all ? 1 : given.length;
+  const [unexpected, missing] = [given[most], takes[given.length]];
   if (unexpected !== undefined) throw refuse(`unexpected argument ${unexpected}`);
   if (missing !== undefined && !missing.startsWith('[')) {
     throw new UsageError(`${missing}${missing === 'TOPIC' ? ' or --all' : ''} is missing: ${formOf(command)}`, command);
   }
-  const named = (kind: string) => given.filter((_, i) => takes[i]?.includes(kind));
+  const named = (kind: string) => given.filter((_, i) => (takes[i] ?? repeated)?.includes(kind));
   const segments = named('SEGMENT').map((text) => {
     if (/^\d{1,15}$/.test(text)) return Number(text);
     throw refuse(`segment ${text}: the number of a segment is needed`);
   });
   // An unset variable of a script must not widen a command to all subscriptions.
   if (named('SUBSCRIPTION').includes('')) throw refuse('the name of the subscription is empty');
+  const topics = named('TOPIC').map((text) => topicNamed(text, command));
   return {
     /** A name, `tenant/namespace/name`, or a pattern. */
-    topic: named('TOPIC').map((text) => topicNamed(text, command))[0],
+    topic: topics[0],
+    /** All names and patterns, for a command that takes several. */
+    topics,
     subscription: named('SUBSCRIPTION')[0],
     segments,
     /** The command that `help` explains. */

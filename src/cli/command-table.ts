@@ -50,6 +50,11 @@ export const OPTIONS = {
   },
   help: { type: 'boolean', short: 'h', default: false, help: 'explain the command' },
   json: { type: 'boolean', default: false, help: 'print the result as JSON' },
+  'keep-clients': {
+    type: 'boolean',
+    default: false,
+    help: 'the clients keep running, and you switch their address when the command says so',
+  },
   last: { type: 'string', value: 'TIME', help: 'only the messages of this last time, such as 15m or 1d' },
   log: {
     type: 'string',
@@ -61,6 +66,11 @@ export const OPTIONS = {
   lost: { type: 'string', value: 'NAME', help: 'this cluster is lost, and is not contacted' },
   repair: { type: 'boolean', default: false, help: 'send missing messages again' },
   schema: { type: 'boolean', default: false, help: 'print the JSON Schema of the configuration, and write no file' },
+  'switch-address': {
+    type: 'string',
+    value: 'PROGRAM',
+    help: 'like --keep-clients, but call this program with the argument closed, destination or source',
+  },
   to: { type: 'string', value: 'NAME', help: 'only what is replicated to this cluster' },
   terminate: { type: 'boolean', default: false, help: 'close the source for good at the end. This cannot be undone' },
   trace: { type: 'string', value: 'TOPIC', help: 'print each step of the replication of a topic' },
@@ -79,7 +89,7 @@ export const GROUPS = ['Set up and observe', 'Intervene', 'Move applications'] a
 export interface Command {
   readonly group: (typeof GROUPS)[number];
   /** The arguments. Those in brackets are optional. */
-  readonly takes: readonly (Argument | `[${Argument}]`)[];
+  readonly takes: readonly (Argument | `[${Argument}]` | '[TOPIC...]')[];
   /** The options besides the common ones, and besides those that come with the argument TOPIC. */
   readonly options: readonly OptionName[];
   /** Replaces the general description of an option for this command. */
@@ -214,12 +224,21 @@ const TABLE = {
   },
   cutover: {
     group: 'Move applications',
-    takes: ['TOPIC'],
-    options: ['dry-run', 'undo', 'terminate', 'force', 'yes'],
-    meanings: { force: { help: 'continue although the topics differ, or messages would stay behind' } },
+    takes: ['TOPIC', '[TOPIC...]'],
+    options: ['dry-run', 'keep-clients', 'switch-address', 'undo', 'terminate', 'force', 'yes'],
+    meanings: {
+      force: { help: 'continue although the topics differ, or messages would stay behind' },
+      yes: { help: 'do not ask before a source is terminated, or before --switch-address closes the address' },
+    },
     summary: 'end a move: hand subscriptions and producers over to its destination',
-    details: 'It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
-    examples: ['cutover shop/eu/orders --dry-run', 'cutover shop/eu/orders', 'cutover shop/eu/orders --terminate'],
+    details:
+      'All named topics are cut over, or none. It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
+    examples: [
+      'cutover shop/eu/orders --dry-run',
+      'cutover shop/eu/orders shop/eu/payments',
+      'cutover --all --switch-address ./switch.sh',
+      'cutover shop/eu/orders --terminate',
+    ],
   },
 } as const satisfies Record<string, Command>;
 

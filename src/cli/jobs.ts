@@ -149,6 +149,6 @@ function nameOf({ topic, subscription }: Job): string {
 }
 
 /** A line break in a name must not start a line that looks like a result. */
-function oneLine(text: string): string {
+export function oneLine(text: string): string {
   return text.replaceAll('\n', '\\n');
 }

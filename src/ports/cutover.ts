@@ -1,7 +1,8 @@
 /** One move, as its cut-over uses it. */
 import type { SegmentPlace } from '../core/comparison/index.js';
 import type { InventoryItem } from '../core/inventory/index.js';
-import type { AuditPorts } from './audited-topic.js';
+import type { AuditPorts, AuditStore } from './audited-topic.js';
+import type { MovePositions } from './move-positions.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';
 
 /**
@@ -41,6 +42,10 @@ export interface CutoverPorts {
   readonly source: SubscriptionCluster;
   readonly destination: SubscriptionCluster;
   readonly compared: Omit<AuditPorts, 'store'>;
+  /** Keeps what was prepared while the applications ran, so that an interrupted cut-over continues there. */
+  readonly preparation?: AuditStore;
+  /** Without it, the backlog of each subscription is read on both topics while its consumers are stopped. @internal */
+  readonly positions?: MovePositions;
   /** The subscriptions of the source. */
   subscriptions(): Promise<readonly MovedSubscription[]>;
   /** Creates a subscription of the source on the destination, at its first message. An existing one keeps its position. */

@@ -186,6 +186,10 @@ export interface OpenedMove {
   readonly cutover: CutoverPorts;
   /** The stage of the cut-over as this process last saw it; undefined before the cut-over. */
   readonly stage: CutoverStage | undefined;
+  /** The group with which `isthmus cutover` cuts the move over: the names or patterns in that command, and how far it has come. */
+  readonly group?:
+    | { readonly name: string; readonly phase: 'preparing' | 'stopping' | 'committing' | 'done' | 'undoing' }
+    | undefined;
   /** The problems of the move that the adapter knows. Must not wait. */
   conditions?(): Iterable<Condition>;
   /** Called when the replicator has stopped. */

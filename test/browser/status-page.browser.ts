@@ -382,3 +382,20 @@ function threeClusters(topic: string): TopicView {
 function memberNamed(name: string) {
   return { name, lastSeenMsAgo: 0, uptimeMs: 1_000, leads: 0 };
 }
+
+it('the page shows a group in the earliest phase of its topics, and its name as text', async () => {
+  const name = 't/n/<b>*';
+  const viewOf = (...phases: readonly ('stopping' | 'committing' | 'done')[]) =>
+    statusView(
+      phases.map((phase, i) => ({
+        ...{ topic: `t/n/${i}`, clusters: [], directions: [] },
+        move: { from: 'east', to: 'west', as: `t/n/${i}`, group: { name, phase } },
+      })),
+    );
+  const { page, complaints, tell } = await shown(viewOf('committing', 'stopping'));
+  const text = () => page.getByRole('list', { name: 'cut-overs' }).textContent();
+  expect(await text()).toContain(`The cut-over of ${name} (2 topics) is stopping`);
+  tell(viewOf('done', 'done'));
+  await expect.poll(text).toContain('is done: the applications can use the destination');
+  expect(complaints).toEqual([]);
+});

@@ -42,6 +42,13 @@ it('the status of several processes has the stage from one that has the move ope
   expect(line).toMatchObject({ move: { stage: 'done' }, convergence: { reason: expect.stringContaining('is done') } });
 });
 
+it('the status of a move names the phase of its group, and is not done before the group', () => {
+  const group = { name: 't/n/*', phase: 'committing' } as const;
+  const status = documentOf(moved({ ...OPEN, stage: 'done', group }));
+  expect(status.topics[0]?.move?.group).toEqual(group);
+  expect(statusText(status)).toContain('1 segment; the cut-over of t/n/* is committing\n');
+});
+
 it('a replicated topic has no member move', () => {
   expect(documentOf(convergedTopic('t/n/x')).topics[0]).not.toHaveProperty('move');
 });

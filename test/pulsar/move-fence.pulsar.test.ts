@@ -164,15 +164,17 @@ it('a cut-over changes nothing if the source would refuse its fence, and works w
   await cutOverAll(isthmus, 2);
 });
 
-it('a cut-over of a pattern names the topics whose moves are refused, and fails', async () => {
+it('a cut-over of a pattern names the topics whose moves are refused, and fences no other', async () => {
   const [source, destination] = await applications();
   await Promise.all([filled(source, 'orders'), filled(source, 'taken'), filled(destination, 'taken')]);
   await source.create('a-partition-x');
   const isthmus = await startMoves(source, destination, { '*': {}, 'a-partition-x': { partitions: 2, hash: 'java' } });
   await isthmus.until('two moves are refused', (now) => causes(now, 'moveRefused').split('\n').length === 2);
 
-  const output = await expectCall(isthmus, ['cutover', source.nameOf('*')], 1, '3 topics: 1 done, 2 failed');
+  const output = await expectCall(isthmus, ['cutover', source.nameOf('*')], 1, '3 topics: 3 failed');
 
+  expect(output).toMatch(/orders: its group has failed at /);
+  expect(await send(source, 'orders')).toBe('ok');
   expect(output).toMatch(/taken: no move of it has begun: .*has messages already/);
   expect(output).toMatch(/a-partition-x: no move of it has begun: .*take its name for that of a partition/);
 });

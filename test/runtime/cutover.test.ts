@@ -85,6 +85,17 @@ describe('a cut-over before its fence', () => {
   });
 });
 
+it('a cut-over succeeds if each comparison under its fence takes longer than its patience', async () => {
+  const stage = await copied(5);
+  const ports = stage.ports();
+  const end: typeof ports.source.end = async (segment) => {
+    await stage.clock.sleep(40_000, new AbortController().signal);
+    return ports.source.end(segment);
+  };
+  const { error, entered } = await cut(stage, { ...ports, source: { ...ports.source, end } });
+  expect([error, entered.map(([name]) => name)]).toEqual([undefined, ['fencing', 'done']]);
+});
+
 describe('a cut-over that leaves behind what can lose a message', () => {
   it.each([
     ['at its start', 0, []],

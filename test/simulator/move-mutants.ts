@@ -4,6 +4,8 @@ import type { Mutant } from './mutants.js';
 type Change = Omit<Mutant, 'seeds' | 'options'>;
 
 const CUTOVER = 'runtime/cutover/cutover.ts';
+const DRAIN = 'runtime/cutover/drain.ts';
+const ENDING = 'runtime/cutover/ending.ts';
 
 const OF_MOVES: readonly Change[] = [
   {
@@ -88,38 +90,38 @@ const OF_CUTOVERS: readonly Change[] = [
   },
   {
     what: 'the first comparison under the fence is the last one',
-    file: CUTOVER,
-    from: ' && wasFenced && round.compared === 0',
+    file: DRAIN,
+    from: ' && wasFenced && quiet.every(Boolean)',
     to: '',
     breaks: ['loss'],
   },
   {
     what: 'a first comparison without new messages is the last one',
-    file: CUTOVER,
+    file: DRAIN,
     from: ' && wasFenced && ',
     to: ' && ',
     breaks: ['loss'],
   },
   {
     what: 'the fence is not checked after a comparison',
-    file: CUTOVER,
-    from: '      reason = await ports.whyUnfenced();\n',
+    file: DRAIN,
+    from: '      isFenced = await allHold();\n',
     to: '',
     breaks: ['loss'],
   },
   {
     what: 'a failure leaves the fence in force',
     file: CUTOVER,
-    from: 'isDryRun ? undefined : await liftFence(ports, error)',
-    to: 'undefined',
-    breaks: ['cutover'],
+    from: 'isDryRun ? error : await abandon(group, error)',
+    to: 'error',
+    breaks: ['cutover', 'group'],
   },
   {
     what: 'a dry run terminates the source',
     file: CUTOVER,
-    from: ' && options.isDryRun !== true',
-    to: '',
-    breaks: ['cutover'],
+    from: 'options.terminates === true && !isDryRun',
+    to: 'options.terminates === true',
+    breaks: ['cutover', 'group'],
   },
   {
     what: 'a subscription that is created meanwhile is left behind',
@@ -131,9 +133,23 @@ const OF_CUTOVERS: readonly Change[] = [
   {
     what: 'a repeat hides the new messages of the destination from an undo',
     file: CUTOVER,
-    from: '{ ...record.marks, source }',
-    to: '{ ...(await run.verify(record.marks, 0)).marks, source }',
+    from: '{ ...record.marks, source: member.marks.source }',
+    to: 'member.marks',
     breaks: ['cutover'],
+  },
+  {
+    what: 'a failure lifts fences although a part of the group is cut over',
+    file: ENDING,
+    from: 'group.wasDecided || done.length > 0',
+    to: 'false',
+    breaks: ['group'],
+  },
+  {
+    what: 'a failure leaves the address of the clients closed',
+    file: ENDING,
+    from: "await group.options.switchAddress?.('source')",
+    to: 'void 0',
+    breaks: ['group'],
   },
   {
     what: 'an undo is accepted after the source is terminated',

@@ -4,7 +4,6 @@
  */
 import { movedTopicsOn, topicsOn } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
-import { sharedAbortController } from '../../platform/index.js';
 import type { Config } from '../config/index.js';
 import type { Invocation } from '../invocation.js';
 import { type Batch, type Job, runJobs } from '../jobs.js';
@@ -12,13 +11,13 @@ import { plural } from '../status/index.js';
 import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { acceptLoss } from './accept-loss.js';
 import { DROPPED } from './backlog.js';
-import { cutover, topicsToCutOver } from './cutover.js';
+import { cutover } from './cutover.js';
 import { end } from './end.js';
 import { merge } from './merge.js';
 import { Operator } from './operator.js';
 import { setPause } from './pause.js';
 import { reset } from './reset.js';
-import { afterOwners, retryTopicsAmong } from './retry-topics.js';
+import { retryTopicsAmong } from './retry-topics.js';
 import { type Direction, type OperatedCluster, Session } from './session.js';
 import { skip } from './skip.js';
 import { verify } from './verify.js';
@@ -31,15 +30,8 @@ interface Action extends Partial<Pick<Batch, 'atOnce' | 'destroys' | 'totals' | 
 
 const TOPICS_AT_ONCE = 8;
 
-function actionOf({ call: { command, start, terminate }, stopped }: Invocation): Action {
+function actionOf({ call: { command, start } }: Invocation): Action {
   switch (command) {
-    case 'cutover': {
-      // An interrupted cut-over lifts its fence before the process ends.
-      const interruption = sharedAbortController();
-      void stopped().then(() => interruption.abort(new Error('the cut-over was interrupted')));
-      const run: Action['run'] = (operator, directions) => cutover(operator, directions, interruption.signal);
-      return { run, destroys: terminate ? 'terminated' : undefined };
-    }
     case 'skip':
       return {
         run: skip,
@@ -74,18 +66,18 @@ export async function operate(
   const session = new Session(call, config, clusters);
   for (const one of [source, to]) if (one !== undefined) clusterNamed(one, session.clusters);
   await session.survey();
+  if (call.command === 'cutover') return cutover(session, invocation);
   const { topics: known, leftOut } = session;
   const isPattern = namesPattern(call, known.keys());
   const directionsOf = (topic: string) =>
     (known.get(topic) ?? []).filter(({ from }) => source === undefined || source === from);
   const named = namedAmong(call, known.keys());
-  const following = call.command === 'cutover' || call.command === 'end' ? retryTopicsAmong(known, named) : [];
+  const following = call.command === 'end' ? retryTopicsAmong(known, named) : [];
   const found = [...named, ...following].filter((topic) => directionsOf(topic).length > 0);
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
-  const configured = call.command === 'cutover' ? await topicsToCutOver(session) : [];
   const { run, ...action } = actionOf(invocation);
-  const jobs = [...new Set([...found, ...more, ...configured])].sort().map(
+  const jobs = [...new Set([...found, ...more])].sort().map(
     (topic): Job => ({
       topic,
       async run(report) {
@@ -99,7 +91,7 @@ export async function operate(
   if (jobs.length === 0 && leftOut.length === 0) leftOut.push(whyNone(session, isPattern));
   const code = await runJobs(
     {
-      jobs: call.command === 'cutover' ? afterOwners(known, jobs) : jobs,
+      jobs,
       unit: 'topic',
       isPattern: isPattern || following.length > 0,
       atOnce: TOPICS_AT_ONCE,
@@ -132,7 +124,6 @@ function whyNone({ call, topics }: Session, isPattern: boolean): string {
   const { topic = '', cluster, to, all } = call;
   const way = `${cluster === undefined ? '' : ` from ${cluster}`}${to === undefined ? '' : ` to ${to}`}`;
   const others = all || topics.has(topic) ? '' : otherTopics(topic, topics.keys());
-  if (call.command === 'cutover') return `${topic}: no move of it has begun${others}. isthmus check says why`;
   if (isPattern) return `no topic${all ? '' : ` that matches ${topic}`} is replicated${way}${others}`;
   return `${topic}: no process replicates it${way}, and no records of it exist${others}`;
 }

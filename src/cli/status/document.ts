@@ -136,6 +136,8 @@ export interface MoveLine {
   readonly as: string;
   /** `copying` before the cut-over, and `unknown` while the move is not open. */
   readonly stage: 'unknown' | 'copying' | CutoverStage;
+  /** The group with which the topic is cut over, and its phase. */
+  readonly group?: MoveStatus['group'];
 }
 
 export interface TopicLine {
@@ -240,7 +242,7 @@ function topicLine(
   return {
     topic,
     subscriptions,
-    ...(move && { move: { as: move.as, stage: stageOf(move) } }),
+    ...(move && { move: { as: move.as, stage: stageOf(move), ...(move.group && { group: move.group }) } }),
     convergence: move ? { state: 'unknown', reason: moveText(move) } : compareLayouts(...clusters),
     clusters: clusters.map((cluster) => clusterLine(cluster, process)),
     directions: directions.map((direction) => directionLine(topic, direction, process, suggest)),
@@ -260,9 +262,10 @@ const STAGES: Readonly<Record<MoveLine['stage'], string>> = {
 };
 
 function moveText(move: MoveStatus): string {
-  const { as, source, destination } = move;
+  const { as, source, destination, group } = move;
   const shapes = source && destination ? `, from ${describeTopic(source)} to ${describeTopic(destination)}` : '';
-  return `moves to ${as}${shapes}; ${STAGES[stageOf(move)]}`;
+  const isUnderWay = group !== undefined && group.phase !== 'done';
+  return `moves to ${as}${shapes}; ${isUnderWay ? `the cut-over of ${group.name} is ${group.phase}` : STAGES[stageOf(move)]}`;
 }
 
 function clusterLine({ cluster, layout, term, controller, failure }: ClusterView, process: string): ClusterLine {

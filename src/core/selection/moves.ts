@@ -6,7 +6,7 @@ import type { InventoryKind, Move, Moves } from './types.js';
 export const INVENTORY_KINDS: readonly InventoryKind[] = Object.freeze([
   ...(['compacted', 'grown', 'retention', 'expiry', 'policies', 'rights', 'properties', 'schemas'] as const),
   ...(['subscriptions', 'acknowledgements', 'readers', 'retryTopics', 'replicators', 'transactions'] as const),
-  ...(['sequenceIds', 'publishOrder', 'unknown'] as const),
+  ...(['sequenceIds', 'publishOrder', 'messageIds', 'unknown'] as const),
 ]);
 
 /** The most partitions or segments with which a move creates its destination. */

@@ -21,6 +21,7 @@ export type InventoryKind =
   | 'acknowledgements'
   | 'readers'
   | 'publishOrder'
+  | 'messageIds'
   | 'retryTopics'
   | 'replicators'
   | 'transactions'

@@ -1,143 +1,165 @@
 /**
- * The cut-over of a move. Everything that takes long comes before the fence, so that producers stop only for the last messages:
- * 1. Compare both topics, while the applications run.
- * 2. Wait until the consumers have stopped, lock them out, and move their subscriptions. Later messages stay unacknowledged.
- * 3. Compare the messages that have come meanwhile.
- * 4. Fence the producers, and compare until no new message is found while the fence holds.
+ * The cut-over of a group of moves. No topic begins a step before all have finished the one before.
+ * 1. Prepare, while the applications run: compare the topics, and work out the positions of the subscriptions.
+ * 2. Stop: wait until the consumers are gone, lock them out, and move their subscriptions. Later messages stay unacknowledged.
+ *    Then fence the producers, and compare until no new message is found while the fences hold.
+ * 3. Commit: record for each topic that it is done.
  *
- * Each step is safe to repeat. If step 4 fails, the fence is lifted, because no application uses the destination yet.
+ * Each step is safe to repeat. A failure before the first topic is done lifts all fences. After that, only an undo lifts them.
  */
-import { IsthmusError, messageOf } from '../../core/errors.js';
-import { systemClock, withSignals } from '../../platform/index.js';
-import type { CutoverPorts, CutoverRecord, VerifyMarks } from '../../ports/index.js';
-import { CutoverRun } from './run.js';
-import { withMovedSubscriptions } from './subscriptions.js';
+import { IsthmusError } from '../../core/errors.js';
+import type { InventoryItem } from '../../core/inventory/index.js';
+import { allEnded, systemClock, withSignals } from '../../platform/index.js';
+import type { CutoverPorts, GroupMember } from '../../ports/index.js';
+import { checkCanOpen, checkDestinationUnused, holdClients, planClients, untilConsumersStop } from './clients.js';
+import { catchUp, compare, drain, FENCED_PATIENCE_MS } from './drain.js';
+import { abandon, release } from './ending.js';
+import { type GroupOptions, GroupRun, type MemberRun } from './group-run.js';
+import { alone, isCutOver, loadAll, onAll } from './members.js';
+import { moveSubscriptions, prepareSubscriptions } from './subscriptions.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
-import { restartAdvice } from './undo.js';
 
-const UNLIMITED = Number.POSITIVE_INFINITY;
-/** The fence is set when a comparison has taken less than this, or has not taken clearly less than the one before. */
-const SHORT_ROUND_MS = 3_000;
-const CLEARLY_LESS = 0.7;
-/** How long producers stay stopped while the fence or the move makes no progress. */
-const FENCED_PATIENCE_MS = 30_000;
-const POLL_MS = 100;
+/** How many topics are read from their start at once. */
+const PREPARED_AT_ONCE = 8;
+
+export interface MemberResult extends CutoverResult {
+  /** The plan of the clients that keep running. */
+  readonly clients: readonly InventoryItem[];
+}
 
 /**
  * Makes the destination of a move ready for the producers and consumers of its source. The move has to run meanwhile. If the call
  * rejects or is interrupted, another call completes the cut-over.
  */
-export function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<CutoverResult> {
-  const { clock = systemClock, signal: given } = options;
+export async function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<CutoverResult> {
+  const ofGroup = { ...options, name: '', onStep: (text: string) => options.onStep?.(text) };
+  const { clients: _, ...result } = await alone(ports, (members) => cutOverGroup(members, ofGroup));
+  return result;
+}
+
+/** Like `cutOver`, for all members or none. `GroupFailure.causeOf` tells what a rejection means for one topic. */
+export function cutOverGroup(members: readonly GroupMember[], options: GroupOptions): Promise<readonly MemberResult[]> {
+  const { clock = systemClock, signal: given, isDryRun = false } = options;
   return withSignals(given === undefined ? [] : [given], async (signal) => {
-    const run = new CutoverRun(ports, { ...options, clock, signal });
-    const record = await ports.load();
-    for (const warning of (await ports.warnings?.()) ?? []) run.report(`warning: ${warning}`);
-    const isDone = record !== undefined && record.stage !== 'fencing';
-    const { marks, ...result } = await (isDone ? confirm(run, record) : perform(run, record));
-    if (options.terminates === true && options.isDryRun !== true) await ports.enter({ stage: 'terminated', marks });
-    const { compared, overridden, leftBehind } = run;
-    return { before: record?.stage, compared, overridden, ...(leftBehind && { leftBehind }), ...result };
+    const group = new GroupRun(await loadAll(members), { ...options, clock, signal });
+    checkCanOpen(group.all, options.switchAddress);
+    let fencedMs: number | undefined;
+    try {
+      await prepare(group);
+      if (!isDryRun && group.pending.length > 0) fencedMs = await stopAndCommit(group);
+    } catch (error) {
+      throw isDryRun ? error : await abandon(group, error);
+    }
+    if (!isDryRun) await release(group);
+    if (options.terminates === true && !isDryRun)
+      await onAll(group.all, ({ ports, marks }) => ports.enter({ stage: 'terminated', marks }));
+    return group.all.map(({ before, subscriptions, clientPlan, run: { compared, overridden, leftBehind } }) => ({
+      ...{ before: before?.stage, compared, overridden, subscriptions, clients: clientPlan },
+      ...(leftBehind && { leftBehind }),
+      ...(fencedMs !== undefined && !isCutOver(before) && { fencedMs }),
+    }));
   });
 }
 
-type Outcome = Pick<CutoverResult, 'subscriptions' | 'fencedMs'> & { readonly marks: VerifyMarks };
+async function prepare(group: GroupRun): Promise<void> {
+  const { isDryRun, switchAddress } = group.options;
+  const check = async (one: MemberRun) => {
+    for (const warning of (await one.ports.warnings?.()) ?? []) one.run.report(`warning: ${warning}`);
+    if (isCutOver(one.before)) return;
+    await checkFenceable(one);
+    await one.run.checkInventory();
+    if (switchAddress !== undefined) await planClients(one);
+  };
+  const read = async (one: MemberRun) => {
+    if (isCutOver(one.before)) return repeat(group, one);
+    one.marks = await one.run.prepare(one.before?.marks);
+    if (isDryRun) one.subscriptions = await one.ports.subscriptions();
+    else await prepareSubscriptions(one.run);
+  };
+  await group.enter('preparing');
+  await onAll(group.all, check, PREPARED_AT_ONCE);
+  if (group.pending.length > 0) group.report('comparing the source with the destination');
+  await onAll(group.all, read, PREPARED_AT_ONCE);
+}
 
-async function perform(run: CutoverRun, interrupted: CutoverRecord | undefined): Promise<Outcome> {
-  const { ports, options } = run;
-  const { clock, isDryRun } = options;
+/** Returns how long the fences were set until all topics were done, in milliseconds. */
+async function stopAndCommit(group: GroupRun): Promise<number> {
+  const { pending, options } = group;
+  const { clock, signal, switchAddress } = options;
+  await stopClients(group);
+  const unlocks: (() => Promise<void>)[] = [];
   try {
-    if (interrupted === undefined) await checkFenceable(ports);
-    await run.checkInventory();
-    run.report('comparing the source with the destination');
-    const first = await run.verify(interrupted?.marks, isDryRun ? 0 : UNLIMITED);
-    if (isDryRun) return { marks: first.marks, subscriptions: await ports.subscriptions() };
-    return await withMovedSubscriptions(run, async (subscriptions) => {
-      await run.checkInventory();
-      run.report('comparing the latest messages');
-      let marks = await catchUp(run, first.marks);
-      // The backlog has grown since the consumers stopped, and may have reached a quota.
-      if (interrupted === undefined) await checkFenceable(ports);
-      const fencedAtMs = clock.now();
-      run.report('stopping the producers');
-      await ports.enter({ stage: 'fencing', marks });
-      marks = await drain(run, marks);
-      const late = (await ports.subscriptions()).find(({ name }) => subscriptions.every((one) => one.name !== name));
-      if (late !== undefined) throw new Error(`the subscription ${late.name} was created during the cut-over`);
-      await run.checkInventory();
-      await ports.enter({ stage: 'done', marks });
-      return { marks, subscriptions, fencedMs: clock.now() - fencedAtMs };
+    await onAll(pending, async (one) => {
+      const transfer = await moveSubscriptions(one.run, one.subscriptions);
+      unlocks.push(() => transfer.release());
+      one.subscriptions = transfer.moved;
+      // Producers that wait at their address gain nothing from a check before the fence.
+      if (switchAddress === undefined) await one.run.checkInventory();
     });
-  } catch (error) {
-    const lifted = isDryRun ? undefined : await liftFence(ports, error);
-    if (lifted === undefined) throw error;
-    const text = `${messageOf(error)}. The producers can continue on the source${restartAdvice(lifted)}`;
-    throw new IsthmusError('invalidOperation', text);
+    await options.checkComplete?.();
+    if (switchAddress === undefined) await catchUp(group);
+    // The backlog has grown since the consumers stopped, and may have reached a quota.
+    await onAll(pending, checkFenceable);
+    signal.throwIfAborted();
+    const fencedAtMs = clock.now();
+    group.report('stopping the producers');
+    await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
+    await drain(group, pending);
+    await onAll(pending, async (one) => {
+      const checks = [
+        checkNoLateSubscription(one),
+        one.run.checkInventory(),
+        ...(switchAddress ? [checkDestinationUnused(one)] : []),
+      ];
+      await allEnded(checks);
+    });
+    await group.enter('committing');
+    group.report('releasing the destination');
+    await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'done', marks }));
+    return clock.now() - fencedAtMs;
+  } finally {
+    await Promise.all(unlocks.map((unlock) => unlock()));
   }
 }
 
-async function checkFenceable(ports: CutoverPorts): Promise<void> {
-  const reason = await ports.whyUnfenceable?.();
+async function stopClients(group: GroupRun): Promise<void> {
+  const { pending, options } = group;
+  const { signal, switchAddress, confirm } = options;
+  if (pending.length > 1 || switchAddress !== undefined) {
+    // The first topics were prepared long ago if the last ones were large.
+    await catchUp(group);
+    await onAll(pending, async (one) => {
+      await one.run.checkInventory();
+      await prepareSubscriptions(one.run);
+      if (switchAddress !== undefined) await planClients(one);
+    });
+  }
+  await confirm?.(new Map(pending.map(({ topic, clientPlan }) => [topic, clientPlan])));
+  signal.throwIfAborted();
+  group.mayBeClosed = switchAddress !== undefined;
+  await group.enter('stopping');
+  if (switchAddress !== undefined) await holdClients(group, switchAddress);
+  await untilConsumersStop(group);
+}
+
+async function checkFenceable({ ports, before }: MemberRun): Promise<void> {
+  const reason = before === undefined ? await ports.whyUnfenceable?.() : undefined;
   if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
 }
 
-/** Compares the messages that came during the previous comparison, as long as that leaves fewer for the time under the fence. */
-async function catchUp(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks> {
-  const { clock } = run.options;
-  for (let marks = after, beforeMs = UNLIMITED; ; ) {
-    const begunAtMs = clock.now();
-    ({ marks } = await run.verify(marks, UNLIMITED));
-    const tookMs = clock.now() - begunAtMs;
-    if (tookMs <= SHORT_ROUND_MS || tookMs > beforeMs * CLEARLY_LESS) return marks;
-    beforeMs = tookMs;
-  }
-}
-
-/** Returns the record of the lifted fence. Undefined if there was none, or if the cut-over is done in spite of the failure. */
-async function liftFence(ports: CutoverPorts, cause: unknown): Promise<CutoverRecord | undefined> {
-  try {
-    const record = await ports.load();
-    if (record?.stage !== 'fencing') return undefined;
-    await ports.enter(undefined);
-    return record;
-  } catch (error) {
-    throw new Error(
-      `${messageOf(cause)}. The producers may be stopped, so repeat or undo the cut-over: ${messageOf(error)}`,
-    );
-  }
+async function checkNoLateSubscription({ ports, subscriptions }: MemberRun): Promise<void> {
+  const late = (await ports.subscriptions()).find(({ name }) => subscriptions.every((one) => one.name !== name));
+  if (late !== undefined) throw new Error(`the subscription ${late.name} was created during the cut-over`);
 }
 
 /** Repeats a cut-over that is done. The subscriptions stay as they are, because consumers use them on the destination. */
-async function confirm(run: CutoverRun, record: CutoverRecord): Promise<Outcome> {
-  const { stage } = record;
-  if (run.options.isDryRun) return { marks: (await run.verify(record.marks, 0)).marks, subscriptions: [] };
-  await run.ports.enter(record);
+async function repeat(group: GroupRun, member: MemberRun): Promise<void> {
+  const { ports, before: record } = member;
+  if (record === undefined || group.options.isDryRun) return void (await compare(member, 0));
+  await ports.enter(record);
   // A terminated source needs no fence.
-  const { source } =
-    stage === 'done' ? await drain(run, record.marks) : (await run.verify(record.marks, FENCED_PATIENCE_MS)).marks;
+  await (record.stage === 'done' ? drain(group, [member]) : compare(member, FENCED_PATIENCE_MS));
   // The marks of the destination stay, because an undo searches for the messages of applications after them.
-  const marks = { ...record.marks, source };
-  await run.ports.enter({ stage, marks });
-  return { marks, subscriptions: [] };
-}
-
-/** Resolves when the fence holds, and all messages of the source have been compared with their copies. */
-async function drain(run: CutoverRun, after: VerifyMarks): Promise<VerifyMarks> {
-  const { ports, options } = run;
-  const { clock, signal } = options;
-  const limitMs = clock.now() + FENCED_PATIENCE_MS;
-  // A write can be under way when the fence is set, so the first comparison under a fence is never the last one.
-  for (let marks = after, wasFenced = false; ; ) {
-    let reason = await ports.whyUnfenced();
-    if (reason === undefined) {
-      run.report('comparing the last messages');
-      const round = await run.verify(marks, FENCED_PATIENCE_MS);
-      marks = round.marks;
-      reason = await ports.whyUnfenced();
-      if (reason === undefined && wasFenced && round.compared === 0) return marks;
-    }
-    wasFenced = reason === undefined;
-    if (clock.now() > limitMs) throw new Error(`the fence does not hold: ${reason ?? 'the source gets new messages'}`);
-    if (!wasFenced) await clock.sleep(POLL_MS, signal);
-  }
+  member.marks = { ...record.marks, source: member.marks.source };
+  await ports.enter({ stage: record.stage, marks: member.marks });
 }

@@ -21,6 +21,8 @@ export interface CutoverOptions extends UndoOptions {
   readonly terminates?: boolean;
   /** How long to wait until the consumers of the source have stopped, in milliseconds; default 10 minutes. */
   readonly consumerWaitMs?: number;
+  /** How many entries are prepared between two stored states. @internal */
+  readonly sliceEntries?: number;
   /** Called with a sentence for operators when a step begins, or waits for something else than before. */
   readonly onStep?: (text: string) => void;
 }

@@ -1,10 +1,19 @@
 /** Takes a cut-over back. The subscriptions of the source were never changed, so only the fence has to be lifted. */
 import { isAtOrAfter } from '../../core/comparison/index.js';
 import { parseEntry } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError, messageOf } from '../../core/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
-import type { CutoverPorts, CutoverRecord, CutoverStage, VerifyMarks } from '../../ports/index.js';
+import type {
+  CutoverPorts,
+  CutoverRecord,
+  CutoverStage,
+  GroupMember,
+  SwitchAddress,
+  VerifyMarks,
+} from '../../ports/index.js';
 import { type ReaderOptions, TopicReader } from '../audit/reader.js';
+import { checkCanOpen, checkNoneHasFollowed } from './clients.js';
+import { alone, type LoadedMember, loadAll, onAll, storeAll } from './members.js';
 import type { UndoOptions } from './types.js';
 
 /**
@@ -12,18 +21,48 @@ import type { UndoOptions } from './types.js';
  * terminated, or if applications may have sent to the destination, because the source will never have those messages.
  */
 export function undoCutover(ports: CutoverPorts, options: UndoOptions = {}): Promise<CutoverStage | undefined> {
-  const { clock = systemClock, signal: given, isDryRun = false, isForced = false } = options;
+  return alone(ports, async (members) => (await undoGroup(members, options)).map((record) => record?.stage));
+}
+
+/** Undoes all members or none. Returns their records from before the call. If it is interrupted, another call completes it. */
+export function undoGroup(
+  members: readonly GroupMember[],
+  options: UndoOptions & { readonly switchAddress?: SwitchAddress | undefined } = {},
+): Promise<readonly (CutoverRecord | undefined)[]> {
+  const { clock = systemClock, signal: given, isDryRun = false, isForced = false, switchAddress } = options;
   return withSignals(given === undefined ? [] : [given], async (signal) => {
-    const record = await ports.load();
-    if (record === undefined) return undefined;
-    if (record.stage === 'terminated') {
-      throw new IsthmusError('invalidOperation', 'the source is terminated, so the cut-over cannot be undone');
-    }
-    const reason = record.stage === 'done' && !isForced && (await ownMessages(ports, record.marks, { clock, signal }));
-    if (reason) throw new IsthmusError('invalidOperation', `${reason}. To leave them there, force the undo`);
-    if (!isDryRun) await ports.enter(undefined);
-    return record.stage;
+    const all = await loadAll(members);
+    checkCanOpen(all, switchAddress);
+    await onAll(all, async ({ ports, before: record }) => {
+      if (record === undefined) return;
+      if (record.stage === 'terminated') {
+        throw new IsthmusError('invalidOperation', 'the source is terminated, so the cut-over cannot be undone');
+      }
+      const reason =
+        record.stage === 'done' && !isForced && (await ownMessages(ports, record.marks, { clock, signal }));
+      if (reason) throw new IsthmusError('invalidOperation', `${reason}. To leave them there, force the undo`);
+    });
+    const begun = all.filter(({ before, group }) => before !== undefined || group !== undefined);
+    if (switchAddress !== undefined) await onAll(begun, checkNoneHasFollowed);
+    if (!isDryRun && begun.length > 0) await lift(begun, switchAddress);
+    return all.map(({ before }) => before);
   });
+}
+
+async function lift(members: readonly LoadedMember[], switchAddress: SwitchAddress | undefined): Promise<void> {
+  const keepsClients = switchAddress !== undefined;
+  try {
+    await onAll(
+      members,
+      async ({ record, group }) => group && record?.store({ ...group, phase: 'undoing', keepsClients }),
+    );
+    await onAll(members, async ({ ports, before }) => before && ports.enter(undefined));
+    await switchAddress?.('source');
+    await storeAll(members, undefined);
+  } catch (error) {
+    if (members.length === 1) throw error;
+    throw new Error(`${messageOf(error)}. A part of the group may be undone, so repeat the undo`);
+  }
 }
 
 /** A sentence to append to the report of a lifted fence. Empty if all producers continue by themselves. */

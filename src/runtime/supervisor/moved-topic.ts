@@ -169,11 +169,11 @@ export class MovedTopic implements RunningTopic {
 
   status(): SupervisedTopicStatus {
     const { topic, from, to, as } = this.current;
-    const { source, destination, stage } = this.opened ?? {};
+    const { source, destination, stage, group } = this.opened ?? {};
     const [status, audit] = [this.only.replicator?.status(), this.only.audit.status];
     return {
       topic,
-      move: { from, to, as, stage, source: source?.layout, destination: destination?.layout },
+      move: { from, to, as, stage, group, source: source?.layout, destination: destination?.layout },
       clusters: [],
       directions: status === undefined ? [] : [{ from, status }],
       subscriptions: [],

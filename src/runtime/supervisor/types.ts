@@ -12,6 +12,7 @@ import type {
   CutoverStage,
   ExchangeHandler,
   Finding,
+  OpenedMove,
   Random,
   SupervisedCluster,
 } from '../../ports/index.js';
@@ -180,6 +181,8 @@ export interface MoveStatus {
   readonly as: string;
   /** Undefined before the cut-over. */
   readonly stage?: CutoverStage | undefined;
+  /** See `OpenedMove.group`. */
+  readonly group?: OpenedMove['group'];
   /** The layouts of the two topics; undefined while the move is not open. */
   readonly source?: Layout | undefined;
   readonly destination?: Layout | undefined;

@@ -29,8 +29,6 @@ export class Command extends Process {
   constructor(
     private readonly world: ReplicationWorld,
     private readonly fault: PlannedFault | undefined,
-    /** Called before the server handles a call. */
-    private readonly onCall: (name: string) => void,
   ) {
     super(
       {
@@ -56,7 +54,6 @@ export class Command extends Process {
     const fault = this.faultAt(name);
     const fails = fault === 'failure' || world.clock.nowMs < this.failsUntilMs;
     const answering = this.call(name, () => {
-      this.onCall(name);
       try {
         if (!fails) return { value: serve() };
         this.failed.push(name);

@@ -13,17 +13,23 @@ import type { Topic } from '../cluster/topic.js';
 import { Outage } from '../process.js';
 import type { Application, End } from './application.js';
 import type { Command } from './command.js';
+import { withPreparation } from './positions.js';
 import type { Stage } from './stage.js';
 
-export function cutoverPorts(stage: Stage, command: Command): CutoverPorts {
+export function cutoverPorts(stage: Stage, command: Command): Omit<CutoverPorts, 'enter'> {
   const { fence, applications, world } = stage;
-  return {
+  const ask: Command['ask'] = (name, serve) =>
+    command.ask(name, () => {
+      stage.beforeCall(name);
+      return serve();
+    });
+  return withPreparation(stage, command, {
     source: subscriptionCluster(stage, command, 'source'),
     destination: subscriptionCluster(stage, command, 'destination'),
     compared: {
-      source: auditedTopic(stage.source, command),
-      destination: auditedTopic(stage.destination, command),
-      cursors: { load: () => command.ask('compare cursors', () => cursorsOf(stage)) },
+      source: auditedTopic(stage.source, ask),
+      destination: auditedTopic(stage.destination, ask),
+      cursors: { load: () => ask('compare cursors', () => cursorsOf(stage)) },
       move: world.move?.options,
     },
     subscriptions: () =>
@@ -36,23 +42,22 @@ export function cutoverPorts(stage: Stage, command: Command): CutoverPorts {
       ),
     createSubscription: (name) => command.change('createSubscription', () => named(stage, name).createOnDestination()),
     load: () => command.ask('load', () => fence.record),
-    enter: (record) => command.change('enter', () => stage.enter(record)),
     whyUnfenced: () => command.ask('whyUnfenced', () => fence.whyUnfenced()),
-  };
+  });
 }
 
-function auditedTopic(topic: Topic, command: Command): AuditedTopic {
+function auditedTopic(topic: Topic, ask: Command['ask']): AuditedTopic {
   return {
     cluster: topic.cluster,
-    layout: () => command.ask('compare layout', () => topic.layout),
-    end: ({ segmentId }) => command.ask('compare end', () => logOf(topic, segmentId).lastPosition),
+    layout: () => ask('compare layout', () => topic.layout),
+    end: ({ segmentId }) => ask('compare end', () => logOf(topic, segmentId).lastPosition),
     deletedUpTo: ({ segmentId }) =>
-      command.ask('compare deletedUpTo', () => {
+      ask('compare deletedUpTo', () => {
         const { entries, trimmed } = logOf(topic, segmentId);
         return entries[trimmed - 1]?.position;
       }),
     async *read({ segmentId }, { after, through }) {
-      yield await command.ask('compare read', () => between(logOf(topic, segmentId), after, through));
+      yield await ask('compare read', () => between(logOf(topic, segmentId), after, through));
     },
   };
 }

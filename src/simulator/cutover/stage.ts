@@ -33,6 +33,8 @@ export class Stage {
   isRough = true;
   /** True if applications have sent to the destination since the last time that a cut-over stopped the producers. */
   isDestinationWritten = false;
+  /** True while running clients cannot reach the source. */
+  isCutOff = false;
   /** False if the source keeps all its entries, so that a new subscription can begin at the first one. */
   private readonly deletes: boolean;
   private readonly hasChunks: boolean;
@@ -50,6 +52,14 @@ export class Stage {
       .map((name) => new Application(world, name));
   }
 
+  get isDone(): boolean {
+    return this.fence.record !== undefined && this.fence.record.stage !== 'fencing';
+  }
+
+  stopConsumers(): void {
+    for (const application of this.applications) application.connectedTo = undefined;
+  }
+
   chance(probability: number): boolean {
     return this.world.random() < probability;
   }
@@ -65,7 +75,8 @@ export class Stage {
   /** One step of the applications and the brokers. */
   step(): void {
     const { world, fence } = this;
-    if (this.chance(0.6) && !fence.send(this.writing(), this.chance(0.3))) world.count('producerStopped');
+    if (!this.isCutOff && this.chance(0.6) && !fence.send(this.writing(), this.chance(0.3)))
+      world.count('producerStopped');
     for (const application of this.applications) if (this.chance(0.3)) application.consume();
     if (!this.isRough || fence.isTerminated) return;
     if (this.chance(0.1)) happen(world, { type: this.oneOf(DISTURBANCES), at: this.pick(), pick: this.pick() });
@@ -82,7 +93,7 @@ export class Stage {
    */
   beforeCall(name: string): void {
     const { fence } = this;
-    if (!this.isRough || !name.startsWith('compare')) return;
+    if (!this.isRough) return;
     if (name === 'compare cursors' && this.chance(0.1)) fence.leak(this.writing());
     if (!fence.holds || !this.chance(0.02)) return;
     fence.giveWay(this.oneOf(LAPSES_MS));

@@ -39,7 +39,6 @@ const PLAIN: Codec = { provider: 'simulator', compress: (input) => input, decomp
 
 export abstract class ReplicationWorld implements World {
   readonly codecs: Codecs;
-  readonly timeline: Timeline;
   readonly topics: readonly Topic[];
   readonly links: readonly SimulatedDirection[];
   readonly truth: Truth;
@@ -52,11 +51,11 @@ export abstract class ReplicationWorld implements World {
 
   constructor(
     readonly schedule: SimulationSchedule,
-    private readonly settings: SimulationSettings,
+    readonly settings: SimulationSettings,
+    readonly timeline = new Timeline(schedule.tellsTogether),
   ) {
     const { seed, segments, buckets, classic, directions, move } = schedule;
     this.codecs = { lz4: PLAIN, ...settings.codecs };
-    this.timeline = new Timeline(schedule.tellsTogether);
     this.draw = seededRandom(seed);
     this.createdAtMs = this.clock.nowMs;
     this.move = move && new MoveRules(move, segments, (what) => this.count(what));

@@ -100,6 +100,16 @@ describe('MoveRecords', () => {
     expect([await records.begun(), await records.cutover()]).toEqual([undefined, undefined]);
   });
 
+  it('another process reads the record of the group, until remove deletes it', async () => {
+    const { connect } = cluster();
+    const [writer, reader] = [connect().records, connect().records];
+    const group = { name: 't/n/*', phase: 'stopping', keepsClients: true } as const;
+    await writer.setGroup(group);
+    expect([await reader.group(), await reader.cutover()]).toEqual([group, undefined]);
+    await writer.remove();
+    expect(await reader.group()).toBeUndefined();
+  });
+
   it('a listener is called for the record of another process, until it is removed', async () => {
     const { connect } = cluster();
     const [writer, reader] = [connect().records, connect().records];

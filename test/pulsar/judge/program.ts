@@ -63,7 +63,7 @@ export class Program {
 }
 
 /** Returns the folder with the Python client. Installs it the first time. */
-async function pythonClient(): Promise<string> {
+export async function pythonClient(): Promise<string> {
   const requirements = beside('requirements.txt');
   const { stdout: version } = await run('python3', ['--version']).catch(() => {
     throw new Error('Python is missing: there is no python3 on the path. The tests of moves need it, with pip.');

@@ -19,7 +19,7 @@ export {
   statePolicyFindings,
   unknownName,
 } from '../connection/index.js';
-export { describeTopic, listTopics, movePorts } from '../move/index.js';
+export { describeTopic, groupMember, listTopics, MoveRecords, movedRetryTopics, movePorts } from '../move/index.js';
 export { directionOf, storeOf, subscriptionsOf } from '../topic/index.js';
 export { directionsTo, type InventoryCluster, movedTopicsOn, topicsOn } from './inventory.js';
 export { type LeaderOptions, type Leadership, leaderships } from './leader.js';

@@ -6,7 +6,7 @@ import { pollUntil, sharedAbortController, systemClock } from '../../../platform
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';
-import { pulsarSubscriptions } from '../subscriptions/index.js';
+import { ClassicPositions, pulsarSubscriptions } from '../subscriptions/index.js';
 import { directionNames, keeperOf, labelOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
 import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
@@ -35,7 +35,21 @@ export interface MoveEnds {
 export async function movePorts(
   ends: MoveEnds,
 ): Promise<{ compared: AuditPorts; repair: RepairPorts; cutover: CutoverPorts }> {
-  const { move, from, to, subscriptionPrefix } = ends;
+  const { from, to, subscriptionPrefix } = ends;
+  const begun = await checkedBegun(ends);
+  const options = {
+    topic: begun.source.topic,
+    destination: begun.destination.topic,
+    name: verifierName(subscriptionPrefix),
+  };
+  return {
+    compared: comparedPorts(ends, begun),
+    repair: repairPorts(from, to, options),
+    cutover: cutoverPorts(ends, begun),
+  };
+}
+
+export async function checkedBegun({ move, from, to, subscriptionPrefix }: MoveEnds): Promise<Begun> {
   const begun = await new MoveRecords(to.state, directionNames(subscriptionPrefix, move).store).begun();
   if (begun === undefined) throw new IsthmusError('invalidOperation', 'the move has not begun');
   for (const [{ admin }, cluster, mark] of [
@@ -50,16 +64,7 @@ export async function movePorts(
       );
     }
   }
-  const options = {
-    topic: begun.source.topic,
-    destination: begun.destination.topic,
-    name: verifierName(subscriptionPrefix),
-  };
-  return {
-    compared: comparedPorts(ends, begun),
-    repair: repairPorts(from, to, options),
-    cutover: cutoverPorts(ends, begun),
-  };
+  return begun;
 }
 
 function verifierName(subscriptionPrefix: string): string {
@@ -74,12 +79,26 @@ function comparedPorts({ move, from, to, subscriptionPrefix }: MoveEnds, begun: 
     destination: { ...auditedTopic(to, { topic: begun.destination.topic, name }), cluster: labelOf(move.to, move.as) },
     cursors: to.state.cursors(store),
     store: to.state.audit(store),
+    verifyStore: to.state.progress(store, 'verified'),
     move: { hash: PARTITION_HASHES.find((hash) => hash === begun.partitioner) },
   };
 }
 
 export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
-  return withInventory(messagePorts(ends, begun), new MoveInventory(ends), begun);
+  const inventory = new MoveInventory(ends);
+  const ports = withInventory(messagePorts(ends, begun), inventory, begun);
+  // Brokers do not show the cursors of the segments of a scalable topic.
+  if (!isClassic(begun.source.topic) || !isClassic(begun.destination.topic)) return ports;
+  const positionsOn = (cluster: AuditedCluster, side: 'source' | 'destination') =>
+    new ClassicPositions({ ...clientsOf(cluster), cluster: ports[side].cluster, topic: begun[side].topic });
+  return {
+    ...ports,
+    positions: {
+      source: positionsOn(ends.from, 'source'),
+      destination: positionsOn(ends.to, 'destination'),
+      create: (names, onCreated) => inventory.createSubscriptions(begun, names, onCreated),
+    },
+  };
 }
 
 function messagePorts(ends: MoveEnds, begun: Begun): CutoverPorts {
@@ -110,6 +129,7 @@ function messagePorts(ends: MoveEnds, begun: Begun): CutoverPorts {
       pausedFrom: () => to.state.paused(store),
     },
     compared: comparedPorts(ends, begun),
+    preparation: to.state.progress(store, 'prepared'),
     subscriptions: async () =>
       Array.from(await ofApplications(), ([name, { consumers, backlogs }]) => ({
         name,
@@ -183,6 +203,7 @@ async function enter(
   ];
   await records.setCutover({ ...record, rights, endedProducers });
   await setProducing(from.admin, found, false);
+  if (record.stage === 'done') await records.removePreparation();
   if (record.stage !== 'fencing' && (await requests.hasSubscription(keeper)))
     await requests.deleteSubscription(keeper, []);
   if (record.stage !== 'terminated') return;

@@ -6,7 +6,7 @@
 import { messageOf } from '../../../core/errors.js';
 import type { Condition } from '../../../core/health/index.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { CutoverStage } from '../../../ports/index.js';
+import type { CutoverStage, GroupRecord } from '../../../ports/index.js';
 import type { OpenTopic } from '../connection/index.js';
 import type { NamedDirection } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
@@ -15,6 +15,7 @@ import { ConsumerLocks } from './fence-consumers.js';
 import { holdFence } from './fence-producer.js';
 import type { MoveRecords, StoredCutover } from './record.js';
 import { firstPages } from './topics.js';
+import { unfinishedCutover } from './unfinished.js';
 
 const RETRY_MS = 500;
 /** The interval between two checks that the brokers list the fence, and no other producer. */
@@ -30,6 +31,7 @@ interface Held {
 }
 
 export class Fence {
+  group: GroupRecord | undefined;
   private record: StoredCutover | undefined;
   private isOutdated = true;
   /** By the Pulsar topic of the segment. */
@@ -73,10 +75,7 @@ export class Fence {
   *conditions(): Iterable<Condition> {
     const { topic, from, to } = this.place;
     const about = { place: { topic, from, to }, command: ['cutover', topic] };
-    if (this.stage === 'fencing') {
-      const cause = `a cut-over has stopped the producers, and has not ended${this.failure ? `: ${this.failure}` : ''}`;
-      yield { code: 'cutoverUnfinished', cause, ...about };
-    }
+    yield* unfinishedCutover(about.place, this.stage, this.group, this.failure);
     if (this.stage === undefined || this.stage === 'fencing') return;
     if (this.isPassed) {
       const cause = 'the source has got messages after the cut-over. They are copied, but may be out of order';
@@ -129,9 +128,13 @@ export class Fence {
   private async read(): Promise<void> {
     this.isOutdated = false;
     try {
+      const group = this.records.group();
+      // The fence does not depend on the record of the group, so a failure of that read is thrown last.
+      group.catch(() => undefined);
       this.record = await this.records.cutover();
       this.isPassed = false;
       this.watchedAtMs = Number.NEGATIVE_INFINITY;
+      this.group = await group;
     } catch (error) {
       this.isOutdated = true;
       throw error;

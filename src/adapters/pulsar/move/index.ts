@@ -2,6 +2,7 @@
 
 export { checkMoves } from './check.js';
 export { movePorts } from './cutover.js';
+export { groupMember, movedRetryTopics } from './group-member.js';
 export { openMove } from './open.js';
 export { MoveRecords } from './record.js';
 export { setProducing } from './rights.js';

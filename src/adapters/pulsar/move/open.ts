@@ -73,6 +73,12 @@ export async function openMove(
     get stage() {
       return fence.stage;
     },
+    get group() {
+      const { group, stage } = fence;
+      // `undoCutover` and earlier releases leave the record of the group.
+      if (group === undefined || (group.phase === 'done' && stage === undefined)) return undefined;
+      return { name: group.name, phase: group.phase };
+    },
     conditions: () => [...fence.conditions(), ...watch.conditions()],
     async close() {
       watch.close();

@@ -1,16 +1,17 @@
 /**
- * The two records of a move in the state topic of its destination. The running processes write `begun`, and the cut-over writes
- * `cutover`, so neither overwrites the other's.
+ * The records of a move in the state topic of its destination. The running processes write `begun`, and the cut-over writes
+ * `cutover` and `group`, so neither overwrites the other's.
  */
 import type { SegmentPlace } from '../../../core/comparison/index.js';
 import { formatSourcePosition, parseSourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../../core/errors.js';
-import type { CutoverRecord, CutoverStage } from '../../../ports/index.js';
+import type { CutoverRecord, CutoverStage, GroupRecord } from '../../../ports/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { type FoundTopic, partitionsOf } from './topics.js';
 
 const VERSION = 1;
 const STAGES: readonly CutoverStage[] = ['fencing', 'done', 'terminated'];
+const PHASES: readonly GroupRecord['phase'][] = ['preparing', 'stopping', 'committing', 'done', 'undoing'];
 
 /** Recognises a topic, and distinguishes it from a later one of the same name. */
 export interface TopicMark {
@@ -93,8 +94,27 @@ export class MoveRecords {
     return this.state.writeMove(this.store, 'cutover', { stage, ...places, rights, endedProducers });
   }
 
+  async group(): Promise<GroupRecord | undefined> {
+    const record = await this.load('group');
+    if (record === undefined) return undefined;
+    const { name, phase, keepsClients } = record;
+    return {
+      name: typeof name === 'string' ? name : refuse('name', name),
+      phase: PHASES.find((one) => one === phase) ?? refuse('phase', phase),
+      keepsClients: keepsClients === true,
+    };
+  }
+
+  setGroup(record: GroupRecord | undefined): Promise<void> {
+    return this.state.writeMove(this.store, 'group', record);
+  }
+
+  removePreparation(): Promise<void> {
+    return this.state.progress(this.store, 'prepared').save(undefined);
+  }
+
   async remove(): Promise<void> {
-    for (const kind of ['carried', 'cutover', 'compacted', 'begun'])
+    for (const kind of ['carried', 'group', 'cutover', 'compacted', 'begun'])
       await this.state.writeMove(this.store, kind, undefined);
   }
 

@@ -5,4 +5,5 @@ export { itemOf, takeInventory } from './fates.js';
 export { MoveInventory } from './move-inventory.js';
 export { idleSeconds, levelsOf } from './policies.js';
 export { withInventory } from './ports.js';
-export { Survey } from './survey.js';
+export { retryTopicsOf } from './retry-topics.js';
+export { Survey, topicsOf } from './survey.js';

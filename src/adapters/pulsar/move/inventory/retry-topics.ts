@@ -8,7 +8,7 @@ const SUFFIXES = ['RETRY', 'DLQ'];
 export function retryTopicsOf(
   { topic, from, to, as }: Pick<Move, 'topic' | 'from' | 'to' | 'as'>,
   moves: Moves,
-  subscriptions: readonly SubscriptionFacts[],
+  subscriptions: readonly Pick<SubscriptionFacts, 'name' | 'ranges'>[],
   topics: ReadonlySet<string>,
 ): readonly RetryTopic[] {
   const names = subscriptions.flatMap(({ name, ranges }) =>

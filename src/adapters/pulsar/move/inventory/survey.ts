@@ -79,7 +79,7 @@ type Listed = { readonly atMs: number; readonly topics: Promise<ReadonlySet<stri
 /** The moves of a namespace share its list. Otherwise, the traffic would grow with the square of their number. */
 const LISTS = new WeakMap<PulsarAdmin, Map<string, Listed>>();
 
-function topicsOf(admin: PulsarAdmin, namespace: string, maxAgeMs: number): Listed['topics'] {
+export function topicsOf(admin: PulsarAdmin, namespace: string, maxAgeMs: number): Listed['topics'] {
   const lists = LISTS.get(admin) ?? new Map<string, Listed>();
   const [known, atMs] = [lists.get(namespace), systemClock.now()];
   if (known !== undefined && atMs - known.atMs < maxAgeMs) return known.topics;
