@@ -60,6 +60,14 @@ class World {
     },
     roll: () => this.broker.roll(),
     unload: () => this.broker.unload(),
+    /** As on Pulsar 4.0, the subscription stays at the last entry of the deleted ledger. Producers are back first. */
+    busyUnload: () => {
+      const cursor = this.broker.cursors.get(SUBSCRIPTION) ?? expect.unreachable();
+      const { acknowledged } = cursor;
+      this.broker.unload();
+      cursor.acknowledged = acknowledged;
+      this.write(3);
+    },
     expire: () => this.broker.discard('timeToLive'),
     clear: () => this.broker.discard('operator'),
     unsubscribe: () => {
@@ -306,6 +314,7 @@ describe('a source that deletes ledgers', () => {
     ['a ledger ends before the replicator stops', 'roll stop write'],
     ['a ledger ends while the replicator is paused', 'pause roll write'],
     ['the topic is unloaded while the replicator runs', 'unload unload write unload'],
+    ['a busy topic is unloaded', 'busyUnload'],
     ['the topic is unloaded while the replicator is paused', 'pause unload write'],
     ['the topic is unloaded while the replicator is stopped', 'stop unload start stop write'],
     ['only a marker expires', 'stop marker expire'],

@@ -196,8 +196,10 @@ export class SegmentLock implements FeedGuard {
     // A loaded topic remembers its last entry, even if the ledger is deleted.
     const { client, topic, readerName } = this.options;
     const last = entryAt(start) ?? entryAt(await lastPositionOf(client, topic, readerName));
-    if (last === undefined || isAfter(last, upTo)) return { upTo, held: 'unknown' };
-    return { upTo, held: isAfter(last, after) ? 'entries' : 'nothing' };
+    if (last !== undefined && !isAfter(last, upTo)) return { upTo, held: isAfter(last, after) ? 'entries' : 'nothing' };
+    // After an unload, a broker can delete a ledger and leave the subscription at its last entry. It deletes no later entry then.
+    const cursor = after && (await this.markDelete());
+    return { upTo, held: after && cursor && isSameEntry(cursor, after) ? 'nothing' : 'unknown' };
   }
 
   async wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean> {
