@@ -83,6 +83,13 @@ const OF_CUTOVERS: Witnesses = {
   fenceLifted: 2,
   fenceGaveWay: 10,
   storedUnderFence: 2,
+  'group killed while preparing': 1,
+  'group killed while stopping': 1,
+  'group killed while committing': 1,
+  'group killed while undoing': 1,
+  groupPartlyDone: 1,
+  'address destination': 3,
+  'address source': 1,
 };
 
 /** Among all kinds of faults, these are too rare, so they have simulations of their own. */

@@ -89,15 +89,17 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
   await stopClients(group);
   const unlocks: (() => Promise<void>)[] = [];
   try {
-    await onAll(pending, async (one) => {
+    const moving = onAll(pending, async (one) => {
       const transfer = await moveSubscriptions(one.run, one.subscriptions);
       unlocks.push(() => transfer.release());
       one.subscriptions = transfer.moved;
       // Producers that wait at their address gain nothing from a check before the fence.
       if (switchAddress === undefined) await one.run.checkInventory();
     });
+    // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
+    if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
+    await allEnded<unknown>([moving, ...(switchAddress === undefined ? [catchUp(group)] : [])]);
     await options.checkComplete?.();
-    if (switchAddress === undefined) await catchUp(group);
     // The backlog has grown since the consumers stopped, and may have reached a quota.
     await onAll(pending, checkFenceable);
     signal.throwIfAborted();
@@ -125,8 +127,8 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
 async function stopClients(group: GroupRun): Promise<void> {
   const { pending, options } = group;
   const { signal, switchAddress, confirm } = options;
-  if (pending.length > 1 || switchAddress !== undefined) {
-    // The first topics were prepared long ago if the last ones were large.
+  if (pending.length > 1 || switchAddress !== undefined || pending.some(({ ports }) => ports.positions)) {
+    // The first topics were prepared long ago if the last ones were large, and so was a comparison before its positions.
     await catchUp(group);
     await onAll(pending, async (one) => {
       await one.run.checkInventory();

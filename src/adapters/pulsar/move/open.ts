@@ -10,7 +10,7 @@ import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
-import { MoveInventory } from './inventory/index.js';
+import { createByConsumer, MoveInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords, markOf } from './record.js';
 import { describeTopic, type FoundTopic, findTopic } from './topics.js';
 
@@ -179,10 +179,9 @@ async function subscribe(
   { topic, layout }: FoundTopic,
   subscription: string,
 ): Promise<void> {
-  const events = { onEntry: () => undefined, onClosed: () => undefined };
-  for (const { legacyTopicName: partition } of isClassic(topic) ? layout.active : []) {
-    const result = await client.subscribe({ topic: partition ?? topic, subscription, durable: true }, events);
-    if (result.type === 'subscribed') await result.consumer.close();
-  }
+  const partitions = isClassic(topic) ? layout.active : [];
+  await Promise.all(
+    partitions.map(({ legacyTopicName = topic }) => createByConsumer(client, legacyTopicName, subscription)),
+  );
   await topicRequests(admin, topic).ensureSubscription(subscription);
 }

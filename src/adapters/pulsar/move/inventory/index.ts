@@ -6,4 +6,5 @@ export { MoveInventory } from './move-inventory.js';
 export { idleSeconds, levelsOf } from './policies.js';
 export { withInventory } from './ports.js';
 export { retryTopicsOf } from './retry-topics.js';
+export { createByConsumer } from './subscriptions.js';
 export { Survey, topicsOf } from './survey.js';

@@ -1,6 +1,7 @@
 /** Creates the subscriptions of a source on a classic destination, with their partitions and properties. */
 import { allEnded } from '../../../../platform/index.js';
 import { persistentPath, plainName, subscriptionInPath } from '../../admin/index.js';
+import type { PulsarClient } from '../../protocol/index.js';
 import { required, segmentTopic } from '../../topic/index.js';
 import { keepsPartitions } from './clients.js';
 import { type End, readClients } from './read.js';
@@ -10,7 +11,7 @@ export async function createSubscriptions(
   names: readonly string[],
   onCreated?: (name: string) => void,
 ): Promise<void> {
-  const { admin } = destination.cluster;
+  const { admin, client } = destination.cluster;
   const [layout, ...clients] = await Promise.all([
     admin.layout(destination.topic),
     readClients(source, subscriptionPrefix),
@@ -24,6 +25,7 @@ export async function createSubscriptions(
       if (isLimited && ranges?.has(segment.segmentId) === false) return false;
       const partition = segmentTopic(plainName(destination.topic), segment);
       if (!has?.ranges.has(segment.segmentId)) {
+        if (Object.keys(properties).length === 0 && (await createByConsumer(client, partition, name))) return true;
         const result = await admin.classic.subscribe(partition, name, properties);
         if (result.type !== 'conflict') required(result, `subscription ${name}`);
         return true;
@@ -36,4 +38,12 @@ export async function createSubscriptions(
     });
     if ((await allEnded(changes)).includes(true)) onCreated?.(name);
   }
+}
+
+/** Much cheaper for a broker than the admin REST. Returns false if it is refused, as it is without automatic creation. */
+export async function createByConsumer(client: PulsarClient, topic: string, subscription: string): Promise<boolean> {
+  const events = { onEntry: () => undefined, onClosed: () => undefined };
+  const result = await client.subscribe({ topic, subscription, durable: true }, events);
+  if (result.type === 'subscribed') await result.consumer.close();
+  return result.type === 'subscribed';
 }

@@ -1,0 +1,153 @@
+/** Clients that keep running while their topics move from Pulsar 4.0 to 5.0. It needs Go, beside Java and Python. */
+import { randomUUID } from 'node:crypto';
+import { expect, it } from 'vitest';
+import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
+import { ensureNamespace } from './judge/index.js';
+import { expectCall, settingsOf, startMoves, useJudge } from './move-stage.js';
+import { openAddress } from './running/address.js';
+import { LANGUAGES, RunningApplication } from './running/index.js';
+
+const { judge, way } = useJudge();
+const LONG = { timeout: 150_000, interval: 500 };
+const EXACT = { unconfirmed: 0, missing: 0, outOfOrder: 0, failures: [] };
+/** The sends and acknowledgements of one topic that can be under way. Each consumer has got several times as many before. */
+const UNDER_WAY = 10;
+
+/** Creates topics, of which every third has two partitions, and starts their moves. `ahead` gets the higher ledger ids. */
+async function open(count: number, ahead: Cluster, move: object = {}) {
+  const namespace = `public/running-${randomUUID().slice(0, 8)}`;
+  const source = judge.application('java', { cluster: way.from, namespace });
+  const destination = judge.application('java', { cluster: way.to, namespace });
+  for (const { place } of [source, destination]) await ensureNamespace(place);
+  await raiseLedgerIds(ahead);
+  const topics = Array.from({ length: count }, (_, i) => `${namespace}/t${i}`);
+  for (const [i, topic] of topics.entries())
+    await (i % 3 === 1
+      ? rest(way.from, 'PUT', `persistent/${topic}/partitions`, 2)
+      : rest(way.from, 'PUT', `persistent/${topic}`));
+  const isthmus = await startMoves(source, destination, { '*': move });
+  await isthmus.until(
+    'all moves run',
+    (now) => now.topics.filter((one) => one.move?.stage === 'copying').length === count,
+    LONG.timeout,
+  );
+  const address = await openAddress(way.from, way.to);
+  const configure = (changed: object) => isthmus.configure(settingsOf(source, destination, { '*': changed }).more);
+  return {
+    topics,
+    isthmus,
+    address,
+    configure,
+    command: ['cutover', `${namespace}/*`, '--switch-address', address.program],
+  };
+}
+
+/** Two new clusters give out the same ledger ids. Each load of a topic takes one. */
+async function raiseLedgerIds(ahead: Cluster): Promise<void> {
+  const take = async (cluster: Cluster) => {
+    const path = `persistent/public/default/ledger-${randomUUID()}`;
+    await rest(cluster, 'PUT', path);
+    const { ledgers } = (await rest(cluster, 'GET', `${path}/internalStats`)) as { ledgers: { ledgerId: number }[] };
+    await rest(cluster, 'DELETE', path);
+    return ledgers[0]?.ledgerId ?? 0;
+  };
+  const wanted = (await take(ahead === way.from ? way.to : way.from)) + 200;
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      while ((await take(ahead)) < wanted);
+    }),
+  );
+}
+
+async function untilReceived(application: RunningApplication, more: number): Promise<void> {
+  const wanted = application.progress + more;
+  await expect.poll(() => application.progress >= wanted || application.failures.length > 0, LONG).toBe(true);
+  expect(application.failures).toEqual([]);
+}
+
+async function expectExact(application: RunningApplication, name: string, disconnections = 1): Promise<void> {
+  await untilReceived(application, 20);
+  application.stopSending();
+  await expect.poll(() => application.verdict(), LONG).toMatchObject(EXACT);
+  console.log(name, JSON.stringify(application.verdict()));
+  expect(application.verdict().mostRepeated).toBeLessThanOrEqual(UNDER_WAY * disconnections);
+}
+
+it('running clients survive an address that stays open, and a program that fails to open it', async () => {
+  const { topics, isthmus, address, command } = await open(2, way.to);
+  const application = await RunningApplication.start('java', address.url, topics, ['Cumulative', 'Shared']);
+  await untilReceived(application, 40);
+  address.faults = { closed: 'nothing' };
+  await expectCall(isthmus, command, 1, /clients still reach the source: .*Pulsar-Java.* can continue on the source/);
+  await untilReceived(application, 5);
+
+  address.faults = { destination: 'fail' };
+  await expectCall(isthmus, command, 1, 'destination has ended with exit code 1. The topics are cut over');
+  await isthmus.until('the phase is shown', (now) =>
+    now.topics.every(({ move }) => move?.group?.phase === 'committing'),
+  );
+  await expectCall(isthmus, ['cutover', ...topics], 1, 'add --keep-clients or --switch-address');
+  await expectCall(isthmus, ['cutover', `${topics[0]}`, '--undo'], 1, `has not ended, and also has ${topics[1]}`);
+
+  address.faults = {};
+  await expectCall(isthmus, command, 0, '2 topics: 2 done');
+  expect(address.calls.map(({ to }) => to)).toEqual(['closed', 'source', 'closed', 'destination', 'destination']);
+  await expectExact(application, 'after two failures', 2);
+  await expectCall(isthmus, [...command, '--undo', '--force'], 1, 'Stop them before the undo');
+});
+
+it('unloads of busy sources without retention leave no doubt that would stop a cut-over', async () => {
+  const { topics, isthmus, address, command } = await open(6, way.to);
+  const application = await RunningApplication.start('go', address.url, topics, ['Shared']);
+  const unloads = 5;
+  for (let i = 0; i < unloads; i++) {
+    await untilReceived(application, 20);
+    await Promise.all(topics.map((topic) => rest(way.from, 'PUT', `persistent/${topic}/unload`)));
+  }
+  await untilReceived(application, 20);
+  await expectCall(isthmus, command, 0, '6 topics: 6 done');
+  await expectExact(application, 'after unloads', unloads + 1);
+});
+
+it('a cut-over stops at a consumer that may acknowledge cumulatively, because it skips messages with lower ids', async () => {
+  const { topics, isthmus, address, command, configure } = await open(1, way.from);
+  const cumulative = await RunningApplication.start('java', address.url, topics, ['Cumulative']);
+  await untilReceived(cumulative, 10);
+  await expectCall(isthmus, [...command, '--force'], 1, /Failover consumer of Cumulative .*accept: \[messageIds\]/);
+  expect(address.calls).toEqual([]);
+
+  configure({ accept: ['messageIds'] });
+  await expect.poll(() => isthmus.call(...command)).toMatchObject({ code: 0 });
+  const before = cumulative.progress;
+  const delivered = async () => {
+    const statistics = await rest(way.to, 'GET', `persistent/${topics[0]}/stats`);
+    return (
+      (statistics as { subscriptions: { Cumulative: { consumers: { msgOutCounter: number }[] } } }).subscriptions
+        .Cumulative.consumers[0]?.msgOutCounter ?? 0
+    );
+  };
+  await expect.poll(async () => (await delivered()) - (cumulative.progress - before), LONG).toBeGreaterThan(60);
+});
+
+it('30 topics move while Java, Python and Go clients produce, and consume with all four types of subscription', async () => {
+  const { topics, isthmus, address, command } = await open(30, way.from, { accept: ['messageIds'] });
+  const applications = await Promise.all(
+    LANGUAGES.map((language, i) => RunningApplication.start(language, address.url, topics.slice(10 * i, 10 * i + 10))),
+  );
+  await Promise.all(applications.map((one) => untilReceived(one, 5 * UNDER_WAY)));
+  const plan = await expectCall(isthmus, [...command, '--dry-run'], 0, '30 topics: 30 to do');
+  for (const library of ['Java', 'CPP', 'Go'])
+    expect(plan).toMatch(
+      new RegExp(`the producer at 127.0.0.1 \\(Pulsar.${library}.*\\d\\.\\d.*\\): it follows the address`),
+    );
+  expect(address.calls).toEqual([]);
+
+  await expectCall(isthmus, command, 0, '30 topics: 30 done');
+  const [closed, opened] = address.calls;
+  expect(address.calls.map(({ to }) => to)).toEqual(['closed', 'destination']);
+  console.log(`the address was closed for ${Number(opened?.atMs) - Number(closed?.atMs)} ms`);
+  await Promise.all(applications.map((one, i) => expectExact(one, `${LANGUAGES[i]}`)));
+  const output = await expectCall(isthmus, 'cutover --all --terminate', 0, '30 topics: 30 done');
+  expect(output).not.toContain('reached the source after it');
+}, 600_000);
