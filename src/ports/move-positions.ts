@@ -2,7 +2,7 @@ import type { SourcePosition } from '../core/entry/index.js';
 import type { DeliveredEntry, PartitionCursors } from '../core/subscriptions/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
 
-/** A subscription whose consumers are locked out of some partitions until `close`. */
+/** A subscription whose consumers are locked out of some partitions until `close`, and of others during a call for them. */
 export interface HeldSubscription extends Pick<LockedSubscription, 'acknowledge' | 'close'> {
   /**
    * Visits the partly acknowledged batches, in order within a partition. Each backlog ends with `last`. The search may end at some

@@ -8,6 +8,7 @@ import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MOVE_MUTANTS } from './move-mutants.js';
+import { POSITION_MUTANTS } from './position-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANT } from './restore-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
@@ -746,6 +747,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...SIMULATED_SUPERVISOR_MUTANTS,
   ...MOVE_MUTANTS,
+  ...POSITION_MUTANTS,
   ...RESTORE_MUTANTS,
   ...SIMULATED_LOSS_MUTANTS,
 ];

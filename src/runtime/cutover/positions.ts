@@ -18,10 +18,17 @@ import type { CutoverRun } from './run.js';
 /** A pass skips at least this share of a slice. */
 const MIN_SKIPPED = 0.0005;
 /**
- * A preparation acknowledges nothing, so that a subscription can still be moved back on the source. The exception is a subscription
- * with more single acknowledgements than this share of a slice, because the stop would grow with them.
+ * A preparation acknowledges nothing, so that a subscription can still be moved back on the source. The exceptions would prolong
+ * the stop: a wide topic, and a subscription with more single acknowledgements than this share of a slice.
  */
 const MAX_SINGLES = 0.05;
+/**
+ * A topic is wide if its subscriptions times its partitions exceed this. A broker creates a ledger at the first acknowledgement of
+ * each, and lists each lock in its statistics. So only one partition stays locked, which refuses a consumer of the whole topic.
+ */
+const MAX_CURSORS = 1_000;
+/** How many subscriptions are worked on at once. Each sends a request for every partition. */
+const AT_ONCE = 16;
 
 /** Reads the destination in slices, and stores the positions after each. */
 export async function preparePositions(run: CutoverRun, ports: MovePositions, names: readonly string[]): Promise<void> {
@@ -37,15 +44,17 @@ export async function preparePositions(run: CutoverRun, ports: MovePositions, na
     const pass = await Pass.begin(run, ports, names);
     isDone = await pass.read(sliceEntries, progress);
     await run.save();
-    for (const one of pass.positions.filter(({ singleEntries }) => singleEntries > sliceEntries * MAX_SINGLES)) {
-      const held = await ports.destination.hold(one.name, [...one.destination.keys()]);
+    const early = pass.positions.filter(
+      (one) => (isDone && pass.isWide) || one.singleEntries > sliceEntries * MAX_SINGLES,
+    );
+    const turns = new ConcurrencyLimit(AT_ONCE);
+    const acknowledgeEarly = async (one: MovedPosition) => {
+      const held = await ports.destination.hold(one.name, []);
       await acknowledge(one, held).finally(() => held.close());
-    }
+    };
+    await allEnded(early.map((one) => turns.run(() => acknowledgeEarly(one), signal)));
   }
 }
-
-/** How many subscriptions are locked at once. Each sends a request for every partition. */
-const AT_ONCE = 16;
 
 /** Plans the transfers of subscriptions whose consumers have stopped, in the order of `names`. The caller closes `locks`. */
 export async function planPositions(
@@ -57,7 +66,7 @@ export async function planPositions(
   const pass = await Pass.begin(run, ports, names);
   const turns = { source: new ConcurrencyLimit(AT_ONCE), destination: new ConcurrencyLimit(AT_ONCE) };
   const hold = async (side: keyof typeof turns, one: MovedPosition) => {
-    const held = await ports[side].hold(one.name, [...one[side].keys()]);
+    const held = await ports[side].hold(one.name, [...one[side].keys()].slice(0, pass.isWide ? 1 : undefined));
     locks.push(held);
     if (side === 'source')
       await held.readBatches(one.backlogs(), (partition, batch) => one.addBatch(partition, batch), run.options.signal);
@@ -111,6 +120,11 @@ class Pass {
     const unknown = pass.positions.find((one) => one.source.size === 0 || one.destination.size === 0);
     if (unknown !== undefined) throw new Error(`the brokers report no position of the subscription ${unknown.name}`);
     return pass;
+  }
+
+  get isWide(): boolean {
+    const { source, destination } = this.cursors;
+    return this.positions.length * Math.max(source.size, destination.size) > MAX_CURSORS;
   }
 
   /** Reads about `maxNew` entries that no pass has seen. Returns true if that were all. */

@@ -12,7 +12,7 @@ import type { CutoverResult } from './types.js';
 /** A wait for copies is reported after this time. */
 const QUIET_WAIT_MS = 10_000;
 /** How many backlogs are read at once, and how many subscriptions acknowledge at once. */
-const AT_ONCE = { reading: 8, acknowledging: 128 };
+const AT_ONCE = { reading: 8, acknowledging: 32 };
 const MAX_NAMED = 10;
 
 type Locks = Pick<LockedSubscription, 'close'>[];

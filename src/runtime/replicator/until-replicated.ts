@@ -3,7 +3,7 @@ import { backoffMs } from '../../core/backoff.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { hasReached } from '../../core/replication/index.js';
-import { orAborted, withSignals } from '../../platform/index.js';
+import { allEnded, orAborted, withSignals } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
 import type { SegmentStatus } from '../segment/driver.js';
 import { withAttempts } from '../subscriptions/attempts.js';
@@ -48,9 +48,10 @@ export async function untilReplicated(
     const layout = await currentLayout((watching) => source.layouts(watching), signal);
     pending ??= new Set(layout.segments.keys());
     const statuses = new Map(segments(layout).map((status) => [status.segmentId, status]));
-    for (const segmentId of pending) {
-      if (await isReplicated(segmentId, layout, statuses.get(segmentId))) pending.delete(segmentId);
-    }
+    const checks = Array.from(pending, async (segmentId) => {
+      if (await isReplicated(segmentId, layout, statuses.get(segmentId))) pending?.delete(segmentId);
+    });
+    await allEnded(checks);
     return pending.size === 0;
   };
 

@@ -3,6 +3,7 @@ import { checkInteger } from '../../../core/errors.js';
 import { type Layout, parseLayout } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { objectOf, texts } from './answers.js';
+import { TOO_LARGE } from './exchange.js';
 import { namespacePath, persistentPath } from './paths.js';
 import type { AdminCall, AdminResult, TopicSubscription } from './types.js';
 
@@ -34,6 +35,9 @@ export function isClassic(topic: string): boolean {
 }
 
 export class ClassicAdmin {
+  /** The topics whose statistics do not fit into one answer. */
+  private readonly large = new Set<string>();
+
   constructor(readonly requests: ClassicRequests) {}
 
   /**
@@ -41,12 +45,9 @@ export class ClassicAdmin {
    * partition, or 0 if the broker has deleted that one for being idle.
    */
   async layout(topic: string): Reply<Layout> {
-    const count = await this.requests.read(`${persistentPath(topic)}/partitions`, (value) =>
-      checkInteger('partitions', objectOf(value).partitions),
-    );
+    const count = await this.partitionCount(topic);
     if (count.type !== 'ok') return count;
-    const names =
-      count.value === 0 ? [topic] : Array.from({ length: count.value }, (_, i) => `${topic}-partition-${i}`);
+    const names = partitionNames(topic, count.value);
     const created = await this.createdAtMs(names[0] ?? topic);
     if (created.type !== 'ok') return created;
     const shared = { hashRange: { start: 0, end: 0xffff }, state: 'ACTIVE', sealedAtEpoch: -1, sealedAtMs: -1 };
@@ -71,6 +72,7 @@ export class ClassicAdmin {
   }
 
   async statistics(topic: string): Reply<ClassicStatistics> {
+    if (this.large.has(topic)) return this.ofEachPartition(topic);
     const all = await this.requests.read(
       `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,
       (value) => {
@@ -82,6 +84,10 @@ export class ClassicAdmin {
         return { count: checkInteger('partitions', objectOf(metadata).partitions), partitions: new Map(known) };
       },
     );
+    if (all.type === 'unavailable' && all.reason.includes(TOO_LARGE)) {
+      this.large.add(topic);
+      return this.ofEachPartition(topic);
+    }
     if (all.type !== 'notFound') return all;
     const only = await this.ofPartition(topic);
     return only.type === 'ok' ? { type: 'ok', value: { count: 1, partitions: new Map([[0, only.value]]) } } : only;
@@ -149,9 +155,31 @@ export class ClassicAdmin {
     return this.requests.change({ method: 'POST', path, body: actions, as: 'layout' });
   }
 
+  private partitionCount(topic: string): Reply<number> {
+    return this.requests.read(`${persistentPath(topic)}/partitions`, (value) =>
+      checkInteger('partitions', objectOf(value).partitions),
+    );
+  }
+
+  private async ofEachPartition(topic: string): Reply<ClassicStatistics> {
+    const count = await this.partitionCount(topic);
+    if (count.type !== 'ok') return count;
+    const names = partitionNames(topic, count.value);
+    const partitions = new Map<number, Statistics>();
+    for (const [index, one] of (await Promise.all(names.map((name) => this.ofPartition(name)))).entries()) {
+      if (one.type === 'ok') partitions.set(index, one.value);
+      else if (one.type !== 'notFound') return one;
+    }
+    return { type: 'ok', value: { count: names.length, partitions } };
+  }
+
   private ofPartition(partition: string): Reply<Statistics> {
     return this.requests.read(`${persistentPath(partition)}/stats?${STATISTICS}`, objectOf);
   }
+}
+
+function partitionNames(topic: string, count: number): readonly string[] {
+  return count === 0 ? [topic] : Array.from({ length: count }, (_, i) => `${topic}-partition-${i}`);
 }
 
 function subscriptionsIn({ count, partitions }: ClassicStatistics): ReadonlyMap<string, TopicSubscription> {

@@ -24,6 +24,7 @@ export interface Attempt {
 export class NotConnected extends Error {}
 
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+export const TOO_LARGE = `an answer of more than ${MAX_ANSWER_BYTES} bytes`;
 
 export async function exchange(options: AdminOptions, url: URL, call: AdminCall, attempt: Attempt): Promise<Answer> {
   const { token, layoutToken = token, certificate } = options;
@@ -93,7 +94,7 @@ async function readAnswer(response: IncomingMessage): Promise<Answer> {
   let bytes = 0;
   for await (const piece of response as AsyncIterable<Buffer>) {
     bytes += piece.length;
-    if (bytes > MAX_ANSWER_BYTES) throw new Error(`an answer of more than ${MAX_ANSWER_BYTES} bytes`);
+    if (bytes > MAX_ANSWER_BYTES) throw new Error(TOO_LARGE);
     pieces.push(piece);
   }
   const { statusCode: status = 0, headers } = response;

@@ -38,17 +38,24 @@ export class ClassicPositions implements TopicPositions {
       await close();
       throw error;
     }
+    const using = async (partition: number, work: (one: HeldPartition) => Promise<void>) => {
+      const kept = held.get(partition);
+      if (kept !== undefined) return work(kept);
+      const one = new HeldPartition(placeOf(partition));
+      await this.subscribe(subscription, partition, one);
+      await work(one).finally(() => one.consumer?.close());
+    };
     return {
       close,
       acknowledge: (partition, acknowledgement) =>
-        acknowledgeOn(held.get(partition)?.consumer, acknowledgement, placeOf(partition)),
+        using(partition, ({ consumer, place }) => acknowledgeOn(consumer, acknowledgement, place)),
       readBatches: async (backlogs, visit, signal) => {
         const topics = Array.from(backlogs.keys(), (partition) => this.topicOf(partition));
         const unproven = await checkTransactions({ admin, cluster, subscription }, topics);
         if (!(await this.keepsBitmaps())) return;
         const reads = Array.from(backlogs, async ([partition, backlog]) => {
           if (unproven.has(this.topicOf(partition))) return;
-          await held.get(partition)?.readBatches(backlog, (batch) => visit(partition, batch), signal);
+          await using(partition, (one) => one.readBatches(backlog, (batch) => visit(partition, batch), signal));
         });
         await allEnded(reads);
       },

@@ -1,7 +1,8 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isLegacy } from '../../../core/layout/index.js';
-import { RETRY, retry } from '../../../platform/index.js';
+import { allEnded, RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
@@ -54,6 +55,12 @@ export class RequestError extends Error {
   }
 }
 
+/**
+ * The statistics have 1 to 2 KB for each subscription on each segment. Above `free` of those, the next poll of a backlog waits, so
+ * that the polls do not keep a broker busy.
+ */
+const BACKLOG_PAUSE = { free: 1_000, eachMs: 1, maxMs: 8_000 };
+
 /** Returns the admin REST operations for one topic, named `topic://tenant/namespace/name` or `persistent://...`. */
 export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests {
   /** The topic statistics request in flight. Concurrent callers share its response. */
@@ -67,6 +74,7 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       });
     return asking;
   };
+  let pause: Promise<void> | undefined;
   const messageCounts = new Map<string, string>();
   const common: Omit<TopicRequests, keyof KindRequests> = {
     async whileIdle(name, segmentTopics, signal) {
@@ -74,7 +82,16 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
     },
     hasSubscription: async (name) => (await subscriptions()).has(name),
     async backlog(name, segmentId) {
-      const backlog = (await subscriptions()).get(name)?.backlogs.get(segmentId);
+      if (pause !== undefined) await pause;
+      const all = await subscriptions();
+      const { free, eachMs, maxMs } = BACKLOG_PAUSE;
+      const pauseMs = [...all.values()].reduce((sum, { backlogs }) => sum + backlogs.size, -free) * eachMs;
+      if (pauseMs > 0) {
+        pause ??= sleep(Math.min(maxMs, pauseMs), undefined, { ref: false }).then(() => {
+          pause = undefined;
+        });
+      }
+      const backlog = all.get(name)?.backlogs.get(segmentId);
       if (backlog === undefined) throw new Error(`the statistics of ${topic} do not contain segment ${segmentId}`);
       return backlog;
     },
@@ -96,12 +113,13 @@ function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
     async ensureSubscription(name) {
       const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
       if (known !== undefined && known.uncovered.length + known.unavailable.length === 0) return;
-      for (const { segmentId, legacyTopicName = topic } of await partitions()) {
+      const calls = (await partitions()).map(async ({ segmentId, legacyTopicName = topic }) => {
         const result = known?.backlogs.has(segmentId)
           ? undefined
           : await admin.classic.subscribe(legacyTopicName, name);
         if (result !== undefined && result.type !== 'conflict') required(result, `subscription ${name}`);
-      }
+      });
+      await allEnded(calls);
     },
     deleteSubscription: async (name) =>
       deleteOnEach(
@@ -137,10 +155,11 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
 }
 
 async function deleteOnEach(admin: PulsarAdmin, partitions: readonly string[], name: string): Promise<void> {
-  for (const partition of partitions) {
+  const calls = partitions.map(async (partition) => {
     const result = await admin.deletePersistentSubscription(partition, name);
     if (result.type !== 'notFound') required(result, `deleting subscription ${name} of ${partition}`);
-  }
+  });
+  await allEnded(calls);
 }
 
 /** The broker reports success although it keeps the cursor on each segment with a consumer, so look whether it is gone. */

@@ -1,0 +1,42 @@
+/** Deliberate errors in what a cut-over prepares. `npm run mutants -- prepared:` runs them. */
+import type { Mutant } from './mutants.js';
+
+const POSITION = 'core/subscriptions/moved-position.ts';
+
+const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
+  {
+    what: 'a gap in the acknowledgements is ignored',
+    file: POSITION,
+    from: '[entry.before, position]',
+    to: '[undefined, position]',
+    breaks: ['consumers'],
+  },
+  {
+    what: 'a partly acknowledged batch counts as consumed',
+    file: POSITION,
+    from: "this.rests.remaining(entry, '')",
+    to: "'none'",
+    breaks: ['consumers'],
+  },
+  {
+    what: 'the stop reads only the new entries',
+    file: 'core/subscriptions/partition-pass.ts',
+    from: '!this.isSettledAfter(one, known)',
+    to: 'false',
+    breaks: ['consumers'],
+  },
+  {
+    what: 'a slice reads past the copies of the next one',
+    file: 'core/comparison/slice.ts',
+    from: '(this.held.has(id) ? this.held : seen)',
+    to: 'seen',
+    breaks: ['cutover'],
+  },
+];
+
+export const POSITION_MUTANTS: readonly Mutant[] = CHANGES.map((one) => ({
+  ...one,
+  what: `prepared: ${one.what}`,
+  seeds: 200,
+  options: { scenario: 'cutover', steps: 10 },
+}));
