@@ -93,12 +93,13 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
       const transfer = await moveSubscriptions(one.run, one.subscriptions);
       unlocks.push(() => transfer.release());
       one.subscriptions = transfer.moved;
-      // Producers that wait at their address gain nothing from a check before the fence.
-      if (switchAddress === undefined) await one.run.checkInventory();
     });
     // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
     if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
-    await allEnded<unknown>([moving, ...(switchAddress === undefined ? [catchUp(group)] : [])]);
+    // Producers that wait at their address gain nothing from checks before the fence.
+    const early =
+      switchAddress === undefined ? [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)] : [];
+    await allEnded<unknown>([moving, ...early]);
     await options.checkComplete?.();
     // The backlog has grown since the consumers stopped, and may have reached a quota.
     await onAll(pending, checkFenceable);
