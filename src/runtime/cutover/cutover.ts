@@ -96,6 +96,8 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     });
     // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
     if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
+    // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
+    if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
     // Producers that wait at their address gain nothing from checks before the fence.
     const early =
       switchAddress === undefined ? [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)] : [];
