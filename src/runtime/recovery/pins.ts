@@ -4,6 +4,7 @@ import { isPinUnused } from '../../core/replication/index.js';
 import { getOrCreate, orUndefined } from '../../platform/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from '../replicator/ownership.js';
+import { finalRecords } from './fencing.js';
 import { PinKeeper } from './pin-keeper.js';
 
 export interface PinHost
@@ -50,11 +51,24 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
     for (let isKept = false; ; isKept = seemsUnused() && !(await release())) {
       await host.pacing.interval(delayMs, signal, pin, IDLE_FACTOR);
       if (isKept || !seemsUnused()) await advance();
+      if (host.isMove && pin.release === undefined) await orUndefined(() => passUnused(pin, host));
     }
   } finally {
     if (signal.aborted && pin.release !== undefined) {
       await Promise.all(Array.from(host.drivers.values(), (driver) => driver.ended));
       await release();
     }
+  }
+}
+
+/** A terminated source stores no more checkpoints. So a pin that cannot be released follows the end of each segment. */
+async function passUnused(pin: RemotePin, host: PinHost): Promise<void> {
+  const source = host.sourceLayout();
+  if (source === undefined || !isPinUnused(source, host.records, true)) return;
+  for (const segmentId of host.remoteLayout()?.segments.keys() ?? []) {
+    // The end is read first, because a process stores a cursor before it sends.
+    const end = await pin.end(segmentId);
+    if (!isPinUnused(source, finalRecords(await host.cursors.load()), true) || host.signal.aborted) return;
+    if (end !== undefined) await pin.move(segmentId, end);
   }
 }

@@ -138,10 +138,7 @@ function firstSealed({ cluster, layout }: Topic): string | undefined {
   return sealed === undefined ? undefined : `sealed segment ${sealed.segmentId} of ${cluster}`;
 }
 
-function firstPinned({ source, remote, supports, options }: SimulatedDirection): string | undefined {
-  // Nothing moves the pin after the source is terminated, so only a pin that can be released goes away.
-  const isTerminated = [...source.logs.values()].every(({ sealed }) => sealed);
-  if (isTerminated && options.restMs === undefined) return undefined;
+function firstPinned({ source, remote, supports }: SimulatedDirection): string | undefined {
   if (supports.dedup === 'window' || remote.released.has(source.cluster)) return undefined;
   const pins = remote.pin(source.cluster);
   const log = [...remote.logs.values()].find((one) => one.indexAfter(pins.get(one.segmentId)) < one.entries.length);
