@@ -59,7 +59,7 @@ function has(name: string, text: string): boolean {
   return ` ${name}`.includes(` ${text}`);
 }
 
-function count(name: string, value: string): number {
+export function count(name: string, value: string): number {
   const number = Number(value);
   if (Number.isSafeInteger(number) && number >= 1 && number <= 10_000) return number;
   throw new Error(`--${name} ${value}: must be an integer of 1..10000`);

@@ -204,7 +204,8 @@ async function enter(
   await records.setCutover({ ...record, rights, endedProducers });
   await setProducing(from.admin, found, false);
   if (record.stage === 'done') await records.removePreparation();
-  if (record.stage !== 'fencing' && (await requests.hasSubscription(keeper)))
+  // The keeper is there while the fence is set, and the applications would wait for the question.
+  if (record.stage !== 'fencing' && (stored?.stage === 'fencing' || (await requests.hasSubscription(keeper))))
     await requests.deleteSubscription(keeper, []);
   if (record.stage !== 'terminated') return;
   const result = await terminate(from.admin, begun.source);

@@ -1,0 +1,36 @@
+/** `npm run bench:cutover`. docs/internals/performance.md explains the options. */
+import { parseArgs } from 'node:util';
+import { defaultCodecs } from 'isthmus';
+import { installProgram } from '../../../scripts/real-brokers/replicator.js';
+import { count } from '../options.js';
+import type { Closers } from '../testbed.js';
+import { measureStops } from './stop.js';
+import { measureVerify } from './verify.js';
+
+const { values } = parseArgs({
+  options: {
+    partitions: { type: 'string', default: '128' },
+    subscriptions: { type: 'string', default: '100' },
+    entries: { type: 'string', multiple: true, default: ['100', '1000'] },
+    'keep-clients': { type: 'boolean', default: false },
+    verify: { type: 'boolean', default: false },
+  },
+});
+const options = {
+  partitions: count('partitions', values.partitions),
+  subscriptions: count('subscriptions', values.subscriptions),
+  histories: values.entries.map((entries) => count('entries', entries)),
+  keepsClients: values['keep-clients'],
+};
+
+const uninstall = await installProgram();
+const closers: Closers = [async () => uninstall()];
+async function close(): Promise<void> {
+  for (let closer = closers.pop(); closer !== undefined; closer = closers.pop()) await closer();
+}
+
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.on(signal, () => void close().finally(() => process.exit(130)));
+// This switches to native checksums.
+await defaultCodecs();
+await (values.verify ? measureVerify(closers) : measureStops(options, closers)).finally(close);
