@@ -11,6 +11,9 @@ import { HeldPartition } from './held-partition.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 import { checkTransactions } from './transactions.js';
 
+/** With either setting, a broker remembers which messages of a batch are acknowledged. */
+const BITMAP_SETTINGS = ['acknowledgmentAtBatchIndexLevelEnabled', 'transactionCoordinatorEnabled'];
+
 export class ClassicPositions implements TopicPositions {
   /** As of the last call of `cursors`. */
   private topics: ReadonlyMap<number, string> = new Map();
@@ -75,7 +78,7 @@ export class ClassicPositions implements TopicPositions {
   private keepsBitmaps(): Promise<boolean> {
     this.hasBitmaps ??= this.options.admin
       .brokerConfiguration()
-      .then((read) => read.type !== 'ok' || String(read.value.acknowledgmentAtBatchIndexLevelEnabled) !== 'false');
+      .then((read) => read.type !== 'ok' || BITMAP_SETTINGS.some((name) => String(read.value[name]) !== 'false'));
     return this.hasBitmaps;
   }
 
