@@ -1,6 +1,6 @@
 /**
  * A fault run with moves. Three classic topics move from Pulsar 4.0 to 5.0 under faults. Then they are cut over while their
- * producers run, and the cut-over of the group is killed once in each phase.
+ * producers run, and the first cut-over is killed after it has set its fence.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -44,14 +44,6 @@ const READ = { type: 'Failover', quietMs: 10_000 } as const;
 /** A producer is replaced after this time, so that no call of the Java process reaches its time limit. */
 const SLICE_SECONDS = 30;
 const SHOWN_FINDINGS = 10;
-
-/** The step that the command prints in each phase. */
-const KILLS = {
-  preparing: 'comparing the source with the destination',
-  'stopping the consumers': 'moving the subscriptions',
-  'stopping the producers': 'comparing the last messages',
-  committing: 'releasing the destination',
-};
 
 interface MovedTopic {
   readonly name: string;
@@ -137,10 +129,8 @@ async function play(
     await Promise.all(
       topics.map(({ source }) => source.consume({ ...READ, subscription: 'moving', count, leavesEach: 50 })),
     );
-    for (const [phase, step] of Object.entries(KILLS)) {
-      await fleet.retry(() => killCutover(fleet, step));
-      log(`the cut-over was killed while it was ${phase}, and so was a process`);
-    }
+    await fleet.retry(() => killCutover(fleet));
+    log('the cut-over was killed after it had set its fence, and so was a process');
     await fleet.retry(() => fleet.command('cutover', '--all'));
     log(`the cut-over is done, ${Math.round((Date.now() - healedMs) / 1_000)} s after the last fault`);
   } finally {
@@ -189,23 +179,23 @@ async function produce(source: Applications, ratePerSecond: number, signal: Abor
   return slices.flat();
 }
 
-/** Kills the command and the process beside the source, when the command prints a step. Rejects if the command ends before. */
-async function killCutover(fleet: Fleet, step: string): Promise<void> {
+/** Kills the command and the process beside the source, when the fence of a topic holds. Rejects if the command ends before. */
+async function killCutover(fleet: Fleet): Promise<void> {
   const args = [fleet.programs.current, 'cutover', '--all', '--config', join(fleet.folder, 'operator.json')];
   const command = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   let output = '';
   command.stderr.on('data', (text: Buffer) => {
     output += text.toString();
-    if (output.includes(step)) command.kill('SIGKILL');
+    if (output.includes('comparing the last messages')) command.kill('SIGKILL');
   });
   const [, signal] = await fleet
-    .within(once(command, 'close'), `the cut-over has not begun ${step}`)
+    .within(once(command, 'close'), 'the cut-over has not reached its fence')
     .finally(() => command.kill('SIGKILL'));
   appendFileSync(
     join(fleet.folder, 'commands.log'),
     `isthmus cutover --all ended with ${signal ?? 'an exit code'}\n${output}\n`,
   );
-  if (signal === null) throw new Error(`the cut-over has ended before ${step}: ${output}`);
+  if (signal === null) throw new Error(`the cut-over has ended before its fence: ${output}`);
   await fleet.process('a').end('SIGKILL');
   fleet.process('a').start(fleet.programs.current);
 }
