@@ -194,6 +194,8 @@ it.concurrent('verify goes on when the source prunes its sealed segments meanwhi
     {
       ...{ clock: systemClock, signal: sharedAbortController().signal, codecs: await defaultCodecs() },
       ...{ ttlMs: 0, senders: ['a'], patienceMs: 60_000, onEvent: () => undefined },
+      // The second sealed segment must be pruned before its read begins.
+      segmentsAtOnce: 1,
       pace: () => (pruning ??= prune()),
     },
   );
