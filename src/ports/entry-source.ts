@@ -9,8 +9,9 @@ export interface EntryRead {
   /** True if the segment is sealed and has no entries after the returned ones. */
   readonly ended: boolean;
   /**
-   * For a source that can delete unacknowledged entries without showing it in `acknowledged`: the range after the start of the
-   * read in which it has no entries any more. A result with a gap has no entries. Only with the option `reportsGaps`.
+   * The range after the start of the read in which the source has no entries any more. A result with a gap has no entries. Only
+   * with the option `reportsGaps`. Needed if the source has `deletedUpTo`, or can delete unacknowledged entries without showing it
+   * in `acknowledged`.
    */
   readonly gap?: SourceGap;
 }
@@ -84,7 +85,8 @@ export interface EntrySource {
   /**
    * Needed if `read` can return acknowledged entries. Entries up to this position may be deleted, and all later ones are kept;
    * undefined if none was deleted. If the remote goes back in time, the replicator sends the kept entries again. Without this
-   * method, it reports all acknowledged entries that the remote lacks as lost.
+   * method, it reports all acknowledged entries that the remote lacks as lost. The subscription does not protect entries that are
+   * sent again, so `read` must report a `gap` for deleted ones.
    */
   deletedUpTo?(segmentId: number): Promise<SourcePosition | undefined>;
   /** For a source with markers: true if `read` would return no entry after `after` and up to `upTo`, and none was deleted there. */

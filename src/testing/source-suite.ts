@@ -36,6 +36,8 @@ export interface EntrySourceSetup extends SuiteSetup, StepSetup {
   readonly reopen?: () => Promise<EntrySource> | EntrySource;
   /** Opens the same topic as the source for another remote cluster. */
   readonly otherRemote?: () => Promise<EntrySource> | EntrySource;
+  /** Deletes the entries of a segment up to a position that the source has acknowledged. */
+  readonly trim?: (segmentId: number, upTo: SourcePosition) => unknown;
   /** Copies all that the cluster stores. The returned function puts the copy back, so that the cluster goes back in time. */
   readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
 }
@@ -266,6 +268,27 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
     const kept = all.filter((entry) => !hasReached(deleted, entry.position));
     const { entries } = await reader.read(segmentId, deleted);
     checkSame(entries.slice(0, 1), kept.slice(0, 1), 'a read leaves out an entry after `deletedUpTo`');
+  });
+
+  it('a source with `deletedUpTo` reports a gap to a read that begins before it', async (made) => {
+    const { source, reader, append, segmentId, eventually } = made;
+    if (source.deletedUpTo === undefined) skip('the source has no `deletedUpTo`');
+    const trim = needed(made.trim, 'trim');
+    await append(segmentId, 3);
+    const [first, ...later] = (await reader.upTo(3, segmentId)).map(({ position }) => position);
+    for (const position of later) {
+      await source.acknowledge(segmentId, position);
+      await checkAcknowledged(source, segmentId, position, eventually);
+      await trim(segmentId, position);
+      const read = source.read(segmentId, first, {
+        ...PLENTY,
+        signal: new AbortController().signal,
+        reportsGaps: true,
+      });
+      await eventually(watched(read).isSettled, 'a read of deleted entries waits for new ones');
+      const { gap } = await read;
+      check(gap?.held !== 'nothing' && hasReached(gap?.upTo, position), 'a read passes deleted entries without a gap');
+    }
   });
 
   it('after a restore, a lost entry is denied even if the segment has grown past it, and the subscription has gone back', async (made) => {

@@ -41,6 +41,11 @@ it.each<[string, (source: EntrySource, setup: EntrySourceSetup) => Partial<Entry
     ({ holds }) => ({ holds: async (segmentId, { position }) => (await holds?.(segmentId, { position })) === true }),
     /another entry at a position is confirmed/,
   ],
+  [
+    'that reports no gap',
+    ({ read }) => ({ read: (segmentId, after, options) => read(segmentId, after, { ...options, reportsGaps: false }) }),
+    /a read passes deleted entries without a gap/,
+  ],
   ['that yields no layout', () => ({ async *layouts() {} }), /the watch does not start with the current layout/],
   [
     'that yields no layout change',

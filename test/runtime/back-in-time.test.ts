@@ -1,7 +1,7 @@
 /** Clusters in memory are restored from a backup. Random courses with layout changes and crashes are in the simulator. */
 import { type CursorStore, createLayout, createReplicator, defaultCodecs, type Replicator } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage, parseEntry } from 'isthmus/core';
+import { encodeMessage, hashKey, parseEntry, pruneSegment, segmentHash, splitSegment } from 'isthmus/core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { judgeHealth, lagWithLosses } from '../../src/core/health/index.js';
 import { acceptLosses } from '../../src/runtime/index.js';
@@ -22,7 +22,7 @@ function world(dedup: 'window' | 'readBack', keeper: 'a' | 'b' | 'c') {
   const write = (first: number, count: number) => {
     for (const n of numbers(first, count)) {
       const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: 1, partitionKey: 'k' };
-      a.append(0, encodeMessage(Buffer.from(String(n)), { outer }));
+      a.append(a.route(segmentHash(hashKey('k'))).segmentId, encodeMessage(Buffer.from(String(n)), { outer }));
     }
   };
   const start = () => {
@@ -124,5 +124,24 @@ it.each(HOSTS)(
     const second = start();
     await pass(5_000);
     expect([copies(), problemsOf(second, clock.now())]).toEqual([numbers(0, 71), []]);
+  },
+);
+
+it.each(HOSTS)(
+  'with dedup by %s and the cursors on %s, lost copies of a segment that the source has pruned are reported',
+  async (...host) => {
+    const { a, b, start, prepare, write, pass, copies, clock } = world(...host);
+    const replicator = start();
+    const restore = await prepare(b);
+    a.change((layout) => splitSegment(layout, 0, { nowMs: 2 }));
+    write(70, 5);
+    await pass(15_000);
+    a.change((layout) => pruneSegment(layout, 0));
+    await pass(5_000);
+    restore();
+    write(75, 1);
+    await pass(150_000);
+    expect(copies()).toEqual([...numbers(0, 20), ...numbers(70, 6)]);
+    expect(problemsOf(replicator, clock.now())).toContainEqual(expect.stringMatching(/^messagesMaybeLost: .* deleted/));
   },
 );

@@ -192,6 +192,11 @@ it.each([
   expect([failure, counts.has('noticed remote')]).toEqual([undefined, true]);
 });
 
+it('an entry that the source deletes while it is sent again is reported as lost', async () => {
+  const { failure, counts } = await simulate({ seeds: [1332], steps: 60, scenario: 'restore', remotes: 'readBack' });
+  expect([failure, counts.has('restore of b')]).toEqual([undefined, true]);
+});
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,

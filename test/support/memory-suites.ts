@@ -31,6 +31,7 @@ export function sourceSetup(topic = newTopic()): EntrySourceSetup {
   let written = 0;
   return {
     backUp: () => topic.backUp(),
+    trim: (segmentId, upTo) => topic.trim(segmentId, upTo),
     source: topic.source('b'),
     reopen: () => topic.source('b'),
     otherRemote: () => topic.source('c'),

@@ -78,7 +78,11 @@ export function testPortsOn(newStorage: BrokerStorageFactory, test: RegisterTest
       await topic.copyStore().store(segmentId, Array(count).fill(ENTRY), { producers: {} });
     };
     const reopen = async () => (await again()).source('b');
-    return { ...made, source: topic.source('b'), append, reopen, otherRemote: () => topic.source('c') };
+    const trim = async () => {
+      await drain(await topic.subscribe('s'));
+      await topic.prune();
+    };
+    return { ...made, source: topic.source('b'), append, trim, reopen, otherRemote: () => topic.source('c') };
   }, test);
   testCopyStore(async () => {
     const { topic, again, ...made } = await setup();

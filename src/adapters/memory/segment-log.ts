@@ -33,8 +33,8 @@ export class SegmentLog {
   nextWriteFails = false;
   /** Number of entries that were deleted from the start of the segment. */
   start = 0;
-  /** The offset after the last entry, other than a barrier, that was deleted by force. */
-  forcedEnd = 0;
+  /** The offset after the last entry, other than a barrier, that was deleted. */
+  deletedEnd = 0;
   /** The offsets of all barriers (markers that consumers never see). */
   private readonly barriers: number[] = [];
   /** How far each subscription has acknowledged this segment, by the name of the subscription. */
@@ -88,7 +88,7 @@ export class SegmentLog {
     for (const [name, { place, ackSets }] of this.subscriptions) {
       copy.subscriptions.set(name, new SegmentProgress(place, new Map(ackSets)));
     }
-    return Object.assign(copy, { sealed: this.sealed, start: this.start, forcedEnd: this.forcedEnd });
+    return Object.assign(copy, { sealed: this.sealed, start: this.start, deletedEnd: this.deletedEnd });
   }
 
   /** Fails the producers and the readers of this log, because a backup replaces it. */
@@ -170,7 +170,7 @@ export class SegmentLog {
       else to = Math.min(to, this.place(subscription));
     }
     const dropped = Math.max(0, to - this.start);
-    for (let at = this.start; force && at < to; at++) if (!this.barriers.includes(at)) this.forcedEnd = at + 1;
+    for (let at = this.start; at < to; at++) if (!this.barriers.includes(at)) this.deletedEnd = at + 1;
     this.entries.splice(0, dropped);
     this.start += dropped;
     return dropped;

@@ -27,7 +27,7 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
       const log = store.log(segmentId);
       signal.throwIfAborted();
       const next = () => Math.max(log.placeAfter(after), log.start);
-      const hasGap = () => reportsGaps === true && log.placeAfter(after) < log.forcedEnd;
+      const hasGap = () => reportsGaps === true && log.placeAfter(after) < log.deletedEnd;
       while (log.end <= next() && !log.sealed && !hasGap() && !log.isUndone) await log.changed.changed(signal);
       if (log.isUndone) throw new Error('the topic has gone back in time');
       const [from, upTo] = [next(), log.lastDeleted];

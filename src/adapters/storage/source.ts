@@ -62,18 +62,23 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       };
       await records.until([keys.topic, subscription.key, ...topic.segmentKeys(state.layout)], hasChanged, signal);
     },
-    read: async (segmentId, after, { signal, ...limits }) => {
+    read: async (segmentId, after, { signal, reportsGaps = false, ...limits }) => {
       const [expected, next] = [await generation(), indexAfter(after)];
       const ready = (values: Values) => {
         const segment = topic.segmentIn(values, segmentId, expected);
         if (segment.end < next)
           throw topic.error(`has gone back in time: its segment ${segmentId} ends before entry ${next - 1}`);
-        return segment.sealed || Math.max(next, segment.start) < segment.end ? segment : undefined;
+        return segment.sealed || (reportsGaps ? next : Math.max(next, segment.start)) < segment.end
+          ? segment
+          : undefined;
       };
       for (;;) {
         // `sealed` and `end` are in one record, so a sealed segment has no entry after this `end`.
         const segment = await records.until([keys.segment(segmentId)], ready, signal);
         const entries = await topic.entries(segmentId, segment, next, limits);
+        const first = entries[0] === undefined ? segment.start : Number(entries[0].position.entryId);
+        if (reportsGaps && first > next)
+          return { entries: [], ended: false, gap: { upTo: positionOf(segmentId, first - 1), held: 'entries' } };
         const isAtEnd = entries.length === 0 || indexAfter(entries.at(-1)?.position) === segment.end;
         // The expected entries were pruned meanwhile, or the storage has gone back in time. Read the record again.
         if (entries.length === 0 && Math.max(next, segment.start) < segment.end) continue;

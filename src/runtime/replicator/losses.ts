@@ -16,16 +16,24 @@ export interface LossPorts {
   readonly clock: Clock;
 }
 
-/** Returns the loss that a gap after the position `from` stands for, if any. `record` is the latest cursor of the segment. */
+/**
+ * Returns the loss that a gap after the position `from` stands for, if any. `record` is the latest cursor of the segment.
+ * `isResent` is true if the segment has begun before the position of its subscription.
+ */
 export async function lossIn(
   ports: LossPorts,
   { upTo: to, held }: SourceGap,
   from: SourcePosition | undefined,
-  { segmentId, record }: { readonly segmentId: number; readonly record: CursorRecord },
+  {
+    segmentId,
+    record,
+    isResent,
+  }: { readonly segmentId: number; readonly record: CursorRecord; readonly isResent: boolean },
 ): Promise<SourceLoss | undefined> {
   const isNew = segmentId >= (record.firstNewSegmentId ?? Number.POSITIVE_INFINITY);
+  const isOwed = isNew || (isResent && held === 'entries');
   // Replication of an older segment begins at the first entry that the source still has.
-  if (held === 'nothing' || (from === undefined && !isNew)) return undefined;
+  if (held === 'nothing' || (from === undefined && !isOwed)) return undefined;
   const loss = { ...(await judged(ports, held === 'entries', record)), ...(from && { from }), to };
   // The first read of every segment passes an unknown range, even if nothing was ever deleted.
   return from !== undefined || isAlarming(loss) ? loss : undefined;

@@ -83,6 +83,10 @@ export class BacklogWatch {
     this.entries = 1;
   }
 
+  get isResent(): boolean {
+    return this.resendsUpTo !== undefined;
+  }
+
   /** True if all entries are settled and acknowledged, and none was settled since the previous poll. */
   get isQuiet(): boolean {
     const { state, settled } = this.segment.report();

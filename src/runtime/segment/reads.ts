@@ -49,7 +49,13 @@ export class SegmentReads {
     try {
       const { entries, ended, gap } = await source.read(segmentId, after, limits);
       if (source.holds !== undefined) await owner.guard.checkSource();
-      const loss = gap && (await lossIn(this.context, gap, after, { segmentId, record: owner.latestRecord() }));
+      const loss =
+        gap &&
+        (await lossIn(this.context, gap, after, {
+          segmentId,
+          record: owner.latestRecord(),
+          isResent: owner.backlog.isResent,
+        }));
       if (signal.aborted) return;
       owner.onOutcome(undefined);
       owner.backlog.delivered(entries);

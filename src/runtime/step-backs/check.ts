@@ -8,6 +8,7 @@ import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
+  DELETED_PARENTS,
   type Evidence,
   earliest,
   hasReached,
@@ -15,7 +16,9 @@ import {
   readFromOf,
   recordOf,
   stepBack,
+  withLoss,
 } from '../../core/replication/index.js';
+import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
@@ -76,13 +79,25 @@ export class StepBackCheck {
     }
     if (lost.size > 0) {
       const step = stepBack('remote', this.nowMs, await copies.completeUpTo(lost), record.settled);
-      return own(afterRemoteWentBack(record, step, lost));
+      const rewound = afterRemoteWentBack(record, step, lost);
+      // A copy that is kept vouches for the parents, which were sent earlier.
+      if (step.from !== undefined || !this.hasDeletedParent) return own(rewound);
+      const loss = { certainty: 'possible', atMs: step.atMs, cause: DELETED_PARENTS } as const;
+      return own({ ...rewound, losses: withLoss(rewound.losses, loss) });
     }
     const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;
     if (stranger !== undefined) {
       return own(afterSourceWentBack(record, stepBack('source', this.nowMs, record.settled, stranger), true));
     }
     return lastCopies.length > 0 ? new Map() : this.ancestorsWithLostCopies(segmentId, new Set());
+  }
+
+  private get hasDeletedParent(): boolean {
+    const segments = this.ports.sourceLayout()?.segments;
+    const own = segments?.get(this.segment.segmentId);
+    if (own === undefined || own.createdAtEpoch === 0) return false;
+    const ranges = own.parentIds.flatMap((id) => segments?.get(id)?.range ?? []);
+    return !coverTogether(ranges, own.range);
   }
 
   private get nowMs(): number {

@@ -25,8 +25,8 @@ export class RestoreJudge {
   private readonly repeatable = new Set<number>();
   /** The messages that the source had deleted when a loss was reported. */
   private readonly lostOnce = new Set<number>();
-  /** The messages below this number were written before a restore that left no cursor. */
-  private beforeFirstStart = 0;
+  /** By segment: the messages below this number were written before a restore that looks like the segment's first start. */
+  private readonly beforeFirstStart = new Map<number, number>();
   private restoredAtMs: number | undefined;
   private isRemoteRestored = false;
   private hasCrashed = false;
@@ -44,9 +44,12 @@ export class RestoreJudge {
     this.hasCrashed = true;
   }
 
-  /** The next start looks like a first one, so what the source has deleted by then needs no report. */
-  lostAllCursors(): void {
-    this.beforeFirstStart = this.keys.length;
+  /** A segment that is older than the cursors and has none starts as if for the first time. Its deleted entries need no report. */
+  cursorsRestored(records: ReadonlyMap<number, CursorRecord>): void {
+    const firstNew = Math.min(...[...records.values()].flatMap(({ firstNewSegmentId }) => firstNewSegmentId ?? []));
+    for (const id of this.world.topics[0].layout.segments.keys()) {
+      if (id < firstNew && !records.has(id)) this.beforeFirstStart.set(id, this.keys.length);
+    }
   }
 
   trimmed(segmentId: number, entries: readonly StoredEntry[]): void {
@@ -98,7 +101,7 @@ export class RestoreJudge {
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
       const isReported = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
-      const isOwed = (number: number) => number >= this.beforeFirstStart && !copies.has(number);
+      const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);
       return !isReported && numbersIn({ position, bytes }).some(isOwed);
     });
     return lost && `reports: message ${numbersIn(lost)[0]} is lost without a report`;

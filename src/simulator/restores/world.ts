@@ -191,6 +191,6 @@ export class RestoreWorld implements ProcessHost {
     this.backups.delete(topic);
     undo();
     if (topic !== this.keeper || topic === this.topics[0]) return;
-    void this.cursors.load().then(({ size }) => size === 0 && this.judge.lostAllCursors());
+    void this.cursors.load().then((records) => this.judge.cursorsRestored(records));
   }
 }

@@ -47,6 +47,10 @@ export type LossNotice =
   /** The source has deleted a ledger or the whole segment, which may have had entries that were not replicated. */
   | ({ readonly type: 'possiblyLostAtSource' } & Pick<SourceLoss, 'from' | 'to' | 'cause'>);
 
+/** The cause of a possible loss that is not in the segment itself, but in the deleted segments before it. */
+export const DELETED_PARENTS =
+  'the remote has gone back in time, and the source has deleted the parents of the segment';
+
 /** How many losses a cursor record keeps. */
 const KEPT_LOSSES = 10;
 
