@@ -62,8 +62,8 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: a cursor that has gone back with the remote skips to the subscription',
     file: 'runtime/segment/start.ts',
-    from: 'if (hasReached(deletedUpTo, acknowledged)) return { event };',
-    to: 'return { event };',
+    from: 'if (hasReached(deletedUpTo, acknowledged))',
+    to: 'if (true)',
   }),
   withRestores('readBack', {
     what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',

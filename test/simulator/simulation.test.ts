@@ -192,9 +192,17 @@ it.each([
   expect([failure, counts.has('noticed remote')]).toEqual([undefined, true]);
 });
 
-it('an entry that the source deletes while it is sent again is reported as lost', async () => {
-  const { failure, counts } = await simulate({ seeds: [1332], steps: 60, scenario: 'restore', remotes: 'readBack' });
-  expect([failure, counts.has('restore of b')]).toEqual([undefined, true]);
+it.each([
+  ['an entry that the source deletes while it is sent again is reported as lost', 1332, 'restore of b'],
+  [
+    'the children of a segment that a restored source has sealed again wait for its new entries',
+    1780,
+    'noticed source',
+  ],
+  ['a restored source is noticed although the replicator has only skipped deleted entries', 2829, 'noticed source'],
+])('%s', async (_, seed, witness) => {
+  const { failure, counts } = await simulate({ seeds: [seed], steps: 60, scenario: 'restore', remotes: 'readBack' });
+  expect([failure, counts.has(witness)]).toEqual([undefined, true]);
 });
 
 describe('simulated moves', () => {

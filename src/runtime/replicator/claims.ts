@@ -4,7 +4,7 @@
  */
 
 import type { Segment } from '../../core/layout/index.js';
-import { hasReached, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
+import { deletedAt, hasReached, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
 import { Backoff, orAborted, RETRY, withSignals } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
 import { storeClaim } from '../recovery/fencing.js';
@@ -137,7 +137,8 @@ async function firstRecord(
   const acknowledged = await source.acknowledged(segmentId, { isStart: startsAtEnd });
   // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
   const mayHaveGoneBack = acknowledged !== undefined && !startsAtEnd && resetSessionOf(records) === 0;
-  const isKept =
-    mayHaveGoneBack && source.deletedUpTo && !hasReached(await source.deletedUpTo(segmentId), acknowledged);
-  return isKept ? whole : recordAfter(segment, acknowledged);
+  const rest = recordAfter(segment, acknowledged);
+  if (!mayHaveGoneBack || source.deletedUpTo === undefined) return rest;
+  const isDeleted = hasReached(await source.deletedUpTo(segmentId), acknowledged);
+  return isDeleted ? { ...rest, lastRead: deletedAt(acknowledged) } : whole;
 }

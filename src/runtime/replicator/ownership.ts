@@ -14,6 +14,8 @@ export interface Ownership {
   load(startsAtEnd: boolean, signal: AbortSignal): Promise<void>;
   /** Replicates a segment that has no driver, as soon as this process may. */
   takeUp(segment: Segment): void;
+  /** True while a drained segment that has no driver here may have got new entries after a restore. Its children must wait. */
+  isDoubted?(segmentId: number): boolean;
   /** Follows the progress of other processes, until the signal aborts. */
   followOthers?(signal: AbortSignal): Promise<void>;
   /** Stops to compete for the segments that the test selects. */

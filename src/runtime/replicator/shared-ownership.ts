@@ -9,6 +9,8 @@ import type { Ownership, OwnershipHost } from './ownership.js';
 
 /** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */
 const FINISHED_CHECK_MS = 5_000;
+/** The time for its owner to reopen a drained segment that has a backlog, in milliseconds. A backlog can also stay for ever. */
+const DOUBT_MS = 30_000;
 
 export class SharedOwnership implements Ownership {
   readonly unclaimed = new Set<number>();
@@ -21,6 +23,8 @@ export class SharedOwnership implements Ownership {
   private readonly finished = new Map<number, Segment>();
   /** The segments that this process has drained and released. Their drivers stay, for the status. */
   private readonly released = new Set<number>();
+  /** By segment id: until when a cursor that was drained at the start is not believed, unless the segment has no backlog. */
+  private readonly doubts = new Map<number, number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private startsAtEnd = false;
 
@@ -56,9 +60,16 @@ export class SharedOwnership implements Ownership {
     const { segmentId } = segment;
     if (this.unclaimed.has(segmentId)) return;
     this.unclaimed.add(segmentId);
+    const { source, records, clock } = this.host;
+    if (source.holds && recordOf(segment, records)?.drained) this.doubts.set(segmentId, clock.now() + DOUBT_MS);
     if (!this.isDrainedForGood(segment)) return this.compete(segment);
     this.finished.set(segmentId, segment);
     this.host.run(segmentId, this.competeUnlessAcknowledged(segment));
+  }
+
+  isDoubted(segmentId: number): boolean {
+    const untilMs = this.doubts.get(segmentId);
+    return untilMs !== undefined && this.unclaimed.has(segmentId) && this.host.clock.now() < untilMs;
   }
 
   /** True if the cursor is drained, and no later owner can still replace it with an older one. */
@@ -71,7 +82,9 @@ export class SharedOwnership implements Ownership {
   }
 
   private async isAcknowledged(segmentId: number): Promise<boolean> {
-    return (await orUndefined(() => this.host.source.backlog(segmentId))) === 0;
+    const isAcknowledged = (await orUndefined(() => this.host.source.backlog(segmentId))) === 0;
+    if (isAcknowledged && this.doubts.delete(segmentId)) this.host.startReady();
+    return isAcknowledged;
   }
 
   private async competeUnlessAcknowledged(segment: Segment): Promise<void> {
@@ -170,6 +183,7 @@ export class SharedOwnership implements Ownership {
       this.competing.delete(id);
       this.unclaimed.delete(id);
       this.finished.delete(id);
+      this.doubts.delete(id);
     }
   }
 }

@@ -426,9 +426,10 @@ export class TopicReplicator implements Run {
   private startReady(): void {
     const layout = this.sourceLayout;
     if (layout === undefined || this.tasks.signal.aborted) return;
+    const hasDrained = (id: number) => !this.ownership.isDoubted?.(id) && this.hasDrained(id);
     for (const [segmentId, segment] of this.waiting) {
       const driver = this.segments.get(segmentId);
-      if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;
+      if (!driver?.isDrained && !areParentsDrained(segment, layout, hasDrained)) continue;
       this.waiting.delete(segmentId);
       if (driver === undefined) continue;
       this.run(

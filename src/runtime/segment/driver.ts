@@ -247,7 +247,8 @@ export class SegmentDriver {
       if (this.isUnchecked) await this.guard.checkSource();
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
-      const { event, resendsUpTo, isUnexplained } = await segmentStart(context, segment, record, signal);
+      const { event, resendsUpTo, skipsTo, isUnexplained } = await segmentStart(context, segment, record, signal);
+      if (skipsTo !== undefined) this.guard.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
       if (isUnexplained && !signal.aborted) {
         const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);

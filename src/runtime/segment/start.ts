@@ -12,6 +12,8 @@ export interface SegmentStart {
   readonly event: Extract<SegmentEvent, { type: 'start' }>;
   /** The subscription is at this position after the cursor, and the source still has entries before it. They are sent now. */
   readonly resendsUpTo?: SourcePosition;
+  /** The cursor moves to this position without a read, because the source has deleted all entries up to it. */
+  readonly skipsTo?: SourcePosition;
   /** True if only a cursor store that has gone back, or an operator, explains that. */
   readonly isUnexplained?: boolean;
 }
@@ -39,7 +41,7 @@ export async function segmentStart(
     return { event: { ...event, onlyMarkers: true } };
   }
   const deletedUpTo = source.deletedUpTo === undefined ? acknowledged : await source.deletedUpTo(segmentId);
-  if (hasReached(deletedUpTo, acknowledged)) return { event };
+  if (hasReached(deletedUpTo, acknowledged)) return { event, ...(source.deletedUpTo && { skipsTo: acknowledged }) };
   if (from === undefined && (await hasLeftovers(ports, segmentId, acknowledged, signal))) return { event };
   // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
   const lostUpTo = deletedUpTo?.entryId === LAST_ENTRY_ID ? undefined : deletedUpTo;

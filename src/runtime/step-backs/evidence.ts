@@ -3,6 +3,7 @@ import { comparePositions } from '../../core/dedup/index.js';
 import { joinBuffers, type SourcePosition } from '../../core/entry/index.js';
 import {
   createdAtMsOf,
+  deletedAt,
   type Evidence,
   entryChecksum,
   hasReached,
@@ -38,6 +39,11 @@ export class SegmentEvidence {
     if (last === undefined || !hasReached(last.position, this.lastRead?.position)) return;
     const publishedUpToMs = Math.max(this.lastRead?.publishedUpToMs ?? 0, publishTimeOf(last.bytes));
     this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes), publishedUpToMs };
+  }
+
+  /** Call this when the cursor passes entries that the source has deleted. */
+  skipped(upTo: SourcePosition): void {
+    if (!hasReached(this.lastRead?.position, upTo)) this.lastRead = { ...this.lastRead, ...deletedAt(upTo) };
   }
 
   /** Call this with the result of each send. */

@@ -22,6 +22,7 @@ const OPTIONS = { maxReadEntries: 4, cursorEntries: 6, cursorDelayMs: 30, retryI
 const PERIODS = { drainDelayMs: 400, backlogDelayMs: 2_000, pinDelayMs: 500, stopTimeoutMs: 1_000 };
 const KEYS = ['anna', 'emil', 'jan', 'lea', 'otto', 'uta'];
 const MAX_SEGMENTS = 4;
+const LATE_WRITE_MS = 500;
 
 export class RestoreWorld implements ProcessHost {
   readonly timeline: Timeline;
@@ -37,6 +38,7 @@ export class RestoreWorld implements ProcessHost {
   private readonly backups = new Map<MemoryTopic, () => void>();
   private readonly codecs: Codecs;
   private processes = 0;
+  private crashedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly schedule: SimulationSchedule,
@@ -122,12 +124,18 @@ export class RestoreWorld implements ProcessHost {
         () => `${process.name}: ${event.type} ${event.segmentId} ${'error' in event ? messageOf(event.error) : ''}`,
       );
       this.judge.heard(event);
+      // The first write of a process that has just died can arrive late, and fence a sole successor. An operator restarts that one.
+      const isFenced = event.type === 'stoppedBy' && event.reason === 'fenced' && this.schedule.processes === 1;
+      if (!isFenced || this.nowMs() - this.crashedAtMs > LATE_WRITE_MS) continue;
+      this.crash();
+      this.begin();
     }
   }
 
   /** Kills all processes. */
   crash(): void {
     this.count('crash');
+    this.crashedAtMs = this.nowMs();
     this.judge.crashed();
     for (const { process } of this.workers.splice(0)) process.die();
   }

@@ -11,6 +11,11 @@ export interface Evidence {
   readonly checksum?: number | undefined;
 }
 
+/** The evidence that a position was deleted. Any entry that appears there contradicts it, because its checksum differs. */
+export function deletedAt(position: SourcePosition): Evidence {
+  return { position, checksum: 0 };
+}
+
 /** The checksum covers this many bytes at each end of the payload, because it is computed for every entry. */
 const SAMPLE_BYTES = 32;
 
