@@ -33,7 +33,7 @@ const PULSAR = {
   admin: ['protocol'],
   reading: ['protocol'],
   state: ['admin'],
-  layout: ['admin'],
+  layout: ['state'],
   topic: ['state'],
   source: ['topic', 'reading'],
   remote: ['topic', 'reading'],

@@ -71,6 +71,7 @@ export {
 export type { InventoryItem } from './core/inventory/index.js';
 export { type Evidence, entryChecksum, type LastCopy, type StepBack } from './core/replication/index.js';
 export type {
+  ClassicTopicSettings,
   Direction,
   GivenSettings,
   InventoryKind,

@@ -179,7 +179,7 @@ export class Program {
 }
 
 /** Leaves out the directions with a cluster that was added to the file after the start. New clusters require a restart. */
-function settingsOf({ clusters, topics, defaults, moves = new Map() }: Config): SupervisorSettings {
+function settingsOf({ clusters, topics, defaults, moves = new Map(), classicTopics }: Config): SupervisorSettings {
   const runnable = ({ directions, ...own }: Partial<GivenSettings>): Partial<GivenSettings> => {
     if (directions === undefined) return own;
     if (directions === 'policy') return { ...own, directions };
@@ -189,6 +189,7 @@ function settingsOf({ clusters, topics, defaults, moves = new Map() }: Config): 
     defaults: runnable(defaults),
     topics: Object.fromEntries(Array.from(topics, ([entry, own]) => [entry, runnable(own)])),
     moves: Object.fromEntries([...moves].filter(([, { from, to }]) => clusters.has(from) && clusters.has(to))),
+    classicTopics: Object.fromEntries((clusters.size > 1 && classicTopics) || []),
     rates: Object.fromEntries(Array.from(clusters, ([name, { rate }]) => [name, rate])),
   };
 }

@@ -16,8 +16,10 @@ export type {
   ObservedSegments,
 } from '../core/subscriptions/index.js';
 export type * from './audited-topic.js';
+export type * from './broker-scaling.js';
 export type * from './broker-storage.js';
 export type * from './check.js';
+export type * from './classic-topics.js';
 export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';

@@ -45,7 +45,7 @@ export interface DirectionOperations {
   /** The directions and moves of a topic for which a cluster of the set keeps entries, and whose destination is lost. */
   directionsToLost(topic: string, lost: string, selection: Selection): Promise<readonly NamedDirection[]>;
   direction(direction: NamedDirection): StoredDirection;
-  /** Undoes `SupervisedTopic.stopAutomaticMerges`. Returns true if that has changed something. */
+  /** Gives a topic its own automatic scaling back. Returns true if that has changed something. */
   allowAutomaticMerges(topic: string, cluster: string): Promise<boolean>;
 }
 

@@ -7,6 +7,8 @@ import type { Condition } from '../core/health/index.js';
 import type { Layout } from '../core/layout/index.js';
 import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
+import type { BrokerScaling } from './broker-scaling.js';
+import type { ClassicTopics } from './classic-topics.js';
 import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
@@ -83,6 +85,8 @@ export interface SupervisedCluster {
   listTopics?(namespace: string): Promise<readonly string[]>;
   /** Needed for the setting `createTopics`. */
   readonly topicAdmin?: TopicAdmin;
+  /** @internal Needed for the setting `classicTopics`. */
+  readonly classicTopics?: ClassicTopics;
   /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
   subscriptions?(topic: string): SubscriptionCluster;
   /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */
@@ -158,6 +162,8 @@ export interface SupervisedTopic {
   untilRepairNeeded?(signal: AbortSignal): Promise<void>;
   /** Keeps the cluster from merging segments by itself. Returns why that failed; it is then repeated every minute. */
   stopAutomaticMerges?(): Promise<string | undefined>;
+  /** @internal Replaces `stopAutomaticMerges`. */
+  readonly scaling?: BrokerScaling;
   /** Deletes the sealed segments that nothing needs. `hasDrained` is true if every destination has all entries of a segment. */
   prune?(hasDrained: (segmentId: number) => boolean): unknown;
   /** The last known layout, for the status. */

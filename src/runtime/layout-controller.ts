@@ -185,6 +185,9 @@ class TopicController implements LayoutController {
       await this.evaluate();
     } catch (error) {
       this.events.emit({ type: 'failed', error });
+      // A segment whose load is unknown may be busy, so the earlier marks must not allow a merge.
+      if (!this.tasks.signal.aborted)
+        this.dispatch({ type: 'policy', decision: { coldMarks: NO_MARKS }, nowMs: this.clock.now() });
     }
   }
 

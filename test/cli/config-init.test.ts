@@ -99,6 +99,9 @@ it('the JSON Schema of init --schema accepts valid files, finds wrong names and 
   expect(valid.filter((changes) => !isValid(changes))).toEqual([]);
   const invalid = [{ topic: 1 }, { defaults: { startAt: 'now' } }, { clusters: { a: {} } }, { http: { port: [] } }];
   expect(invalid.filter(isValid)).toEqual([]);
-  expect(json).toMatchObject({ required: ['clusters'], anyOf: [{ required: ['topics'] }, { required: ['moves'] }] });
+  expect(json).toMatchObject({
+    required: ['clusters'],
+    anyOf: [{ required: ['topics'] }, { required: ['moves'] }, { required: ['classicTopics'] }],
+  });
   expect(json.properties.stateNamespace).toMatchObject({ default: 'public/isthmus', description: /cursors/ });
 });

@@ -52,6 +52,8 @@ it('a configuration file needs only clusters and topics, and by default topics a
     caps: { maxSegments: 64, maxEntryBucketsPerSegment: 1_024 },
   });
   expect(settingsFor(config, 'public/default/flights')).toEqual({
+    keepLowestCap: false,
+    mergeColdSegments: false,
     directions: [
       ['east', 'west'],
       ['west', 'east'],

@@ -61,7 +61,7 @@ describe.each([...PAGES, ...NOTES])('%s', (page) => {
       }
     }
     for (const { place, text } of blocksOf(page, 'yaml')) {
-      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^(topics|moves):/m.test(text)];
+      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^(topics|moves|classicTopics):/m.test(text)];
       if (!hasClusters && !hasTopics) continue;
       const whole = `${hasClusters ? '' : CLUSTERS}${text}${hasTopics ? '' : 'topics: { public/default/orders: }'}`;
       expect(() => parseConfig(whole, 'isthmus.yaml'), place).not.toThrow();

@@ -100,8 +100,8 @@ export function changeOf(running: Config, wanted: Config): ConfigChange {
       { ...cluster, rate: wanted.clusters.get(name)?.rate ?? {} },
     ]),
   );
-  const { defaults, topics, moves } = wanted;
-  return { config: { ...running, clusters, defaults, topics, moves }, waiting };
+  const { defaults, topics, moves, classicTopics } = wanted;
+  return { config: { ...running, clusters, defaults, topics, moves, classicTopics }, waiting };
 }
 
 /** Serialises the cluster settings that cannot change without a restart: all except the rate limit. */

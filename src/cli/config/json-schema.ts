@@ -38,7 +38,10 @@ export function settingsOf(schema: Described): readonly Setting[] {
 
 export function jsonSchema(): object {
   // zod takes `topics` for optional, because the schema words the error for a missing one itself.
-  const required = { required: ['clusters'], anyOf: [{ required: ['topics'] }, { required: ['moves'] }] };
+  const required = {
+    required: ['clusters'],
+    anyOf: [{ required: ['topics'] }, { required: ['moves'] }, { required: ['classicTopics'] }],
+  };
   const text = JSON.stringify(
     { title: 'The configuration of isthmus', ...described(), ...required },
     (key, value: unknown) => {

@@ -21,7 +21,9 @@ import { readTextFile } from './text-file.js';
 import { type Found, OTHER_FORM } from './values.js';
 import { expand } from './variables.js';
 
-export interface Config extends Selection, Readonly<Omit<GivenConfig, 'clusters' | 'topics' | 'defaults' | 'moves'>> {
+export interface Config
+  extends Selection,
+    Readonly<Omit<GivenConfig, 'clusters' | 'topics' | 'defaults' | 'moves' | 'classicTopics'>> {
   readonly clusters: ReadonlyMap<string, ClusterConfig>;
   readonly stateNamespace: string;
   /** Warnings about deprecated settings, and about values that probably do not mean what they were meant to. */
@@ -67,6 +69,7 @@ function read(text: string, file: string, checkMore: (config: Config) => readonl
     folder: dirname(resolve(file)),
     clusters: Object.keys(isGroup(value.clusters) ? value.clusters : {}).map((name) => expand(name).text),
     hasMoves: isGroup(value.moves),
+    hasClassic: isGroup(value.classicTopics),
     warn: (hint) => hints.add(hint),
   });
   const { data, error } = schema.safeParse(value);

@@ -7,6 +7,7 @@ import { hostname } from 'node:os';
 import { z } from 'zod';
 import { type GivenSettings, type SettingRow, type SettingValues, TOPIC_SETTINGS } from '../../core/selection/index.js';
 import { ADMIN_URL, fileIn, HOST_NAME, LISTEN_HOST, SERVICE_URL, SNI_PROXY_URL } from './addresses.js';
+import { classicSchema } from './classic-schema.js';
 import { isGroup } from './document.js';
 import { movesSchema } from './move-schema.js';
 import {
@@ -49,6 +50,8 @@ export interface Surroundings {
    * a file without the move.
    */
   readonly hasMoves?: boolean;
+  /** True if the file has `classicTopics`. It then needs no `topics`. */
+  readonly hasClassic?: boolean;
   readonly warn: Warn;
 }
 
@@ -251,26 +254,33 @@ const PREFIX = text(
 const MAX_CLUSTERS = 100;
 
 export function configSchema(surroundings: Surroundings) {
-  const { hasMoves = false } = surroundings;
+  const { hasMoves = false, hasClassic = false } = surroundings;
   const settings = topicSchema(surroundings);
-  const tooFew = hasMoves ? 'at least 1 cluster is needed' : 'at least 2 clusters are needed';
+  const least = hasMoves && !hasClassic ? 1 : 2;
+  const tooFew = least === 1 ? 'at least 1 cluster is needed' : 'at least 2 clusters are needed';
   const topics = topicsSchema(settings, surroundings.warn);
   const shape = {
-    clusters: required(table(NAME, clusterSchema(surroundings.folder), hasMoves ? 1 : 2, tooFew, MAX_CLUSTERS), {
+    clusters: required(table(NAME, clusterSchema(surroundings.folder), least, tooFew, MAX_CLUSTERS), {
       about:
         'The clusters, each under the name that it has in Pulsar. Each copy of a message carries the name of its source, so keep these names',
       table: 'clusters',
     }),
-    topics: required(hasMoves ? z.union([NO_TOPICS, topics]) : topics, {
+    topics: required(hasMoves || hasClassic ? z.union([NO_TOPICS, topics]) : topics, {
       about:
         'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
-      absent: 'required, unless there are moves',
+      absent: 'required, unless there are moves or classic topics',
     }),
     moves: optional(movesSchema(surroundings.clusters, surroundings.warn, RATE), {
       about:
         'The classic or scalable topics to move into other topics, each as `tenant/namespace/topic`. The last part may have one `*`',
       example: '{ public/default/invoices: { from: east, to: west, partitions: 5, hash: java } }',
       table: 'moves',
+    }),
+    classicTopics: optional(classicSchema(surroundings.warn), {
+      about:
+        "The classic topics that Pulsar's own replicator copies, and whose partitions isthmus compares. The last part of a name may have `*`",
+      example: '{ shop/classic/*: { createTopics: true } }',
+      table: 'classicTopics',
     }),
     defaults: withDefault(settings, null, {
       about: 'The settings of all topics. A topic or a pattern can have each of them too, and its own value wins',

@@ -168,7 +168,7 @@ export interface ClusterLine {
   readonly segments: readonly SegmentBar[];
 }
 
-export type PeerLine = Pick<PeerStatus, 'cluster' | 'ageMs' | 'lagMs' | 'mismatches'>;
+export type PeerLine = Pick<PeerStatus, 'cluster' | 'ageMs' | 'lagMs' | 'ackedEpoch' | 'mismatches'>;
 
 /** A segment as the status page draws it. */
 export interface SegmentBar {
@@ -287,11 +287,12 @@ function segmentBar({ segmentId, range, state, parentIds, entryBucketSplits, leg
   return { segmentId, range, state, parentIds, bucketSplits: entryBucketSplits, isLegacy };
 }
 
-function peerLine({ cluster, ageMs, lagMs, mismatches }: PeerStatus): PeerLine {
+function peerLine({ cluster, ageMs, lagMs, ackedEpoch, mismatches }: PeerStatus): PeerLine {
   return {
     cluster,
     ...(ageMs === undefined ? {} : { ageMs }),
     ...(lagMs === undefined ? {} : { lagMs }),
+    ...(ackedEpoch === undefined ? {} : { ackedEpoch }),
     mismatches,
   };
 }

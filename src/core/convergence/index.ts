@@ -3,6 +3,7 @@
  * for the next layout, and the controller that applies it.
  */
 export { type CapMismatch, DEFAULT_CAPS, effectiveCaps } from './caps.js';
+export { lastingMerges } from './cold-merges.js';
 export * from './controller.js';
 export type * from './controller-state.js';
 export * from './exchange.js';

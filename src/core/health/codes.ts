@@ -107,6 +107,11 @@ export const PROBLEM_KINDS = Object.freeze({
   fenceMissing: critical('let the role of isthmus produce on the source, or terminate the source', { afterMs: 30_000 }),
   /** A policy of the namespace stops replication. */
   policyBlocks: critical('change the policy of the namespace'),
+  /**
+   * A topic of `classicTopics` is missing on a destination, has other partitions there, or cannot be compared. Pulsar's own
+   * replicator may not copy it. Do: Look up the reason with which the cause begins.
+   */
+  classicTopicDiffers: critical('give the topic the same partitions on all clusters', { afterMs: 20_000 }),
   /** A name under `subscriptions` exists on no cluster. */
   subscriptionUnknown: critical('correct the name under subscriptions, or create the subscription'),
   /**
@@ -196,6 +201,8 @@ export const PROBLEM_KINDS = Object.freeze({
   leftBehind: warning('follow its remedy in the plan of the move, or name its kind in the setting accept'),
   /** A policy of the namespace slows replication, or can lose messages in an outage. */
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
+  /** Only `check` reports it. It names what `mergeColdSegments` and `keepLowestCap` change in the policy of a topic. */
+  scalingChanged: warning('accept the change, or remove the setting'),
   /** The state namespace lacks a policy or a topic. Do: Follow the remedy of `isthmus check`. */
   stateNotPrepared: warning('prepare the state namespace, or name a layoutToken of a tenant admin'),
   /**

@@ -3,7 +3,15 @@ export * from './backlog-age.js';
 export * from './codes.js';
 export { hasConditions } from './conditions.js';
 export type * from './facts.js';
-export { type Finding, isFault, type ObstacleFacts, type PlacedFinding, placed, placeText } from './findings.js';
+export {
+  conditionOf,
+  type Finding,
+  isFault,
+  type ObstacleFacts,
+  type PlacedFinding,
+  placed,
+  placeText,
+} from './findings.js';
 export * from './lag.js';
 export { lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
 export * from './problems.js';

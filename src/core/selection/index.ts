@@ -1,4 +1,6 @@
 /** Selects the topics to replicate, by names, patterns and namespace policies, and resolves the settings of each. */
+
+export * from './classic.js';
 export { selectedAmong } from './listed.js';
 export * from './moves.js';
 export { isPattern, matches } from './patterns.js';

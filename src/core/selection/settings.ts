@@ -36,9 +36,9 @@ export function clustersOf(selection: Selection, topic: string): ReadonlySet<str
   );
 }
 
-/** False if a cluster takes part only in moves, and so needs no scalable topics. */
+/** False if a cluster takes part only in moves or with classic topics, and so needs no scalable topics. */
 export function replicates(selection: Selection, cluster: string): boolean {
-  if (selection.moves === undefined || selection.moves.size === 0) return true;
+  if (!selection.moves?.size && !selection.classicTopics?.size) return true;
   return [...selection.topics.keys()].some((entry) => clustersOf(selection, entry).has(cluster));
 }
 
@@ -60,7 +60,8 @@ export function followsPolicies({ topics, defaults }: Selection): boolean {
 /** The message TTL for replication from this cluster, in seconds; 0 without a limit. Older messages are not replicated. */
 export function messageTtlSeconds(selection: Selection, topic: string, from: string): number {
   const policies = selection.policies.get(from)?.get(namespaceOf(topic));
-  return settingsFor(selection, topic).messageTtlSeconds ?? policies?.messageTtlSeconds ?? 0;
+  const ofSource = policies?.topicTtlSeconds?.[topic] ?? policies?.messageTtlSeconds;
+  return settingsFor(selection, topic).messageTtlSeconds ?? ofSource ?? 0;
 }
 
 /** The topics that the selection names without a pattern, and that are replicated. */

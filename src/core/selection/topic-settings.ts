@@ -27,6 +27,10 @@ export interface TopicSettings {
    * several remote segments has to be divided.
    */
   readonly convergeLayouts: boolean;
+  /** On Pulsar: if true, segments are merged when they are cold on all clusters, by the policy of the brokers. */
+  readonly mergeColdSegments?: boolean;
+  /** If true, no cluster splits automatically, or follows a split, beyond the lowest `maxSegments` of all clusters. */
+  readonly keepLowestCap?: boolean;
   /** If true, the parts of a divided batch are compressed like the batch. If false, they are sent uncompressed. */
   readonly compressParts: boolean;
   readonly unkeyedBatches: 'inspect' | 'trust';
@@ -66,7 +70,7 @@ export interface SettingRow<Value = unknown> {
 
 const FLAG = { kind: 'flag' } as const;
 
-export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]: SettingRow<TopicSettings[Name]> } = {
+export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: SettingRow<TopicSettings[Name]> } = {
   directions: {
     values: { kind: 'directions' },
     usual: [],
@@ -96,6 +100,17 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]: SettingRo
     about:
       'Split and merge segments until they are equal on all clusters. If `false`, entries that do not fit are always re-batched',
   },
+  mergeColdSegments: {
+    values: FLAG,
+    usual: false,
+    about:
+      "Merge segments that are cold on all clusters, by the thresholds of the brokers' policy. Needs `convergeLayouts`",
+  },
+  keepLowestCap: {
+    values: FLAG,
+    usual: false,
+    about: 'Keep the splits of all clusters within the lowest `maxSegments`. Needs `convergeLayouts`',
+  },
   compressParts: {
     values: FLAG,
     usual: true,
@@ -112,7 +127,7 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]: SettingRo
     values: { kind: 'seconds', least: 0 },
     usual: undefined,
     about: 'Older messages are not replicated. With 0, all are',
-    words: { absent: 'the time to live of the namespace on the source', example: '1h' },
+    words: { absent: 'the time to live on the source', example: '1h' },
   },
   subscriptions: {
     values: { kind: 'subscriptions' },

@@ -58,23 +58,38 @@ export interface Move extends MoveSettings {
 /** The settings of moves, by the name of the source or by a pattern. */
 export type Moves = ReadonlyMap<string, MoveSettings>;
 
+/** What isthmus does for a classic topic that Pulsar's own replicator copies. A difference between the clusters is reported. */
+export interface ClassicTopicSettings {
+  /** If true, the topic is created where it is missing, with the partitions of its source. Default: false. */
+  readonly createTopics?: boolean;
+  /** With `expand`, a destination that has fewer partitions gets the missing ones. Default: `stop`. */
+  readonly onPartitionMismatch?: 'stop' | 'expand';
+}
+
 /** The policies of a namespace that affect replication. */
 export interface NamespacePolicies {
   /** The clusters that the policy `replication_clusters` names. */
   readonly clusters: readonly string[];
   /** The message TTL of the namespace, in seconds. With 0, messages do not expire. */
   readonly messageTtlSeconds: number;
+  /** @internal The message TTLs that topics have themselves, by `tenant/namespace/topic`. */
+  readonly topicTtlSeconds?: Readonly<Record<string, number>>;
 }
 
 /** Says which topics are replicated, and how. */
 export interface Selection {
   /** The known clusters, by name. Directions with other clusters are ignored. */
-  readonly clusters: ReadonlyMap<string, { readonly stateNamespace?: string }>;
+  readonly clusters: ReadonlyMap<
+    string,
+    { readonly stateNamespace?: string; readonly caps?: { readonly maxSegments: number } }
+  >;
   readonly defaults: GivenSettings;
   /** Names of topics, `tenant/namespace/topic`, or patterns with `*`, with the settings that differ from `defaults`. */
   readonly topics: ReadonlyMap<string, Partial<GivenSettings>>;
   /** The topics that are moved. Default: none. */
   readonly moves?: Moves | undefined;
+  /** @internal By name or pattern. */
+  readonly classicTopics?: ReadonlyMap<string, ClassicTopicSettings> | undefined;
   /** The namespace for cursors and locks, on clusters without their own. Topics of these namespaces are never selected. */
   readonly stateNamespace?: string | undefined;
   /** The policies of the namespaces, by cluster and `tenant/namespace`. They are read from the clusters. */

@@ -81,7 +81,7 @@ export function describeShape(shape: TopicShape): string {
     case 'mixed':
       return `${shape.partitions} partitions and a plain topic`;
     case 'scalable':
-      return `a scalable topic of ${shape.starts.length} segments`;
+      return shape.starts.length === 0 ? 'a scalable topic' : `a scalable topic of ${shape.starts.length} segments`;
     case 'scalablePartial':
       return `a scalable topic of ${shape.starts.length} segments${listed(', missing', shape.absent)}`;
     case 'both':

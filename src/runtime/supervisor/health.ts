@@ -127,6 +127,7 @@ export class HealthMonitor {
       });
     for (const cluster of ready.values()) add(() => cluster.conditions?.(selection));
     for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
+    add(() => this.topics.classic.conditions);
     add(() => this.hostConditions?.());
     return conditions;
   }

@@ -1,6 +1,5 @@
 /** Runs the layout controller of a topic on one cluster, while this process is the leader of that cluster. */
 import { DEFAULT_CAPS } from '../../core/convergence/index.js';
-import { messageOf } from '../../core/errors.js';
 import type { Layout } from '../../core/layout/index.js';
 import { deferred, orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
@@ -10,11 +9,11 @@ import type { Leadership } from './leadership.js';
 import { noticingRecreation } from './recreation.js';
 import { wakingTogether } from './repeated-exchanges.js';
 import { type Instance, Restarter } from './restarter.js';
+import { coldMerges, type ScalingPlan, TopicScaling } from './scaling.js';
 import type { Obstacle } from './types.js';
 
 /** The wanted state of a layout controller. A change of `members` does not restart it. */
-export interface LayoutPlan {
-  readonly topic: SupervisedTopic;
+export interface LayoutPlan extends ScalingPlan {
   readonly leadership: Leadership;
   /** The clusters that have the topic. */
   readonly members: readonly string[];
@@ -29,8 +28,7 @@ export interface LayoutLeaderListener {
   onIdle(): void;
 }
 
-/** The retry delay after a failed attempt to disable the cluster's automatic merges. */
-const MERGES_RETRY_MS = 60_000;
+const SCALING_MS = 60_000;
 
 /**
  * The interval at which an unchanged layout is sent again. That is work for each idle topic, so it grows with the number
@@ -49,8 +47,7 @@ interface Repair {
 }
 
 export class LayoutLeader {
-  /** Why the cluster may still merge segments by itself. */
-  failure: string | undefined;
+  readonly scaling = new TopicScaling();
   /** Resolves when the latest repair after a recreation has ended. Replicators of the topic must not start before that. */
   repaired: Promise<void> | undefined;
   private plan: LayoutPlan | undefined;
@@ -97,7 +94,7 @@ export class LayoutLeader {
   change(plan: LayoutPlan | undefined): void {
     const before = this.plan;
     this.plan = plan;
-    if (plan?.topic === before?.topic && plan?.leadership === before?.leadership) {
+    if (isSameController(plan, before)) {
       if (plan !== undefined) this.controller?.changeMembers(plan.members);
     } else if (plan === undefined) this.restarter.stop();
     else this.restarter.restart();
@@ -125,16 +122,19 @@ export class LayoutLeader {
     const deleted = repairs.flatMap((repair) => repair.deleted ?? []);
     const notify = (message: string) => context.emit({ type: 'notice', place, message });
     await reportFailure(context, place, () => topic?.repairLayout?.(deleted, notify));
-    await this.stopAutomaticMerges(signal);
+    if (this.plan !== undefined) await this.scaling.apply(this.plan, signal);
     for (const { done } of repairs) done();
     if (signal.aborted || this.plan === undefined) return undefined;
     const running = this.run(this.plan, signal);
-    void this.retryMerges(signal);
+    void this.followScaling(signal);
     void this.restartForRepair(this.plan.topic, signal);
     return running;
   }
 
-  private run({ topic, leadership, members }: LayoutPlan, replaced: AbortSignal): Running | undefined {
+  private run(
+    { topic, leadership, members, mergeColdSegments }: LayoutPlan,
+    replaced: AbortSignal,
+  ): Running | undefined {
     const { context, place } = this;
     const [clock, random] = [wakingTogether(context.clock), context.random];
     const { channel, holds } = leadership;
@@ -142,11 +142,14 @@ export class LayoutLeader {
     const host = noticingRecreation(topic.layoutHost(holds), () => {
       if (!replaced.aborted) this.listener.onRecreated();
     });
+    const { maxSegments: foldLimit } = this.scaling;
+    const policy = mergeColdSegments && topic.scaling ? coldMerges(topic.scaling, clock) : topic.autoScale;
     const controller = createLayoutController(
-      { host, channel, policy: topic.autoScale, hasDrained: this.listener.hasDrained, clock, random },
+      { host, channel, policy, hasDrained: this.listener.hasDrained, clock, random },
       {
         antiEntropyMs: Math.min(RESEND.maxMs, Math.max(RESEND.minMs, context.topicCount() * RESEND.msPerTopic)),
         ...context.options.controller,
+        ...(foldLimit !== undefined && { foldLimit }),
         ...place,
         members,
         caps: this.cluster.caps ?? DEFAULT_CAPS,
@@ -168,17 +171,19 @@ export class LayoutLeader {
     for await (const event of controller) this.context.emit({ type: 'controller', ...this.place, event });
   }
 
-  /** Automatic merges would remove boundaries that other clusters need. */
-  private async stopAutomaticMerges(signal: AbortSignal): Promise<void> {
-    if (signal.aborted) return;
-    const reason = await (async () => this.plan?.topic.stopAutomaticMerges?.())().catch(messageOf);
-    if (!signal.aborted) this.failure = reason && `the cluster may merge segments by itself: ${reason}`;
-  }
-
-  private async retryMerges(signal: AbortSignal): Promise<void> {
-    while (this.failure !== undefined && !signal.aborted) {
-      await sleepOrAbort(this.context.clock, MERGES_RETRY_MS, signal);
-      await this.stopAutomaticMerges(signal);
+  /** Repeats a failed change of the brokers' scaling. With settings that depend on their policies, it follows those too. */
+  private async followScaling(signal: AbortSignal): Promise<void> {
+    const { scaling } = this;
+    const { maxSegments } = scaling;
+    while (scaling.failure !== undefined || this.plan?.keepLowestCap || this.plan?.mergeColdSegments) {
+      await sleepOrAbort(this.context.clock, SCALING_MS, signal);
+      if (signal.aborted || this.plan === undefined) return;
+      await scaling.apply(this.plan, signal);
+      if (scaling.maxSegments !== maxSegments && !signal.aborted) return this.restart();
     }
   }
+}
+
+function isSameController(a: LayoutPlan | undefined, b: LayoutPlan | undefined): boolean {
+  return (['topic', 'leadership', 'mergeColdSegments', 'keepLowestCap'] as const).every((key) => a?.[key] === b?.[key]);
 }

@@ -3,11 +3,13 @@ import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js
 import { RateLimit } from '../../core/replication/index.js';
 import { PARTITION_HASHES } from '../../core/ring/index.js';
 import {
+  classicConflict,
   defaultSettings,
   type GivenSettings,
   INVENTORY_KINDS,
   isPattern,
   MAX_MOVE_SEGMENTS,
+  MISMATCH_CHOICES,
   type Moves,
   moveConflict,
   type Rate,
@@ -50,7 +52,23 @@ export function selectionOf(settings: SupervisorSettings, clusters: Clusters): S
     checkCluster('rates', name, clusters);
     checkRate(rate);
   }
-  return { clusters, defaults, topics, moves: movesOf(settings, clusters), policies: new Map() };
+  const [moves, classicTopics] = [movesOf(settings, clusters), classicOf(settings, clusters)];
+  return { clusters, defaults, topics, moves, classicTopics, policies: new Map() };
+}
+
+function classicOf({ classicTopics: given = {} }: SupervisorSettings, clusters: Clusters): Selection['classicTopics'] {
+  if (!isRecord(given)) refuse(`classicTopics is ${show(given)}: must map names or patterns to settings`);
+  const entries = new Map(Object.entries(given).map(([entry, own]) => [entry, present(entry, own)]));
+  for (const [entry, { createTopics = false, onPartitionMismatch = 'stop', ...others }] of entries) {
+    for (const name of Object.keys(others)) refuse(`${entry}: a classic topic has no setting ${show(name)}`);
+    checkValue(`${entry}: createTopics`, createTopics, { kind: 'flag' });
+    checkValue(`${entry}: onPartitionMismatch`, onPartitionMismatch, { kind: 'choice', choices: MISMATCH_CHOICES });
+    const conflict = classicConflict(entries, entry);
+    if (conflict !== undefined) refuse(`${entry}: ${conflict}`);
+    if ([...clusters.values()].filter((one) => one.classicTopics).length < 2)
+      refuse(`${entry}: classicTopics needs two Pulsar clusters`);
+  }
+  return entries;
 }
 
 function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters): Moves {
@@ -87,9 +105,9 @@ function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters):
 }
 
 /** Leaves out the settings that are undefined, so that they do not hide the defaults. */
-function present(entry: string, own: Partial<GivenSettings>): Partial<GivenSettings> {
+function present<Settings extends object>(entry: string, own: Settings): Settings {
   if (!isRecord(own)) refuse(`the settings of ${entry} are ${show(own)}: must be an object`);
-  return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
+  return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)) as Settings;
 }
 
 function checkSettings(entry: string, settings: GivenSettings, clusters: Clusters): void {

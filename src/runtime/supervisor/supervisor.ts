@@ -112,6 +112,7 @@ class RunningSupervisor implements Supervisor {
     this.isStarted = true;
     void this.monitor.run();
     this.topics.moved.refresh();
+    void this.topics.classic.run();
     for (const cluster of this.clusters.values()) {
       void reportFailure(this.context, { cluster: cluster.name }, () => this.supervise(cluster));
     }
@@ -144,6 +145,7 @@ class RunningSupervisor implements Supervisor {
     const onChange = (leadership: Leadership | undefined) => {
       if (leadership === undefined) this.leaderships.delete(name);
       else this.leaderships.set(name, leadership);
+      this.topics.classic.refresh();
       return Promise.all(this.topics.all().map((topic) => topic.leadershipChanged(cluster)));
     };
     const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange };

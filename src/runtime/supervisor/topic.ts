@@ -163,12 +163,23 @@ export class ReplicatedTopic implements TopicControl {
 
     // Do not change the layout on a cluster if the topic is replicated neither from nor to it.
     const members = [...new Set(linked.flat())];
+    const { mergeColdSegments = false, keepLowestCap = false } = this.settings;
+    const clusters = [...new Set(this.settings.directions.flat())]
+      .flatMap((name) => this.context.clusters.get(name) ?? [])
+      .map((cluster) => ({ cluster, ports: this.portsOn(cluster.name) }));
     for (const name of new Set([...members, ...this.leaders.keys()])) {
       const member = this.members.get(name);
       const [topic, leadership] = [member?.ports, this.owner.leadership(name)];
       const converges = this.settings.convergeLayouts && members.includes(name);
       if (converges && member && topic?.layoutHost && leadership) {
-        this.leaderOf(member.cluster).change({ topic, leadership, members });
+        this.leaderOf(member.cluster).change({
+          topic,
+          leadership,
+          members,
+          clusters,
+          mergeColdSegments,
+          keepLowestCap,
+        });
       } else this.leaders.get(name)?.change(undefined);
     }
   }
@@ -286,7 +297,7 @@ export class ReplicatedTopic implements TopicControl {
       const { layout } = ports;
       const [term, controller] = [leader?.term, leader?.controller?.status()];
       const refusal = directions.find(({ place, failure }) => place.from === cluster && failure !== undefined)?.failure;
-      const failure = refusal ?? leader?.failure ?? ports.failure;
+      const failure = refusal ?? leader?.scaling.failure ?? ports.failure;
       return {
         cluster,
         ...(layout && { layout }),

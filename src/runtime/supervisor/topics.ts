@@ -3,6 +3,7 @@ import { placeText } from '../../core/health/index.js';
 import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
+import { ClassicCreation } from './classic-creation.js';
 import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
 import { MovedTopics } from './moves.js';
@@ -15,6 +16,7 @@ import type { Obstacle } from './types.js';
 export class Topics {
   readonly byName = new Map<string, ReplicatedTopic>();
   readonly moved: MovedTopics;
+  readonly classic: ClassicCreation;
   readonly creation: TopicCreation;
   /** The clusters that have passed their checks. Only they have searches, and are members of topics. */
   readonly ready = new Map<string, SupervisedCluster>();
@@ -27,6 +29,8 @@ export class Topics {
     private readonly leadership: (cluster: string) => Leadership | undefined,
   ) {
     this.moved = new MovedTopics(context, { ready: this.ready, selection: () => this.current, leadership });
+    const leads = (cluster: string) => leadership(cluster)?.holds() === true;
+    this.classic = new ClassicCreation(context, { ready: this.ready, selection: () => this.current, leads });
     this.retention = new Retention(context, {
       ready: this.ready,
       settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
@@ -74,6 +78,7 @@ export class Topics {
     }
     this.creation.refresh();
     this.moved.refresh();
+    this.classic.refresh();
   }
 
   /** Starts to find the selected topics on a cluster that is ready. Replaces the search before. */

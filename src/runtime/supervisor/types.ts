@@ -5,7 +5,7 @@ import type { Condition, DirectionAudit, Health, Problem } from '../../core/heal
 import type { Layout } from '../../core/layout/index.js';
 import type { RateLimitSettings } from '../../core/replication/index.js';
 import type { MissingDirection } from '../../core/routing/index.js';
-import type { GivenSettings, MoveSettings, Rate } from '../../core/selection/index.js';
+import type { ClassicTopicSettings, GivenSettings, MoveSettings, Rate } from '../../core/selection/index.js';
 import type {
   Clock,
   CutoverPorts,
@@ -44,6 +44,8 @@ export interface SupervisorSettings {
   readonly defaults?: Partial<GivenSettings>;
   /** The topics to move into other topics, by name, or by a pattern with one `*` in its last part. Default: none. */
   readonly moves?: Readonly<Record<string, MoveSettings>> | undefined;
+  /** On Pulsar: the classic topics that its own replicator copies, by name, or by a pattern in the last part. Default: none. */
+  readonly classicTopics?: Readonly<Record<string, ClassicTopicSettings>> | undefined;
   /** The rate limit for replication to a cluster, shared by all topics, by the name of the cluster. Default: none. */
   readonly rates?: Readonly<Record<string, Rate>>;
 }

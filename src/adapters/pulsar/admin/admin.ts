@@ -236,7 +236,8 @@ export class PulsarAdmin {
     return refusalOfName(topic) ?? this.done(method, path, change);
   }
 
-  private async done(method: Method, path: string, { body, as = 'layout' }: Change = {}): AdminReply<void> {
+  /** @internal */
+  async done(method: Method, path: string, { body, as = 'layout' }: Change = {}): AdminReply<void> {
     const result = await this.http.call({ method, path, body, as });
     return result.type === 'ok' ? { type: 'ok', value: undefined } : result;
   }

@@ -1,6 +1,6 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
-export { objectOf } from './answers.js';
+export { objectOf, resultOf } from './answers.js';
 export { isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
@@ -22,6 +22,7 @@ export {
   namespacePath,
   persistentPath,
   plainName,
+  SYSTEM_TOPIC,
   segmentSuffix,
   topicPath,
   twinFilter,
@@ -36,9 +37,17 @@ export {
   policyValue,
   subscriptionRate,
 } from './policy-table.js';
+export { classicTopics } from './replicated-classic.js';
 export { restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { TerminatedWatch } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';
-export { appliedPolicies, appliedRetention, type TopicPolicies, topicPolicies } from './topic-policies.js';
+export {
+  appliedPolicies,
+  appliedRetention,
+  ownPolicies,
+  scalableTtls,
+  type TopicPolicies,
+  topicPolicies,
+} from './topic-policies.js';
 export type { AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';

@@ -76,3 +76,6 @@ export function persistentPath(topic: string): string {
 export function plainName(topic: string): string {
   return topic.replace(/^(topic|persistent):\/\//, '');
 }
+
+/** The topics that brokers create for themselves. */
+export const SYSTEM_TOPIC = /\/__(change_events|transaction_\w+)(-partition-\d+)?$|__transaction_pending_ack$/;

@@ -116,7 +116,7 @@ async function create(
   return attributes === undefined || result.type !== 'done' ? result : giveAttributes(http, path, attributes);
 }
 
-function callFor(path: string, creation: Creation, attributes?: TopicAttributes): Call {
+export function callFor(path: string, creation: Creation, attributes?: TopicAttributes): Call {
   switch (creation.type) {
     case 'createPlain':
       return { method: 'PUT', path };
@@ -190,7 +190,7 @@ function failed(failure: LookUpFailure, reason: string): Extract<LookUp<never>, 
   return { type: 'failed', failure, reason };
 }
 
-function partitionsIn(value: unknown): number {
+export function partitionsIn(value: unknown): number {
   const { partitions, deleted } = objectOf(value);
   if (deleted === true) throw new Error('the topic is being deleted');
   if (typeof partitions === 'number' && Number.isSafeInteger(partitions) && partitions >= 0) return partitions;

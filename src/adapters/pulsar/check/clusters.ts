@@ -25,6 +25,7 @@ import {
 import { checkMoves } from '../move/index.js';
 import { leftovers } from './leftovers.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
+import { scalingFindings } from './scaling.js';
 import { subscriptionFindings } from './subscriptions.js';
 import { type ClusterSurvey, survey } from './survey.js';
 
@@ -63,6 +64,7 @@ export async function checkClusters(
   const rest = [
     moved.findings,
     await each(found.selected, (topic) => checkTopic(found, topic, isListed)),
+    await each(found.selected, (topic) => scalingFindings(found, topic)),
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(usable.values(), checkStatePolicies),

@@ -1,5 +1,5 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
-import { placed } from '../../../core/health/index.js';
+import { placed, placeText } from '../../../core/health/index.js';
 import {
   allSettings,
   isPattern,
@@ -62,9 +62,18 @@ export async function checkNamespace(found: ClusterSurvey, namespace: string): P
       ...placed('policyLimits', place, notes),
       ...placed('policyLimits', { cluster: cluster.name }, ofBrokers),
       ...uses.flatMap(({ findings }) => findings),
+      ...topics.flatMap((topic) => ownExpiry(found.selection, cluster.name, topic)),
     ];
   });
   return (await Promise.all(all)).flat();
+}
+
+function ownExpiry({ policies }: Selection, cluster: string, topic: string): readonly PlacedFinding[] {
+  const seconds = policies.get(cluster)?.get(namespaceOf(topic))?.topicTtlSeconds?.[topic];
+  if (!seconds) return [];
+  const [place, what] = [{ cluster, topic }, `its own policy lets messages expire after ${seconds} s`];
+  const remedy = 'replication must not stand still for longer';
+  return [{ severity: 'advice', code: 'policyLimits', place, where: placeText(place), what, remedy }];
 }
 
 async function useOf(

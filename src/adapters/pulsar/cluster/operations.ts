@@ -1,13 +1,13 @@
 /** Verify, reset and end on Pulsar. They reach the running processes through the state topics, so they work from any machine. */
 
-import { IsthmusError } from '../../../core/errors.js';
+import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/index.js';
 import { checkClusters } from '../check/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { auditPorts, repairPorts } from '../connection/index.js';
-import { allowAutomaticMerges } from '../layout/index.js';
+import { PulsarScaling } from '../layout/index.js';
 import { movePorts } from '../move/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { directionNames } from '../topic/index.js';
@@ -51,9 +51,10 @@ export function pulsarOperations(clusters: Clusters, prefix: string): DirectionO
     },
     direction: (direction) => storedDirection(clusters, prefix, direction),
     async allowAutomaticMerges(topic, name) {
-      const merges = await allowAutomaticMerges(clusterOf(clusters, name).admin, topic);
-      if (merges.type === 'ok' || merges.type === 'notFound') return merges.type === 'ok' && merges.value;
-      throw new Error(`${name} does not merge segments by itself yet: ${merges.reason}`);
+      const scaling = await PulsarScaling.open(clusterOf(clusters, name), topic);
+      return scaling.release().catch((error: unknown) => {
+        throw new Error(`${name} does not merge segments by itself yet: ${messageOf(error)}`);
+      });
     },
   };
 }

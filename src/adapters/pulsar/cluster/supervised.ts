@@ -48,6 +48,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     name,
     caps,
     topicAdmin,
+    classicTopics: connection.classicTopics,
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,

@@ -6,10 +6,11 @@ import type { TerminatedWatch } from '../admin/index.js';
 import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { auditPorts, backlogsOf, connectTopics, namesOf, type OpenTopic } from '../connection/index.js';
-import { PulsarLayouts, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
+import { PulsarLayouts, PulsarScaling, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
 import { directionNames, subscriptionsOf } from '../topic/index.js';
 
 export class PulsarTopic implements SupervisedTopic {
+  readonly scaling: PulsarScaling;
   /** The name of the topic with `topic://`. */
   private readonly topic: string;
   private readonly layouts: PulsarLayouts;
@@ -23,6 +24,7 @@ export class PulsarTopic implements SupervisedTopic {
     private readonly terminated: TerminatedWatch,
   ) {
     this.topic = `topic://${name}`;
+    this.scaling = new PulsarScaling(cluster.admin, cluster.state, name);
     this.layouts = new PulsarLayouts({ client: cluster.client, topic: this.topic, onRecreated });
   }
 

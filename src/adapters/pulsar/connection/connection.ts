@@ -1,7 +1,8 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
 import { systemClock } from '../../../platform/index.js';
-import type { TopicAdmin } from '../../../ports/index.js';
-import { PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import type { ClassicTopics, TopicAdmin } from '../../../ports/index.js';
+import { classicTopics, PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
   type PulsarClient,
@@ -38,6 +39,8 @@ export class PulsarConnection {
   readonly admin: PulsarAdmin;
   /** Looks up and creates topics. Creation authenticates with the `layoutToken` setting. */
   readonly topicAdmin: TopicAdmin;
+  /** @internal */
+  readonly classicTopics: ClassicTopics;
   /** Stores the cursors of the topics that are replicated to this cluster, and lists the running processes. */
   readonly state: StateTopic;
   readonly stateTopic: string;
@@ -62,7 +65,8 @@ export class PulsarConnection {
       ...tls,
     };
     this.admin = new PulsarAdmin(adminOptions);
-    this.topicAdmin = pulsarTopicAdmin({ ...adminOptions, subscriptionPrefix });
+    this.classicTopics = classicTopics(this.admin);
+    this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...adminOptions, subscriptionPrefix }), this);
     this.stateTopic = `persistent://${stateNamespace}/state`;
     this.lockTopic = `persistent://${stateNamespace}/lock`;
     this.state = new StateTopic({

@@ -7,7 +7,7 @@ import {
   type Selection,
 } from '../../../core/selection/index.js';
 import type { Finding, PoliciesRead } from '../../../ports/index.js';
-import { type AdminFailure, namespaceLimits, type PulsarAdmin } from '../admin/index.js';
+import { type AdminFailure, namespaceLimits, type PulsarAdmin, scalableTtls } from '../admin/index.js';
 import type { PulsarConnection } from './connection.js';
 
 const RIGHTS = 'name a layoutToken of a tenant admin, or of a super-user if the configuration has a * for the tenant';
@@ -38,7 +38,14 @@ export async function readPolicies(
       // Omit an unreadable namespace policy, so that the last known one stays in effect. An empty one would stop replication.
       continue;
     }
+    const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
+    const own = await scalableTtls(admin, namespace, isSelected);
+    if (own.type !== 'ok') {
+      fault(`the policies of the topics in ${namespace} cannot be read`, own);
+      continue;
+    }
     policies.set(namespace, {
+      ...(Object.keys(own.value).length > 0 && { topicTtlSeconds: own.value }),
       clusters: clusters === 'unknown' ? [] : clusters,
       messageTtlSeconds: ttl === 'unknown' ? 0 : ttl,
     });

@@ -98,7 +98,7 @@ export async function allowAutomaticMerges(admin: PulsarAdmin, topic: string): P
 }
 
 /** Disables automatic segment merges: a merge requires a load below these thresholds, and a load is never below 0. */
-const NO_MERGES = {
+export const NO_MERGES = {
   mergeMsgRateInThreshold: 0,
   mergeBytesRateInThreshold: 0,
   mergeMsgRateOutThreshold: 0,

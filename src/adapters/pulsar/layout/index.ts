@@ -3,3 +3,4 @@
 export { ClassicLayouts } from './classic.js';
 export { allowAutomaticMerges, type PulsarHostOptions, pulsarHost, stopAutomaticMerges } from './host.js';
 export { PulsarLayouts, type PulsarLayoutsOptions } from './layouts.js';
+export { PulsarScaling, withOwnScaling } from './scaling.js';

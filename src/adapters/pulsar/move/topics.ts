@@ -3,7 +3,7 @@ import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.
 import { partitionCountOf } from '../../../core/routing/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { isClassic, nameObstacle, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';
+import { isClassic, nameObstacle, objectOf, type PulsarAdmin, plainName, SYSTEM_TOPIC } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic } from '../connection/index.js';
 import { required } from '../topic/index.js';
 
@@ -36,9 +36,6 @@ async function findScalable(admin: PulsarAdmin, name: string): Promise<FoundTopi
   }
   return findTopic(admin, topic);
 }
-
-/** The topics that brokers create for themselves. */
-const SYSTEM_TOPIC = /\/__(change_events|transaction_\w+)(-partition-\d+)?$|__transaction_pending_ack$/;
 
 /**
  * Returns the names of the topics that applications have in a namespace, as `tenant/namespace/name`. A partition is listed only

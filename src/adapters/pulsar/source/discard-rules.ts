@@ -2,7 +2,7 @@
 import type { DiscardRule } from '../../../core/replication/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { appliedPolicies, limitsOf, policyNamed, readNamespace, topicPolicies } from '../admin/index.js';
+import { appliedPolicies, limitsOf, ownPolicies, policyNamed, readNamespace } from '../admin/index.js';
 
 const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subscriptionExpirationTime'];
 
@@ -11,7 +11,7 @@ const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subsc
  * brokers do not answer.
  */
 export async function discardRulesOf(admin: PulsarAdmin, topic: string, nowMs: number): Promise<DiscardRule[]> {
-  const read = await topicPolicies(admin, topic, DISCARDING.map(policyNamed));
+  const read = await ownPolicies(admin, topic, DISCARDING.map(policyNamed));
   if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
   const own = read.type === 'ok' ? read.value : new Map();
   const limits = await readNamespace(admin, namespaceOf(topic), (namespace, defaults) =>

@@ -174,6 +174,8 @@ export class StateFold implements LogFollower<CursorWrite> {
   readonly members = new Map<string, LiveMember>();
   /** By store. They outlast a reset, and are called when the records are read again. */
   readonly moveListeners = new Map<string, Set<() => void>>();
+  /** The records of changed auto-scale policies, by topic. */
+  readonly scalings = new Map<string, unknown>();
   /** How often the state was cleared for a replay of the state topic. */
   resets = 0;
   private readonly stores = new Map<string, StoreFold>();
@@ -206,6 +208,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     this.resets++;
     this.stores.clear();
     this.members.clear();
+    this.scalings.clear();
     this.heartbeats.clear();
     this.refused.clear();
     this.calls.reset();
@@ -249,6 +252,11 @@ export class StateFold implements LogFollower<CursorWrite> {
       if (value === undefined) this.members.delete(key.process);
       else this.members.set(key.process, memberOf(parseHeartbeat(value), this.clock.now()));
       this.onChange();
+      return WRITTEN;
+    }
+    if (key.type === 'scaling') {
+      if (value === undefined) this.scalings.delete(key.topic);
+      else this.scalings.set(key.topic, value);
       return WRITTEN;
     }
     if (key.type === 'call') {
@@ -295,7 +303,7 @@ export class StateFold implements LogFollower<CursorWrite> {
   private setAside(text: string, key: RecordKey | undefined, error: IsthmusError): void {
     // Another process may answer the request. If it is the answer to our own request, that request fails.
     if (key?.type === 'call') return this.calls.fold(text, { failure: error.message });
-    const store = key === undefined || key.type === 'member' ? cursorStoreOf(text) : key.store;
+    const store = key !== undefined && 'store' in key ? key.store : cursorStoreOf(text);
     this.refused.set(text, { key: text, name: store === undefined ? undefined : parseStoreKey(store), error });
     // The process counts as alive, so that its record is deleted after it has died.
     if (key?.type === 'member') this.apply(text, key, { groups: [], intervalMs: LONGEST_HEARTBEAT_MS });

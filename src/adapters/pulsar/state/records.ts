@@ -28,6 +28,8 @@ export type RecordKey =
   | { readonly type: 'audit'; readonly store: string }
   /** A record of a move, which the move itself parses. */
   | { readonly type: 'move'; readonly store: string; readonly kind: string }
+  /** What isthmus has changed in the auto-scale policy of a topic on this cluster. */
+  | { readonly type: 'scaling'; readonly topic: string }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -104,6 +106,10 @@ export function moveKey(store: string, kind: string): string {
   return `move|${store}|${quote(kind)}`;
 }
 
+export function scalingKey(topic: string): string {
+  return `scaling|${quote(topic)}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -113,10 +119,12 @@ export function parseKey(key: string): RecordKey | undefined {
   const parts = key.split('|');
   const [type, first = '', second = '', third = '', fourth = ''] = parts;
   const store = `${first}|${second}`;
-  const count = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, move: 4, call: 2 }[type ?? ''];
+  const counts = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, move: 4, call: 2, scaling: 2 };
+  const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call') return { type };
+  if (type === 'scaling') return { type, topic: unquote(first) };
   if (type === 'audit') return { type, store };
   if (type === 'move') return { type, store, kind: unquote(third) };
   if (type === 'member') return { type, process: unquote(first) };

@@ -22,6 +22,7 @@ import {
   pauseKey,
   type StoreName,
   type SubscriptionRecord,
+  scalingKey,
   storeKey,
   subscriptionKey,
 } from './records.js';
@@ -120,6 +121,17 @@ export class StateTopic {
       listeners.delete(listener);
       if (listeners.size === 0) moveListeners.delete(key);
     };
+  }
+
+  /** @internal Catches up with the state topic, and returns the record of the changes to a topic's auto-scale policy. */
+  async loadScaling(topic: string): Promise<unknown> {
+    await this.log.sync();
+    return this.fold.scalings.get(topic);
+  }
+
+  /** @internal */
+  async writeScaling(topic: string, record: object | undefined): Promise<void> {
+    await this.log.append(scalingKey(topic), record);
   }
 
   /** Tells the other processes that this one replicates a topic to a remote. The nearest to the source share the segments. */

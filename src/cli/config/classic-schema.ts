@@ -1,0 +1,33 @@
+/** The settings of the entries of `classicTopics`. */
+import type { z } from 'zod';
+import { type ClassicTopicSettings, classicConflict, MISMATCH_CHOICES } from '../../core/selection/index.js';
+import { topicName, type Warn, withoutScheme } from './names.js';
+import { choice, FLAG, group, one, optional, refuse, table } from './values.js';
+import { expand } from './variables.js';
+
+export function classicSchema(warn: Warn) {
+  const shape = {
+    createTopics: optional(one(FLAG), {
+      about: 'Create the topic where it is missing, with the partitions of its source. Otherwise that is only reported',
+      absent: '`false`',
+    }),
+    onPartitionMismatch: optional(one(choice(...MISMATCH_CHOICES)), {
+      about: 'If the destination has fewer partitions: `stop` reports it, and `expand` adds the missing ones',
+      absent: '`stop`',
+    }),
+  } satisfies { readonly [Name in keyof ClassicTopicSettings]-?: z.ZodType<ClassicTopicSettings[Name]> };
+  return table(topicName(warn), group(shape), 0, '').transform(
+    (given, context): ReadonlyMap<string, ClassicTopicSettings> => {
+      const nameOf = (key: string) => withoutScheme(expand(key).text);
+      const entries = new Map(Object.entries(given).map(([key, settings]) => [nameOf(key), settings]));
+      for (const [key, settings] of Object.entries(given)) {
+        const conflict =
+          entries.get(nameOf(key)) === settings
+            ? classicConflict(entries, nameOf(key))
+            : 'is given twice; write it once';
+        if (conflict !== undefined) refuse(context, conflict, [key]);
+      }
+      return entries;
+    },
+  );
+}

@@ -1,0 +1,25 @@
+/** Selects the classic topics that Pulsar's own replicator copies, and whose destinations isthmus looks after. */
+import { isPattern, matches } from './patterns.js';
+import { namespaceOf } from './settings.js';
+import type { ClassicTopicSettings } from './types.js';
+
+export const MISMATCH_CHOICES = ['stop', 'expand'] as const;
+
+/** A name overrides a pattern, and a longer pattern a shorter one. Undefined if no entry selects the topic. */
+export function classicSettingsFor(
+  entries: ReadonlyMap<string, ClassicTopicSettings>,
+  topic: string,
+): ClassicTopicSettings | undefined {
+  const rank = (entry: string) => (isPattern(entry) ? entry.length : Number.MAX_SAFE_INTEGER);
+  const matching = [...entries].filter(([entry]) => matches(entry, topic)).sort(([a], [b]) => rank(a) - rank(b));
+  return matching.length === 0 ? undefined : Object.assign({}, ...matching.map(([, settings]) => settings));
+}
+
+/** Returns why an entry cannot be used; undefined if it can. */
+export function classicConflict(entries: ReadonlyMap<string, ClassicTopicSettings>, entry: string): string | undefined {
+  if (!/^[^/]+\/[^/]+\/[^/]+$/.test(entry)) return 'must be tenant/namespace/topic';
+  if (isPattern(namespaceOf(entry))) return 'only the last part of the name may have a *';
+  const isIdle =
+    entries.get(entry)?.onPartitionMismatch === 'expand' && !classicSettingsFor(entries, entry)?.createTopics;
+  return isIdle ? 'onPartitionMismatch is expand, which needs createTopics: true' : undefined;
+}

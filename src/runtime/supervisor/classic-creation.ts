@@ -1,0 +1,74 @@
+/** Creates the destinations of the classic topics that the clusters replicate themselves. The leader of the source does it. */
+import { messageOf } from '../../core/errors.js';
+import { type Condition, conditionOf } from '../../core/health/index.js';
+import type { Selection } from '../../core/selection/index.js';
+import { Notifier } from '../../platform/index.js';
+import type { SupervisedCluster } from '../../ports/index.js';
+import { classicFinding, surveyClassic } from './classic-survey.js';
+import type { Context } from './context.js';
+
+/** A round costs a request for each partitioned topic, so the pause grows with the number of topics. */
+const PAUSE = { minMs: 15_000, msPerTopic: 50 };
+
+export interface ClassicOwner {
+  readonly ready: ReadonlyMap<string, SupervisedCluster>;
+  selection(): Selection;
+  leads(cluster: string): boolean;
+}
+
+export class ClassicCreation {
+  /** The differences that the last round has left. */
+  conditions: readonly Condition[] = [];
+  private readonly changes = new Notifier();
+
+  constructor(
+    private readonly context: Context,
+    private readonly owner: ClassicOwner,
+  ) {}
+
+  /** Call this when the settings or a leadership have changed. */
+  refresh(): void {
+    this.changes.wake();
+  }
+
+  /** Runs until the supervisor stops. */
+  async run(): Promise<void> {
+    const { clock, stopping } = this.context;
+    while (!stopping.aborted) {
+      const pauseMs = Math.max(PAUSE.minMs, (await this.round()) * PAUSE.msPerTopic);
+      const isUsed = Boolean(this.owner.selection().classicTopics?.size) || this.conditions.length > 0;
+      const pause = isUsed ? this.changes.changedWithin(clock, pauseMs, stopping) : this.changes.changed(stopping);
+      await pause.catch(() => undefined);
+    }
+  }
+
+  /** Returns the number of compared topics. */
+  private async round(): Promise<number> {
+    const { ready, selection, leads } = this.owner;
+    const { stopping, emit } = this.context;
+    const entries = selection().classicTopics;
+    const clusters = new Map(
+      [...ready].flatMap(([name, { classicTopics }]) => (classicTopics ? [[name, classicTopics]] : [])),
+    );
+    if (!entries?.size || ![...clusters.keys()].some(leads)) {
+      this.conditions = [];
+      return 0;
+    }
+    const { topics, findings, creations } = await surveyClassic(entries, clusters, leads);
+    // Two sources can ask for one topic. The next round compares the second one with the result.
+    const asked = new Set<string>();
+    for (const { place, creation, what } of creations) {
+      const key = JSON.stringify([place.topic, place.to]);
+      if (stopping.aborted || selection().classicTopics !== entries || !leads(place.from) || asked.has(key)) continue;
+      asked.add(key);
+      try {
+        await clusters.get(place.to)?.create(place.topic, creation);
+        emit({ type: 'notice', place, message: `created what was missing (${what})` });
+      } catch (error) {
+        findings.push(classicFinding(place, `${what}; the attempt to create it: ${messageOf(error)}`));
+      }
+    }
+    this.conditions = findings.map(conditionOf);
+    return topics.size;
+  }
+}
