@@ -194,11 +194,16 @@ export class TopicReplicator implements Run {
       records.set(segmentId, next);
       this.records.set(segmentId, next);
     }
+    const isStale =
+      this.ports.remote.supports.dedup === 'readBack' && rewinds.get(finderId)?.stepBack?.side === 'remote';
+    const dropStale = () => this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, sessions));
+    // The new records remove the evidence of the step back, so no stale checkpoint may outlast them in a crash.
+    if (isStale) await dropStale();
     await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
     await this.clock.sleep(OTHER_CHECKS_MS, signal);
-    if (this.ports.remote.supports.dedup === 'readBack' && rewinds.get(finderId)?.stepBack?.side === 'remote') {
+    if (isStale) {
       for (const driver of this.segments.values()) driver.abandon();
-      await this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, sessions));
+      await dropStale();
     }
     this.restart();
   }
