@@ -40,6 +40,11 @@ interface Found {
   readonly own: AutoScalePolicy;
 }
 
+interface ScalingRecords {
+  loadScaling(topic: string): Promise<unknown>;
+  writeScaling(topic: string, record: object | undefined): Promise<void>;
+}
+
 interface ScaledCluster {
   readonly admin: PulsarAdmin;
   readonly state: StateTopic;
@@ -53,7 +58,7 @@ const NO_DEPTH = { maxDagDepth: 0 };
 export class PulsarScaling implements BrokerScaling {
   constructor(
     private readonly admin: PulsarAdmin,
-    private readonly state: Pick<StateTopic, 'loadScaling' | 'writeScaling'>,
+    private readonly state: ScalingRecords,
     /** `tenant/namespace/name`. */
     private readonly topic: string,
   ) {}
