@@ -19,6 +19,6 @@ export interface ScalingLimits {
 /** The methods reject if the cluster fails. */
 export interface BrokerScaling {
   read(): Promise<ScalingReport>;
-  /** Stops the merges of the brokers, and limits their splits. Gives back what only earlier limits needed. */
+  /** Stops the merges of the brokers, and limits their splits. Undoes the changes that only earlier limits needed. */
   restrict(limits: ScalingLimits): Promise<void>;
 }

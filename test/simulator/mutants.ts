@@ -8,7 +8,7 @@ import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MOVE_MUTANTS } from './move-mutants.js';
-import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANT } from './restore-mutants.js';
+import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
@@ -46,7 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a segment does not wait for its parents to drain',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (!driver?.isDrained && !areParentsDrained(segment, layout, (parent) => this.hasDrained(parent))) continue;',
+    from: 'if (!driver?.isDrained && !areParentsDrained(segment, layout, hasDrained)) continue;',
     to: '',
     breaks: ['order', 'reading'],
     seeds: 200,
@@ -832,5 +832,5 @@ export const ALL_MUTANTS = [
   ...HEALTH_MUTANTS,
   ...AUDIT_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
-  TESTED_RESTORE_MUTANT,
+  ...TESTED_RESTORE_MUTANTS,
 ];

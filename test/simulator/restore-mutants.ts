@@ -6,7 +6,7 @@ const CHECK = 'runtime/step-backs/check.ts';
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
   breaks: ['loss', 'order', 'duplicates', 'reports', 'progress'],
-  seeds: 1_000,
+  seeds: 2_850,
   options: { scenario: 'restore', remotes, steps: 60 },
 });
 
@@ -83,13 +83,40 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
     to: '',
   }),
+  withRestores('readBack', {
+    what: 'restore: a gap at the start of the entries that are sent again is no loss',
+    file: 'runtime/replicator/losses.ts',
+    from: "isResent && held === 'entries'",
+    to: 'false',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a shared segment starts before its drained parent is checked for new entries',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: '!this.ownership.isDoubted?.(id) && ',
+    to: '',
+  }),
+  withRestores('readBack', {
+    what: 'restore: an entry at a position that was deleted is not noticed',
+    file: 'core/replication/cursor/evidence.ts',
+    from: '{ position, checksum: 0 }',
+    to: '{ position }',
+  }),
 ];
 
-/** The simulator does not find this one in 1,000 seeds. */
-export const TESTED_RESTORE_MUTANT: TestedMutant = {
-  what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
-  file: 'runtime/step-backs/witnessed-producers.ts',
-  from: '? LOST : answer',
-  to: '? answer : answer',
-  test: 'runtime/witnessed-producers.test.ts',
-};
+/** The simulator does not find these. */
+export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'restore: the lost copies of a pruned parent segment are not reported',
+    file: CHECK,
+    from: '!this.hasDeletedParent',
+    to: 'true',
+    test: 'runtime/back-in-time.test.ts',
+  },
+  {
+    what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
+    file: 'runtime/step-backs/witnessed-producers.ts',
+    from: '? LOST : answer',
+    to: '? answer : answer',
+    test: 'runtime/witnessed-producers.test.ts',
+  },
+];

@@ -251,7 +251,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     'repairLayout?.(deleted, notify)',
     'repairLayout?.([], notify)',
   ),
-  tested('disabling automatic merges is not retried', 'layout-leader', 'void this.retryMerges(signal);', ''),
+  tested('disabling automatic merges is not retried', 'layout-leader', 'void this.followScaling(signal);', ''),
   tested('the controllers of one lease have the same term', 'leadership', 'controllers++', 'controllers'),
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),

@@ -58,7 +58,7 @@ export interface Move extends MoveSettings {
 /** The settings of moves, by the name of the source or by a pattern. */
 export type Moves = ReadonlyMap<string, MoveSettings>;
 
-/** What isthmus does for a classic topic that Pulsar's own replicator copies. A difference between the clusters is reported. */
+/** The settings of a classic topic that Pulsar's own replicator copies. A difference between the clusters is reported. */
 export interface ClassicTopicSettings {
   /** If true, the topic is created where it is missing, with the partitions of its source. Default: false. */
   readonly createTopics?: boolean;

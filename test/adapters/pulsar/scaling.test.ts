@@ -29,7 +29,7 @@ function topicWith(policy: AutoScalePolicy | undefined) {
 const capped = (maxSegments: number, isPartial = false) => ({ mergesCold: true, cap: { maxSegments, isPartial } });
 const OWN = { minSegments: 5, maxSegments: 7, maxDagDepth: 3, mergeMsgRateInThreshold: 50, enabled: true };
 
-it.each([undefined, OWN])('the policy %j is given back after a kill at any write', async (own) => {
+it.each([undefined, OWN])('the policy %j is restored after a kill at any write', async (own) => {
   for (let writes = 0, isKilled = true; isKilled; writes++) {
     const { stored, scaling } = topicWith(own);
     stored.writesLeft = writes;
@@ -55,7 +55,7 @@ it('a cap lowers the minimum too, and is raised only when all clusters have answ
   expect(stored.policy).toEqual({ ...OWN, maxDagDepth: 0 });
 });
 
-it('a value that an operator sets meanwhile is the one that is given back', async () => {
+it('a value that an operator sets meanwhile is the one that is restored', async () => {
   const { stored, scaling } = topicWith(undefined);
   await scaling.restrict(capped(4));
   stored.policy = { maxSegments: 16 };

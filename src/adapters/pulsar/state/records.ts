@@ -28,7 +28,7 @@ export type RecordKey =
   | { readonly type: 'audit'; readonly store: string }
   /** A record of a move, which the move itself parses. */
   | { readonly type: 'move'; readonly store: string; readonly kind: string }
-  /** What isthmus has changed in the auto-scale policy of a topic on this cluster. */
+  /** The changes that isthmus has made to the auto-scale policy of a topic on this cluster. */
   | { readonly type: 'scaling'; readonly topic: string }
   | { readonly type: 'call' };
 
