@@ -1,6 +1,6 @@
 /**
  * A fault run with moves. Three classic topics move from Pulsar 4.0 to 5.0 under faults. Then they are cut over while their
- * producers run, and the first cut-over is killed after it has set its fence.
+ * producers run, and the cut-over of the group is killed once in each phase.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -44,6 +44,14 @@ const READ = { type: 'Failover', quietMs: 10_000 } as const;
 /** A producer is replaced after this time, so that no call of the Java process reaches its time limit. */
 const SLICE_SECONDS = 30;
 const SHOWN_FINDINGS = 10;
+
+/** The step that the command prints in each phase. */
+const KILLS = {
+  preparing: 'comparing the source with the destination',
+  'stopping the consumers': 'moving the subscriptions',
+  'stopping the producers': 'comparing the last messages',
+  committing: 'releasing the destination',
+};
 
 interface MovedTopic {
   readonly name: string;
@@ -129,8 +137,10 @@ async function play(
     await Promise.all(
       topics.map(({ source }) => source.consume({ ...READ, subscription: 'moving', count, leavesEach: 50 })),
     );
-    await fleet.retry(() => killCutover(fleet));
-    log('the cut-over was killed after it had set its fence, and so was a process');
+    for (const [phase, step] of Object.entries(KILLS)) {
+      await fleet.retry(() => killCutover(fleet, step));
+      log(`the cut-over was killed while it was ${phase}, and so was a process`);
+    }
     await fleet.retry(() => fleet.command('cutover', '--all'));
     log(`the cut-over is done, ${Math.round((Date.now() - healedMs) / 1_000)} s after the last fault`);
   } finally {
@@ -141,9 +151,11 @@ async function play(
   await Promise.all(fleet.processes.map((process) => process.end('SIGKILL')));
   const verdicts = topics.flatMap(({ name, source, destination }, i) =>
     SUBSCRIPTIONS.map(async (subscription) => {
-      const [originals = [], copies = []] = await Promise.all(
-        [source, destination].map((one) => one.consume({ ...READ, subscription })),
-      );
+      const [originals, copies] = await Promise.all([
+        // The broker drops the locks of a killed process only when the link has passed the end of its connection on.
+        fleet.retry(() => source.consume({ ...READ, subscription })),
+        destination.consume({ ...READ, subscription }),
+      ]);
       log(`${name}, ${subscription}: ${originals.length} messages on the source, ${copies.length} on the destination`);
       const stored = new Set(originals.map(({ number }) => number));
       const unread = subscription === 'keep' ? (confirmed[i] ?? []).filter((number) => !stored.has(number)) : [];
@@ -179,23 +191,23 @@ async function produce(source: Applications, ratePerSecond: number, signal: Abor
   return slices.flat();
 }
 
-/** Kills the command and the process beside the source, when the fence of a topic holds. Rejects if the command ends before. */
-async function killCutover(fleet: Fleet): Promise<void> {
+/** Kills the command and the process beside the source, when the command prints a step. Rejects if the command ends before. */
+async function killCutover(fleet: Fleet, step: string): Promise<void> {
   const args = [fleet.programs.current, 'cutover', '--all', '--config', join(fleet.folder, 'operator.json')];
   const command = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   let output = '';
   command.stderr.on('data', (text: Buffer) => {
     output += text.toString();
-    if (output.includes('comparing the last messages')) command.kill('SIGKILL');
+    if (output.includes(step)) command.kill('SIGKILL');
   });
   const [, signal] = await fleet
-    .within(once(command, 'close'), 'the cut-over has not reached its fence')
+    .within(once(command, 'close'), `the cut-over has not begun ${step}`)
     .finally(() => command.kill('SIGKILL'));
   appendFileSync(
     join(fleet.folder, 'commands.log'),
     `isthmus cutover --all ended with ${signal ?? 'an exit code'}\n${output}\n`,
   );
-  if (signal === null) throw new Error(`the cut-over has ended before its fence: ${output}`);
+  if (signal === null) throw new Error(`the cut-over has ended before ${step}: ${output}`);
   await fleet.process('a').end('SIGKILL');
   fleet.process('a').start(fleet.programs.current);
 }

@@ -66,6 +66,11 @@ export const OPTIONS = {
   lost: { type: 'string', value: 'NAME', help: 'this cluster is lost, and is not contacted' },
   repair: { type: 'boolean', default: false, help: 'send missing messages again' },
   schema: { type: 'boolean', default: false, help: 'print the JSON Schema of the configuration, and write no file' },
+  redirect: {
+    type: 'string',
+    value: 'URL',
+    help: 'Java clients keep running, and the brokers of the source send them to this service URL',
+  },
   'switch-address': {
     type: 'string',
     value: 'PROGRAM',
@@ -225,10 +230,10 @@ const TABLE = {
   cutover: {
     group: 'Move applications',
     takes: ['TOPIC', '[TOPIC...]'],
-    options: ['dry-run', 'keep-clients', 'switch-address', 'undo', 'terminate', 'force', 'yes'],
+    options: ['dry-run', 'keep-clients', 'switch-address', 'redirect', 'undo', 'terminate', 'force', 'yes'],
     meanings: {
       force: { help: 'continue although the topics differ, or messages would stay behind' },
-      yes: { help: 'do not ask before a source is terminated, or before --switch-address closes the address' },
+      yes: { help: 'do not ask before a source is terminated, or before running clients are sent on' },
     },
     summary: 'end a move: hand subscriptions and producers over to its destination',
     details:

@@ -87,6 +87,10 @@ it.concurrent(
       (status) => isConverged(status) && status.topics[0]?.clusters[0]?.term !== undefined,
     );
     for (const side of [stage.a, stage.b]) {
+      await waitFor(
+        'the leader has set the policy',
+        async () => expectOk(await side.admin.autoScalePolicy(replicated)) !== undefined,
+      );
       for (const topic of [free, replicated]) {
         // Extend the topic's auto-scaling policy instead of replacing it, to keep the settings that the replicator has made.
         const policy = expectOk(await side.admin.autoScalePolicy(topic));

@@ -1,5 +1,7 @@
 /** Clients that keep running while their topics move from Pulsar 4.0 to 5.0. It needs Go, beside Java and Python. */
+import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
@@ -128,6 +130,56 @@ it('a cut-over stops at a consumer that may acknowledge cumulatively, because it
     );
   };
   await expect.poll(async () => (await delivered()) - (cumulative.progress - before), LONG).toBeGreaterThan(60);
+});
+
+it('the brokers redirect Java clients, but not a part of a namespace, and no other library', async () => {
+  const { topics, isthmus, command } = await open(3, way.to);
+  const redirect = ['--redirect', way.to.serviceUrl];
+  const whole = [...command.slice(0, 2), ...redirect];
+  const application = await RunningApplication.start('java', way.from.serviceUrl, topics);
+  await untilReceived(application, 40);
+  await expectCall(isthmus, ['cutover', `${topics[0]}`, ...redirect], 1, `the group lacks ${topics[1]}`);
+  await expectCall(isthmus, [...whole, '--dry-run'], 0, 'it follows a redirection');
+  await expectCall(isthmus, whole, 0, '3 topics: 3 done');
+  await expectExact(application, 'redirected');
+  await isthmus.until('the source is fenced again', ({ problems = [] }) => problems.length === 0, LONG.timeout);
+  expect(await expectCall(isthmus, 'cutover --all --terminate', 0, '3 topics: 3 done')).not.toContain('after it');
+
+  const other = await open(1, way.to);
+  await untilReceived(await RunningApplication.start('python', way.from.serviceUrl, other.topics), 1);
+  await expectCall(other.isthmus, ['cutover', '--all', ...redirect], 1, /CPP.*not known to follow a redirection/);
+});
+
+it('a redirection stays while its clients cannot reach the destination, and a repeated command completes it', async () => {
+  const { topics, isthmus, address } = await open(2, way.to);
+  await rest(way.from, 'POST', `clusters/${way.from.name}/migrate?migrated=false`, {
+    brokerServiceUrl: 'pulsar://other.invalid:1',
+  });
+  const command = ['cutover', '--all', '--redirect', address.url];
+  await expectCall(isthmus, command, 1, 'redirects migrated namespaces to pulsar://other.invalid:1');
+  await rest(way.from, 'POST', `clusters/${way.from.name}/migrate?migrated=false`, {});
+  const application = await RunningApplication.start('java', way.from.serviceUrl, topics, ['Failover']);
+  await untilReceived(application, 40);
+  await promisify(execFile)(address.program, ['closed']);
+  await expectCall(isthmus, command, 1, 'have not reached the destination, so the redirection stays');
+  await expectCall(isthmus, 'cutover --all', 1, 'Repeat it with --redirect');
+  await promisify(execFile)(address.program, ['destination']);
+  await expectCall(isthmus, command, 0, '2 topics: 2 done');
+  await expectExact(application, 'redirected late');
+}, 400_000);
+
+it('cuts a retry topic over with its topic, while its clients run', async () => {
+  const { topics, isthmus, address } = await open(1, way.to);
+  const all = [...topics, `${topics[0]}-Shared-RETRY`, `${topics[0]}-Shared-DLQ`];
+  const application = await RunningApplication.start('java', address.url, all, ['Shared']);
+  await isthmus.until(
+    'all moves run',
+    (now) => now.topics.filter((one) => one.move?.stage === 'copying').length === 3,
+    LONG.timeout,
+  );
+  await untilReceived(application, 20);
+  await expectCall(isthmus, ['cutover', ...topics, '--switch-address', address.program], 0, '3 topics: 3 done');
+  await expectExact(application, 'with retry topics');
 });
 
 it('30 topics move while Java, Python and Go clients produce, and consume with all four types of subscription', async () => {

@@ -26,6 +26,13 @@ export function addressOptions(
       if ((await Promise.race([answer, interrupted])) !== true) throw new Error('the cut-over was not confirmed');
     };
   const canAsk = terminal.confirm !== undefined && !call.yes;
+  if (call.redirect !== undefined) {
+    if (call.undo || call.terminate || call['keep-clients'] || call['switch-address'] !== undefined)
+      refuse('--redirect cannot be used with --undo, --terminate, --keep-clients or --switch-address');
+    if (!/^pulsar(\+ssl)?:\/\/[^\s/,@]+:\d+\/?$/.test(call.redirect))
+      refuse(`--redirect ${call.redirect}: one service URL is needed, such as pulsar://new.example.com:6650`);
+    return { confirm: canAsk ? asking('Cut over, and redirect the clients?') : undefined };
+  }
   if (call['switch-address'] !== undefined) {
     const program = executable(call['switch-address']);
     return {

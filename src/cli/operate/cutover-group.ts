@@ -3,6 +3,7 @@ import {
   groupMember,
   isConfiguredMove,
   listTopics,
+  type MoveEnds,
   MoveRecords,
   movedRetryTopics,
 } from '../../adapters/pulsar/cluster/index.js';
@@ -85,19 +86,25 @@ export async function checkWhole(session: Session, topics: readonly string[]): P
   throw new Error(`${what}. Name all its topics. To divide the group, add --force`);
 }
 
-export async function openMember(session: Session, topic: string): Promise<GroupMember> {
-  const { call, config, clusters } = session;
-  const move = begunMove(session, topic);
-  if (move === undefined)
-    throw new Error(`no move of it has begun${(await refusalOf(session, topic)) ?? '. isthmus check says why'}`);
-  const { moves = new Map(), subscriptionPrefix } = config;
-  const member = await groupMember({
+export function endsOf(
+  { config: { moves = new Map(), subscriptionPrefix }, clusters }: Session,
+  move: Moved,
+): MoveEnds {
+  return {
     move: configuredMove(moves, move) ?? move,
     moves: () => moves,
     from: clusterNamed(move.from, clusters),
     to: clusterNamed(move.to, clusters),
     subscriptionPrefix,
-  });
+  };
+}
+
+export async function openMember(session: Session, topic: string): Promise<GroupMember> {
+  const { call } = session;
+  const move = begunMove(session, topic);
+  if (move === undefined)
+    throw new Error(`no move of it has begun${(await refusalOf(session, topic)) ?? '. isthmus check says why'}`);
+  const member = await groupMember(endsOf(session, move));
   if (call.undo) return member;
   if ((await move.state.membersOf(move.store)).length === 0)
     throw new Error(`no process runs the move${(await refusalOf(session, topic)) ?? '. Start isthmus run first'}`);

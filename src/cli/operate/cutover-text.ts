@@ -79,7 +79,7 @@ function* resultLines(
   if (subscriptions.length === 0) yield 'the source has no subscription to move';
   if (keepsClients) {
     yield* isDryRun ? clientLines(result.clients) : leftBehindLines(result.clients);
-    yield isDryRun ? 'would hold the clients at their address' : `the clients can continue on ${to}`;
+    yield isDryRun ? `would send the running clients to ${to}` : `the clients can continue on ${to}`;
     return;
   }
   yield isDryRun

@@ -62,13 +62,13 @@ export function cutOverGroup(members: readonly GroupMember[], options: GroupOpti
 }
 
 async function prepare(group: GroupRun): Promise<void> {
-  const { isDryRun, switchAddress } = group.options;
+  const { isDryRun, redirection } = group.options;
   const check = async (one: MemberRun) => {
     for (const warning of (await one.ports.warnings?.()) ?? []) one.run.report(`warning: ${warning}`);
     if (isCutOver(one.before)) return;
     await checkFenceable(one);
     await one.run.checkInventory();
-    if (switchAddress !== undefined) await planClients(one);
+    await planClients(group, one);
   };
   const read = async (one: MemberRun) => {
     if (isCutOver(one.before)) return repeat(group, one);
@@ -76,6 +76,7 @@ async function prepare(group: GroupRun): Promise<void> {
     if (isDryRun) one.subscriptions = await one.ports.subscriptions();
     else await prepareSubscriptions(one.run);
   };
+  await redirection?.check();
   await group.enter('preparing');
   await onAll(group.all, check, PREPARED_AT_ONCE);
   if (group.pending.length > 0) group.report('comparing the source with the destination');
@@ -85,23 +86,25 @@ async function prepare(group: GroupRun): Promise<void> {
 /** Returns how long the fences were set until all topics were done, in milliseconds. */
 async function stopAndCommit(group: GroupRun): Promise<number> {
   const { pending, options } = group;
-  const { clock, signal, switchAddress } = options;
+  const { clock, signal, redirection } = options;
   await stopClients(group);
   const unlocks: (() => Promise<void>)[] = [];
-  try {
-    const moving = onAll(pending, async (one) => {
-      const transfer = await moveSubscriptions(one.run, one.subscriptions);
+  const move = () =>
+    onAll(pending, async (one) => {
+      if (redirection !== undefined) one.subscriptions = await one.ports.subscriptions();
+      const transfer = await moveSubscriptions(one.run, one.subscriptions, redirection !== undefined);
       unlocks.push(() => transfer.release());
       one.subscriptions = transfer.moved;
     });
-    // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
-    if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
-    // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
-    if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
-    // Producers that wait at their address gain nothing from checks before the fence.
-    const early =
-      switchAddress === undefined ? [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)] : [];
-    await allEnded<unknown>([moving, ...early]);
+  try {
+    if (redirection === undefined) {
+      const moving = move();
+      // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
+      if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
+      // Producers that wait at their address gain nothing from checks before the fence.
+      const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
+      await allEnded<unknown>([moving, ...early]);
+    }
     await options.checkComplete?.();
     // The backlog has grown since the consumers stopped, and may have reached a quota.
     await onAll(pending, checkFenceable);
@@ -110,11 +113,13 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     group.report('stopping the producers');
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
     await drain(group, pending);
+    // Consumers that still run get again what they acknowledge from here on, so this comes as late as possible.
+    if (redirection !== undefined) await move();
     await onAll(pending, async (one) => {
       const checks = [
         checkNoLateSubscription(one),
         one.run.checkInventory(),
-        ...(switchAddress ? [checkDestinationUnused(one)] : []),
+        ...(group.keepsClients ? [checkDestinationUnused(one)] : []),
       ];
       await allEnded(checks);
     });
@@ -129,22 +134,23 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
 
 async function stopClients(group: GroupRun): Promise<void> {
   const { pending, options } = group;
-  const { signal, switchAddress, confirm } = options;
-  if (pending.length > 1 || switchAddress !== undefined || pending.some(({ ports }) => ports.positions)) {
+  const { signal, switchAddress, redirection, confirm } = options;
+  if (pending.length > 1 || group.keepsClients || pending.some(({ ports }) => ports.positions)) {
     // The first topics were prepared long ago if the last ones were large, and so was a comparison before its positions.
     await catchUp(group);
     await onAll(pending, async (one) => {
       await one.run.checkInventory();
       await prepareSubscriptions(one.run);
-      if (switchAddress !== undefined) await planClients(one);
+      await planClients(group, one);
     });
   }
   await confirm?.(new Map(pending.map(({ topic, clientPlan }) => [topic, clientPlan])));
+  await redirection?.check();
   signal.throwIfAborted();
   group.mayBeClosed = switchAddress !== undefined;
   await group.enter('stopping');
   if (switchAddress !== undefined) await holdClients(group, switchAddress);
-  await untilConsumersStop(group);
+  await (redirection === undefined ? untilConsumersStop(group) : redirection.begin());
 }
 
 async function checkFenceable({ ports, before }: MemberRun): Promise<void> {

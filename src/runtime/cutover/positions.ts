@@ -56,12 +56,13 @@ export async function preparePositions(run: CutoverRun, ports: MovePositions, na
   }
 }
 
-/** Plans the transfers of subscriptions whose consumers have stopped, in the order of `names`. The caller closes `locks`. */
+/** Plans the transfers of subscriptions, in the order of `names`. The caller closes `locks`. */
 export async function planPositions(
   run: CutoverRun,
   ports: MovePositions,
   names: readonly string[],
   locks: Pick<HeldSubscription, 'close'>[],
+  areRunning: boolean,
 ): Promise<readonly PlannedTransfer[]> {
   const pass = await Pass.begin(run, ports, names);
   const turns = { source: new ConcurrencyLimit(AT_ONCE), destination: new ConcurrencyLimit(AT_ONCE) };
@@ -75,7 +76,8 @@ export async function planPositions(
   const holdAll = (side: keyof typeof turns) =>
     allEnded(pass.positions.map((one) => turns[side].run(() => hold(side, one), run.options.signal)));
   const destinations = holdAll('destination');
-  await allEnded<unknown>([destinations, holdAll('source').then(() => pass.read(Number.POSITIVE_INFINITY))]);
+  const sources = areRunning ? Promise.resolve() : holdAll('source');
+  await allEnded<unknown>([destinations, sources.then(() => pass.read(Number.POSITIVE_INFINITY))]);
   return (await destinations).map(({ one, held }) => ({ ...pass.countsOf(one), apply: () => acknowledge(one, held) }));
 }
 

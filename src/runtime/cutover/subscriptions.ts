@@ -36,10 +36,14 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
   }
 }
 
-/** Moves subscriptions whose consumers have stopped, and keeps the consumers locked out on both topics until `release`. */
+/**
+ * Moves subscriptions, and keeps their consumers locked out on both topics until `release`. If the consumers `areRunning`, the source
+ * is not locked, and a partly acknowledged batch comes again as a whole. That needs the port `positions`.
+ */
 export async function moveSubscriptions(
   run: CutoverRun,
   subscriptions: readonly MovedSubscription[],
+  areRunning = false,
 ): Promise<{ readonly moved: CutoverResult['subscriptions']; release(): Promise<void> }> {
   const locks: Locks = [];
   const release = async () => void (await Promise.all(locks.splice(0).map((locked) => locked.close())));
@@ -50,7 +54,7 @@ export async function moveSubscriptions(
     run.report(
       `moving ${names.length > MAX_NAMED ? `${names.length} subscriptions` : `the subscriptions ${names.join(', ')}`}`,
     );
-    const plans = await planAll(run, names, locks);
+    const plans = await planAll(run, names, locks, areRunning);
     for (const [index, { notDelivered }] of plans.entries()) {
       const why = 'because they are acknowledged or deleted there, or were never copied';
       if (notDelivered > 0)
@@ -85,11 +89,16 @@ function each<T, R>(items: readonly T[], atOnce: number, work: (item: T) => Prom
   return allEnded(items.map((item) => turns.run(() => work(item))));
 }
 
-async function planAll(run: CutoverRun, names: readonly string[], locks: Locks): Promise<readonly PlannedTransfer[]> {
+async function planAll(
+  run: CutoverRun,
+  names: readonly string[],
+  locks: Locks,
+  areRunning: boolean,
+): Promise<readonly PlannedTransfer[]> {
   const { positions, destination } = run.ports;
   if (positions === undefined) return each(names, AT_ONCE.reading, (name) => planFromBacklogs(run, name, locks));
   await allEnded<unknown>([positions.create(names, () => undefined), arrived(run, destination.cluster, true)]);
-  return planPositions(run, positions, names, locks);
+  return planPositions(run, positions, names, locks, areRunning);
 }
 
 function arrived({ ports, options: { clock, signal }, report }: CutoverRun, cluster: string, trustsCursors = false) {

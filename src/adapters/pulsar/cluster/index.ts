@@ -19,7 +19,16 @@ export {
   statePolicyFindings,
   unknownName,
 } from '../connection/index.js';
-export { describeTopic, groupMember, listTopics, MoveRecords, movedRetryTopics, movePorts } from '../move/index.js';
+export {
+  describeTopic,
+  groupMember,
+  listTopics,
+  type MoveEnds,
+  MoveRecords,
+  movedRetryTopics,
+  movePorts,
+  PulsarRedirection,
+} from '../move/index.js';
 export { directionOf, storeOf, subscriptionsOf } from '../topic/index.js';
 export { directionsTo, type InventoryCluster, movedTopicsOn, topicsOn } from './inventory.js';
 export { type LeaderOptions, type Leadership, leaderships } from './leader.js';

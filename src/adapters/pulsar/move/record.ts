@@ -1,6 +1,6 @@
 /**
  * The records of a move in the state topic of its destination. The running processes write `begun`, and the cut-over writes
- * `cutover` and `group`, so neither overwrites the other's.
+ * the others, so neither overwrites the other's.
  */
 import type { SegmentPlace } from '../../../core/comparison/index.js';
 import { formatSourcePosition, parseSourcePosition } from '../../../core/entry/index.js';
@@ -109,12 +109,22 @@ export class MoveRecords {
     return this.state.writeMove(this.store, 'group', record);
   }
 
+  /** The number of clients that a redirection waits for; undefined unless one has begun, and has not ended. */
+  async redirected(): Promise<number | undefined> {
+    const record = await this.load('redirected');
+    return record && checkInteger('the record of a move: clients', record.clients, 0, undefined, 'invalidState');
+  }
+
+  setRedirected(clients: number | undefined): Promise<void> {
+    return this.state.writeMove(this.store, 'redirected', clients === undefined ? undefined : { clients });
+  }
+
   removePreparation(): Promise<void> {
     return this.state.progress(this.store, 'prepared').save(undefined);
   }
 
   async remove(): Promise<void> {
-    for (const kind of ['carried', 'group', 'cutover', 'compacted', 'begun'])
+    for (const kind of ['carried', 'redirected', 'group', 'cutover', 'compacted', 'begun'])
       await this.state.writeMove(this.store, kind, undefined);
   }
 
