@@ -26,3 +26,8 @@ it('the same seed gives the same simulation of the supervisors', { timeout: 300_
   expect(traces[0]?.length).toBeGreaterThan(100);
   expect(traces[0]).toEqual(traces[1]);
 });
+
+it('a leader goes on after a late write of the leader before has fenced it', async () => {
+  const { failure } = await simulateSupervisors({ seeds: [20], steps: 20 });
+  expect(failure).toBeUndefined();
+});

@@ -58,12 +58,6 @@ const CHANGES = [
     to: 'true',
   },
   {
-    what: 'a switch does not wait for a replication that has not started',
-    file: 'runtime/subscriptions/arrival.ts',
-    from: 'if (end === undefined || record?.drained',
-    to: 'if (end === undefined || records.size === 0 || record?.drained',
-  },
-  {
     what: 'a switch waits for the cursor to pass the markers at the end of a segment',
     file: 'runtime/subscriptions/arrival.ts',
     from: 'return this.awaited === undefined;',
@@ -83,11 +77,18 @@ const ADAPTER_CHANGES = [
     what: 'a planned switch does not read the segments that lack the subscription',
     file: 'adapters/pulsar/subscriptions/locked.ts',
     from: 'this.uncovered.set(segmentId, topic);',
-    to: '',
+    to: ';',
   },
 ];
 
 export const SWITCHING_MUTANTS = [
+  {
+    what: 'a switch does not wait for a replication that has not started',
+    file: 'runtime/subscriptions/arrival.ts',
+    from: 'if (end === undefined || record?.drained',
+    to: 'if (end === undefined || records.size === 0 || record?.drained',
+    test: 'runtime/arrival.test.ts',
+  },
   ...CHANGES.map((change) => ({ ...change, test: 'simulator/switching.test.ts' })),
   ...ADAPTER_CHANGES.map((change) => ({ ...change, test: 'adapters/pulsar/subscription-cluster.test.ts' })),
 ];

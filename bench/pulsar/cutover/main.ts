@@ -11,7 +11,7 @@ const { values } = parseArgs({
   options: {
     partitions: { type: 'string', default: '128' },
     subscriptions: { type: 'string', default: '100' },
-    entries: { type: 'string', multiple: true, default: ['100', '1000'] },
+    entries: { type: 'string', multiple: true, default: ['100', '1750'] },
     'keep-clients': { type: 'boolean', default: false },
     verify: { type: 'boolean', default: false },
   },

@@ -16,7 +16,8 @@ import { catchUp, compare, drain, FENCED_PATIENCE_MS } from './drain.js';
 import { abandon, release } from './ending.js';
 import { type GroupOptions, GroupRun, type MemberRun } from './group-run.js';
 import { alone, isCutOver, loadAll, onAll } from './members.js';
-import { moveSubscriptions, prepareSubscriptions } from './subscriptions.js';
+import { prepareSubscriptions } from './subscriptions.js';
+import { type Transfers, transferAll } from './transfers.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
 
 /** How many topics are read from their start at once. */
@@ -88,22 +89,15 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
   const { pending, options } = group;
   const { clock, signal, redirection } = options;
   await stopClients(group);
-  const unlocks: (() => Promise<void>)[] = [];
-  const move = () =>
-    onAll(pending, async (one) => {
-      if (redirection !== undefined) one.subscriptions = await one.ports.subscriptions();
-      const transfer = await moveSubscriptions(one.run, one.subscriptions, redirection !== undefined);
-      unlocks.push(() => transfer.release());
-      one.subscriptions = transfer.moved;
-    });
+  let transfers: Transfers | undefined;
   try {
     if (redirection === undefined) {
-      const moving = move();
+      transfers = transferAll(group);
       // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
-      if (pending.some(({ ports }) => ports.positions === undefined)) await moving;
+      if (pending.some(({ ports }) => ports.positions === undefined)) await transfers.done;
       // Producers that wait at their address gain nothing from checks before the fence.
       const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
-      await allEnded<unknown>([moving, ...early]);
+      await allEnded<unknown>([transfers.planned, ...early]);
     }
     await options.checkComplete?.();
     // The backlog has grown since the consumers stopped, and may have reached a quota.
@@ -114,7 +108,8 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
     await drain(group, pending);
     // Consumers that still run get again what they acknowledge from here on, so this comes as late as possible.
-    if (redirection !== undefined) await move();
+    transfers ??= transferAll(group);
+    await transfers.done;
     await onAll(pending, async (one) => {
       const checks = [
         checkNoLateSubscription(one),
@@ -128,7 +123,7 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'done', marks }));
     return clock.now() - fencedAtMs;
   } finally {
-    await Promise.all(unlocks.map((unlock) => unlock()));
+    await transfers?.release();
   }
 }
 

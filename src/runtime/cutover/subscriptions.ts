@@ -43,7 +43,7 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
 export async function moveSubscriptions(
   run: CutoverRun,
   subscriptions: readonly MovedSubscription[],
-  areRunning = false,
+  { areRunning = false, onPlanned }: { readonly areRunning?: boolean; readonly onPlanned?: () => void } = {},
 ): Promise<{ readonly moved: CutoverResult['subscriptions']; release(): Promise<void> }> {
   const locks: Locks = [];
   const release = async () => void (await Promise.all(locks.splice(0).map((locked) => locked.close())));
@@ -60,6 +60,7 @@ export async function moveSubscriptions(
       if (notDelivered > 0)
         run.object(`${names[index]} would not get ${notDelivered} of its messages on the destination, ${why}`);
     }
+    onPlanned?.();
     await each(plans, AT_ONCE.acknowledging, (transfer) => transfer.apply());
     return plans.map(({ apply: _, ...transfer }, index) => ({
       ...(subscriptions[index] as MovedSubscription),

@@ -24,6 +24,8 @@ export interface DirectionOwner {
   readonly directions: () => TopicSettings['directions'];
   /** Resolves when no layout of the two clusters is being repaired. */
   repaired(): Promise<unknown>;
+  /** True if only the holder of the source's lease replicates, and this process is certain to hold it. */
+  isSoleLeader?(): boolean;
   /** The replicator has stopped by itself, because the topic was deleted and created again on a cluster. */
   onRecreated(cluster: string): void;
   /** The direction has no plan, and nothing of it runs any more. */
@@ -219,7 +221,12 @@ export class Direction implements DirectionControl {
   }
 
   private async forwardEvents(replicator: Replicator, replaced: AbortSignal): Promise<void> {
-    for await (const event of replicator) this.context.emit({ type: 'replicator', ...this.place, event });
+    for await (const event of replicator) {
+      this.context.emit({ type: 'replicator', ...this.place, event });
+      // The last write of an earlier leader can arrive after this one has read the cursors.
+      const isFenced = event.type === 'stoppedBy' && event.reason === 'fenced';
+      if (isFenced && !replaced.aborted && this.owner.isSoleLeader?.()) this.restart();
+    }
     const { recreatedOn } = replicator.status();
     if (recreatedOn !== undefined && !replaced.aborted) this.owner.onRecreated(recreatedOn);
   }

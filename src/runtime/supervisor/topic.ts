@@ -201,6 +201,10 @@ export class ReplicatedTopic implements TopicControl {
     const owner = {
       directions: () => this.settings.directions,
       repaired: () => Promise.all([from, to].map((cluster) => this.leaders.get(cluster)?.repaired)),
+      isSoleLeader: () => {
+        const leadership = this.context.clusters.get(from)?.sharesSegments ? undefined : this.owner.leadership(from);
+        return leadership?.term !== undefined && leadership.holds();
+      },
       onRecreated: (cluster: string) => this.recreated(cluster, undefined),
       onIdle: () => this.forget(this.directionsByKey, key),
     };

@@ -5,8 +5,8 @@
  */
 import { IsthmusError } from '../../../core/errors.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import { allEnded } from '../../../platform/index.js';
 import type { Clock, Redirection } from '../../../ports/index.js';
-import { listed, onAll } from '../../../runtime/index.js';
 import { objectOf, type PulsarAdmin, persistentPath } from '../admin/index.js';
 import { directionNames, required } from '../topic/index.js';
 import type { MoveEnds } from './cutover.js';
@@ -64,7 +64,7 @@ export class PulsarRedirection implements Redirection {
       const [right] = (await producerRights(from.admin, `persistent://${topic}`)) ?? [];
       if (right !== undefined)
         refuse(
-          `the fence takes the right of ${right.role} on this topic, so its producers cannot be redirected. Switch their address instead`,
+          `the fence takes the right of ${right.role} on ${topic}, so its producers cannot be redirected. Switch their address instead`,
         );
     });
   }
@@ -159,6 +159,14 @@ export class PulsarRedirection implements Redirection {
 async function end(members: readonly Member[]): Promise<void> {
   for (const [namespace, admin] of namespacesOf(members)) await mark(admin, namespace, false);
   await onAll(members, ({ records }) => records.setRedirected(undefined));
+}
+
+function onAll<One, Result>(members: readonly One[], step: (one: One) => Promise<Result>): Promise<readonly Result[]> {
+  return allEnded(members.map(step));
+}
+
+function listed([first, ...others]: readonly string[]): string {
+  return others.length === 0 ? `${first}` : `${first} and ${others.length} more`;
 }
 
 function namespacesOf(members: readonly Member[]): ReadonlyMap<string, PulsarAdmin> {
