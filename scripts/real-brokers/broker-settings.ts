@@ -102,6 +102,8 @@ export function brokerSettings(
     webServicePort: ports.web,
     // Requests that arrive during the start block a thread each. With the 8 threads of a small machine, a slow start never ends.
     numHttpServerThreads: 32,
+    // A redirection of four partitions needs so many.
+    numExecutorThreadPoolSize: 16,
     managedLedgerDefaultEnsembleSize: 1,
     managedLedgerDefaultWriteQuorum: 1,
     managedLedgerDefaultAckQuorum: 1,

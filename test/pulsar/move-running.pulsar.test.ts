@@ -102,6 +102,12 @@ it('running clients survive an address that stays open, and a program that fails
 it('unloads of busy sources without retention leave no doubt that would stop a cut-over', async () => {
   const { topics, isthmus, address, command } = await open(6, way.to);
   const application = await RunningApplication.start('go', address.url, topics, ['Shared']);
+  await expectCall(
+    isthmus,
+    ['cutover', '--all', '--redirect', way.to.serviceUrl],
+    1,
+    'with fewer than 32, a redirection',
+  );
   const unloads = 5;
   for (let i = 0; i < unloads; i++) {
     await untilReceived(application, 20);

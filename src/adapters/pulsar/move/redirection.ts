@@ -18,6 +18,8 @@ import { listTopics } from './topics.js';
 /** Longer than the longest pause of a Java client between two attempts. */
 const FOLLOW_MS = 90_000;
 const POLL_MS = 500;
+/** The requests for one partition can overlap. */
+const THREADS_PER_PARTITION = 4;
 
 export interface RedirectionOptions {
   /** The service URL under which the clients reach the destination. Only `cancel` needs none. */
@@ -53,6 +55,7 @@ export class PulsarRedirection implements Redirection {
     const ways = new Set(members.map(({ move }) => `${move.from} to ${move.to}`));
     if (ways.size > 1)
       refuse(`a redirection has one source and one destination, but the group moves from ${listed([...ways])}`);
+    await this.checkThreads();
     const topics = new Set(members.map(({ topic }) => topic));
     for (const [namespace, admin] of namespacesOf(members)) {
       await this.checkCluster(admin);
@@ -108,14 +111,25 @@ export class PulsarRedirection implements Redirection {
     return url?.startsWith('pulsar+ssl:') ? { brokerServiceUrlTls: url } : { brokerServiceUrl: url };
   }
 
+  /**
+   * A broker of 4.0.8 blocks one of its threads for each partition that it redirects, until another of them has run. If all are
+   * blocked, it answers nobody for 30 seconds, again and again.
+   */
+  private async checkThreads(): Promise<void> {
+    const counts = await onAll(this.members, async ({ records }) => (await records.begun())?.source.partitions || 1);
+    const needed = THREADS_PER_PARTITION * counts.reduce((sum, count) => sum + count, 0);
+    for (const admin of new Set(namespacesOf(this.members).values())) {
+      const { numExecutorThreadPoolSize: threads } = await settingsOf(admin);
+      if (!(Number(threads) >= needed))
+        refuse(
+          `numExecutorThreadPoolSize is ${threads} on the source: with fewer than ${needed}, a redirection can block its brokers. Raise it, or switch the address of the clients instead`,
+        );
+    }
+  }
+
   /** Returns the path of the cluster's setting for migrations. */
   private async checkCluster(admin: PulsarAdmin): Promise<string> {
-    const read = await admin.brokerConfiguration();
-    if (read.type === 'unauthorized') refuse('a redirection needs the layoutToken of a super-user on the source');
-    const { clusterName, clusterMigrationCheckDurationSeconds: seconds } = required(
-      read,
-      'the settings of the brokers',
-    );
+    const { clusterName, clusterMigrationCheckDurationSeconds: seconds } = await settingsOf(admin);
     if (Number(seconds) !== 0)
       refuse(
         `clusterMigrationCheckDurationSeconds is ${seconds} on the source: it must be 0, or the brokers terminate the topics`,
@@ -154,6 +168,12 @@ export class PulsarRedirection implements Redirection {
       );
     onStep(`warning: ${what}, and need a restart`);
   }
+}
+
+async function settingsOf(admin: PulsarAdmin): Promise<Readonly<Record<string, unknown>>> {
+  const read = await admin.brokerConfiguration();
+  if (read.type === 'unauthorized') refuse('a redirection needs the layoutToken of a super-user on the source');
+  return required(read, 'the settings of the brokers');
 }
 
 async function end(members: readonly Member[]): Promise<void> {
