@@ -13,7 +13,10 @@ const names = files.flatMap((file) => /^(?:\.\/)?dist\/(.*)\.js$/.exec(file)?.[1
  * (tsconfig.build.json).
  */
 export default defineConfig({
-  entry: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
+  entry: {
+    ...Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
+    'division-worker': 'src/runtime/division/worker.ts',
+  },
   format: ['esm'],
   platform: 'node',
   target: 'node20',

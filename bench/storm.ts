@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLayout, createReplicator, defaultCodecs, type EntrySource, type Replicator, SharedLimit } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
+import { DivisionThreads } from '../src/runtime/division/threads.js';
 import { batchEntry, singleEntry } from './entries.js';
 import { atMost, type Row } from './harness.js';
 
@@ -19,6 +20,9 @@ const asIs = (head: Uint8Array) => ({ head, payload: new Uint8Array(0) });
 
 export async function stormRows(): Promise<Row[]> {
   const codecs = await defaultCodecs();
+  const threads = DivisionThreads.open((error) => {
+    throw error;
+  });
   await latencyNs();
   const alone = await latencyNs();
   const rows: Row[] = [];
@@ -26,7 +30,7 @@ export async function stormRows(): Promise<Row[]> {
     const source = new MemoryTopic({ cluster: 'a', layout: coarse });
     const batch = asIs(batchEntry(messages, 200, 'lz4', codecs));
     for (let i = 0; i < BATCHES; i++) source.append(0, batch);
-    const slowPath = new SharedLimit({ bytesPerSecond: 16 * 1024 * 1024, slots: 1 });
+    const slowPath = new SharedLimit({ bytesPerSecond: 16 * 1024 * 1024, slots: 8 });
     const storm = Array.from({ length: TOPICS }, () =>
       replicator(source, new MemoryTopic({ cluster: 'b', layout: fine }), slowPath),
     );
@@ -36,6 +40,7 @@ export async function stormRows(): Promise<Row[]> {
     const measure = `99th percentile of the latency while ${TOPICS} other topics divide batches of ${messages} messages`;
     rows.push(atMost(measure, 'without these topics', during, alone, 2));
   }
+  threads?.close();
   return rows;
 
   /** Returns the 99th percentile of the time between writing an entry and storing its copy, in nanoseconds. */
@@ -61,7 +66,7 @@ export async function stormRows(): Promise<Row[]> {
   function replicator(from: MemoryTopic, to: MemoryTopic, slowPath?: SharedLimit): Replicator {
     const cursors = new MemoryTopic({ cluster: 'c', layout: coarse }).cursors('b');
     const ports = { source: overNetwork(from), remote: to.remote('a'), cursors };
-    const one = createReplicator(slowPath === undefined ? ports : { ...ports, slowPath }, { codecs });
+    const one = createReplicator(slowPath === undefined ? ports : { ...ports, slowPath, threads }, { codecs });
     one.start();
     return one;
   }

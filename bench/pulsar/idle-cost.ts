@@ -2,13 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuSeconds } from './cpu.js';
-import type { ReplicatorProcess } from './replicator-process.js';
+import { type ReplicatorOptions, ReplicatorProcess } from './replicator-process.js';
 
 export const NAMESPACE = 'public/idle';
-export const START_LIMIT_MS = 1_200_000;
-/** The warm-up time and the measurement time. Each spans the longest polling interval of an idle topic. */
-export const SETTLE_MS = 330_000;
-export const MEASURED_MS = 300_000;
+const START_LIMIT_MS = 1_800_000;
+/** V8 gives memory back within this time. */
+export const SETTLE_MS = 45_000;
+/** The work at rest is spread evenly, or repeats every minute. */
+export const MEASURED_MS = 60_000;
 
 export function topicCount(text: string): number {
   const count = Number(text);
@@ -16,24 +17,19 @@ export function topicCount(text: string): number {
   throw new Error(`${text}: the number of topics must be an integer from 1`);
 }
 
-/** Waits until every topic is replicated in both directions. The status of many topics is large, so it is read less often. */
-export async function untilAllRun(
-  program: ReplicatorProcess,
-  topics: number,
-  firstDelayMs = 3 * Math.max(1_000, topics),
-): Promise<void> {
-  const endMs = performance.now() + START_LIMIT_MS;
-  for (let delayMs = firstDelayMs; ; delayMs = 3 * Math.max(1_000, topics)) {
-    await sleep(delayMs);
-    const status = await program.status().catch(() => undefined);
-    const segments = (status?.topics ?? []).flatMap(({ directions }) => directions.flatMap((one) => one.segments));
-    const running = segments.filter(({ state }) => state === 'running').length;
-    if (running === 2 * topics) return;
-    if (performance.now() > endMs) {
-      throw new Error(
-        `only ${running} of ${2 * topics} segments run after ${START_LIMIT_MS / 1_000} s:\n${program.log}`,
-      );
-    }
+export function startSleeping(count: number, options: ReplicatorOptions): readonly ReplicatorProcess[] {
+  const settingsOf = (i: number) => ({ name: `bench-${i}`, sleepAfterSeconds: '1m', ...options.settings });
+  return Array.from({ length: count }, (_, i) => new ReplicatorProcess({ ...options, settings: settingsOf(i) }));
+}
+
+/** Waits until every topic has run in both directions, and sleeps. Returns the seconds that this took. */
+export async function untilAllSleep([program]: readonly ReplicatorProcess[], topics: number): Promise<number> {
+  for (const begunAtMs = performance.now(); ; ) {
+    await sleep(Math.max(500, topics / 20));
+    const proven = (await program?.status('?limit=0').catch(() => undefined))?.totals?.unlisted.upToDate;
+    const ms = performance.now() - begunAtMs;
+    if (proven === 2 * topics) return ms / 1_000;
+    if (ms > START_LIMIT_MS) throw new Error(`only ${proven} of ${2 * topics} directions sleep:\n${program?.log}`);
   }
 }
 

@@ -1,24 +1,30 @@
 /**
- * Shows how the cost of topics without traffic grows with their number: runs the program against simulated clusters with a number
- * of topics (the first argument, 10,000 by default), and with a tenth of them. The second argument is a folder for CPU profiles.
+ * Shows how the cost of topics without traffic grows with their number, against simulated clusters. Each argument is one setup:
+ * `10000` topics in one process, or `100000x4` in four. `--profile FOLDER` writes CPU profiles.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { cpuSeconds } from './cpu.js';
-import { NAMESPACE, residentMb, START_LIMIT_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
-import { ReplicatorProcess } from './replicator-process.js';
+import {
+  MEASURED_MS,
+  NAMESPACE,
+  residentMb,
+  SETTLE_MS,
+  startSleeping,
+  topicCount,
+  untilAllSleep,
+  usage,
+} from './idle-cost.js';
+import type { ReplicatorProcess } from './replicator-process.js';
 
-/** The simulated clusters give reports on their topics, so the polls of a topic end about two minutes after its start. */
-const SETTLE_MS = 180_000;
-/** The work of a topic at rest repeats every minute. */
-const MEASURED_MS = 240_000;
-
-const [count = '10000', profileFolder] = process.argv.slice(2);
-const counts = [Math.ceil(topicCount(count) / 10), topicCount(count)];
+const { values, positionals } = parseArgs({ options: { profile: { type: 'string' } }, allowPositionals: true });
+const names = positionals.length > 0 ? positionals : ['1', '1000', '10000', '10000x3'];
+const setups = names.map((name) => name.split('x').map(topicCount));
 const servers: ChildProcess[] = [];
-const programs: ReplicatorProcess[] = [];
+const groups: (readonly ReplicatorProcess[])[] = [];
 
 async function startCluster(name: string, topics: number): Promise<Cluster> {
   const server = fork(new URL('./simulated/cluster.ts', import.meta.url), [name, NAMESPACE, String(topics)]);
@@ -27,38 +33,56 @@ async function startCluster(name: string, topics: number): Promise<Cluster> {
   return cluster as Cluster;
 }
 
-function print(what: string, [few = Number.NaN, many = Number.NaN]: readonly number[]): void {
-  const figures = [few, many, many / few].map((figure) => figure.toFixed(1).padStart(10));
-  console.log(`${what.padEnd(34)}${figures.join('')}`);
+function print(what: string, cells: readonly (number | string)[]): void {
+  console.log(
+    what.padEnd(40) + cells.map((one) => (typeof one === 'number' ? one.toFixed(1) : one).padStart(10)).join(''),
+  );
+}
+
+function mean(figures: readonly (number | undefined)[]): number {
+  return figures.reduce((sum: number, one = Number.NaN) => sum + one, 0) / figures.length;
+}
+
+async function answerTimes(route: string): Promise<readonly number[]> {
+  const times: number[] = [];
+  for (const [program] of groups) {
+    const begunAtMs = performance.now();
+    await program?.get(route);
+    times.push(performance.now() - begunAtMs);
+  }
+  return times;
 }
 
 try {
   const seconds: number[] = [];
   const startCpu: number[] = [];
-  for (const topics of counts) {
+  for (const [topics = 1, processes = 1] of setups) {
     const clusters = await Promise.all(['a', 'b'].map((name) => startCluster(name, topics)));
-    const begunMs = performance.now();
-    const program = new ReplicatorProcess({ clusters, namespace: NAMESPACE, ...(profileFolder && { profileFolder }) });
-    programs.push(program);
-    // Building the status of all topics takes seconds, so it is read only when the clusters have seen every reader.
-    const allRead = Promise.all(servers.slice(-clusters.length).map((server) => once(server, 'message')));
-    await Promise.race([allRead, sleep(START_LIMIT_MS, undefined, { ref: false })]);
-    await untilAllRun(program, topics, 1_000);
-    seconds.push((performance.now() - begunMs) / 1_000);
-    startCpu.push((await cpuSeconds(program.pid)) ?? Number.NaN);
+    const group = startSleeping(processes, { clusters, namespace: NAMESPACE, profileFolder: values.profile });
+    groups.push(group);
+    seconds.push(await untilAllSleep(group, topics));
+    startCpu.push(mean(await Promise.all(group.map(({ pid }) => cpuSeconds(pid)))));
   }
-  print('topics, and the ratio', counts);
-  print('seconds until all run', seconds);
-  print('CPU seconds until all run', startCpu);
+  print('topics x processes', names);
+  print('seconds until all have run', seconds);
+  print('CPU seconds of each until then', startCpu);
   await sleep(SETTLE_MS);
-  const pids = programs.map(({ pid }) => pid);
-  print('CPU at rest, % of one core', await usage(pids, MEASURED_MS));
-  print('memory at rest, MB', pids.map(residentMb));
-  for (const program of programs) {
-    const [problem] = (await program.status()).problems ?? [];
+  const pids = groups.map((group) => group.map(({ pid }) => pid));
+  print(
+    'CPU of each at rest, % of one core',
+    (await Promise.all(pids.map((own) => usage(own, MEASURED_MS)))).map(mean),
+  );
+  print(
+    'memory of each at rest, MB',
+    pids.map((own) => mean(own.map(residentMb))),
+  );
+  for (const route of ['status.json?limit=100', 'metrics', 'status.json'])
+    print(`ms for ${route}`, await answerTimes(route));
+  for (const [program] of groups) {
+    const [problem] = (await program?.status('?limit=0'))?.problems ?? [];
     if (problem !== undefined) throw new Error(`the topics were not at rest: ${JSON.stringify(problem)}`);
   }
 } finally {
-  await Promise.all(programs.map((program) => program.stop()));
+  await Promise.all(groups.flat().map((program) => program.stop()));
   for (const server of servers) server.kill();
 }

@@ -9,46 +9,66 @@ import { writeEntry } from 'isthmus';
 import { createPulsarClient, PulsarAdmin } from 'isthmus/adapters/pulsar';
 import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { expectOk } from '../../scripts/real-brokers/rest.js';
-import { MEASURED_MS, NAMESPACE, residentMb, SETTLE_MS, topicCount, untilAllRun, usage } from './idle-cost.js';
-import { ReplicatorProcess } from './replicator-process.js';
+import { median } from '../harness.js';
+import {
+  MEASURED_MS,
+  NAMESPACE,
+  residentMb,
+  SETTLE_MS,
+  startSleeping,
+  topicCount,
+  untilAllSleep,
+  usage,
+} from './idle-cost.js';
+import { Network } from './network.js';
 import { rest } from './rest.js';
 
 /** Number of topics that are created at the same time. */
 const CREATORS = 8;
 const ARRIVAL_LIMIT_MS = 300_000;
 const LATENCY_MESSAGES = 1_000;
+const WOKEN_TOPICS = 9;
 
 const [count = '1000', profileFolder] = process.argv.slice(2);
 const topics = topicCount(count);
 const percent = (share: number) => `${share.toFixed(1)} %`;
 
 const brokers = await startBrokers(2, { optimised: true, settings: { scalableTopicAutoScaleEnabled: false } });
+const network = new Network();
 try {
   const [a, b] = brokers.all as [Broker, Broker];
   console.log(`creating ${topics} topics on both clusters ...`);
   await Promise.all([a, b].map(createTopics));
-  const before = (await usage([a.pid, b.pid], MEASURED_MS / 10)).map(percent);
-  const profile = profileFolder === undefined ? {} : { profileFolder };
-  const begunMs = performance.now();
-  const program = new ReplicatorProcess({ clusters: [a, b], namespace: NAMESPACE, ...profile });
+  const before = (await usage([a.pid, b.pid], MEASURED_MS / 3)).map(percent);
+  const routes: Record<number, number> = {};
+  for (const port of [b.serviceUrl, b.adminUrl].map((url) => Number(new URL(url).port)))
+    routes[port] = await network.relayTo(port);
+  const programs = startSleeping(1, { clusters: [a, b], namespace: NAMESPACE, profileFolder, routes });
+  const pid = programs[0]?.pid;
   try {
-    await untilAllRun(program, topics);
-    const startedMs = performance.now() - begunMs;
+    console.log(
+      `${topics} topics in both directions have run after ${(await untilAllSleep(programs, topics)).toFixed(1)} s`,
+    );
     await sleep(SETTLE_MS);
-    const during = (await usage([program.pid, a.pid, b.pid], MEASURED_MS)).map(percent);
-    console.log(`${topics} topics at rest, in both directions between two clusters:`);
-    console.log(`  all run after ${(startedMs / 1_000).toFixed(1)} s`);
-    console.log(`  CPU time: ${during[0]} of one core; memory: ${residentMb(program.pid).toFixed(0)} MB`);
+    const during = (await usage([pid, a.pid, b.pid], MEASURED_MS)).map(percent);
+    console.log(`  CPU time at rest: ${during[0]} of one core; memory: ${residentMb(pid).toFixed(0)} MB`);
     console.log(
       `  CPU time of the brokers: ${during[1]} and ${during[2]}, without isthmus ${before[0]} and ${before[1]}`,
     );
-    const waits = await addedLatencies(a, b);
-    const [median, tail] = [0.5, 0.99].map((share) => waits[Math.floor(waits.length * share)]?.toFixed(1));
-    console.log(`  added latency of one topic: ${median} ms, and ${tail} ms at the 99th percentile`);
+    const waits = await addedLatencies(a, b, 0, LATENCY_MESSAGES);
+    const [middle, tail] = [0.5, 0.99].map((share) => waits[Math.floor(waits.length * share)]?.toFixed(1));
+    console.log(`  added latency of one topic: ${middle} ms, and ${tail} ms at the 99th percentile`);
+    await network.setRoundTrip(80);
+    const firsts: number[] = [];
+    for (let i = 1; i < Math.min(topics, 1 + WOKEN_TOPICS); i++) firsts.push(...(await addedLatencies(a, b, i, 1)));
+    console.log(
+      `  first message of a sleeping topic at 80 ms: ${median(firsts).toFixed(0)} ms, at most ${Math.max(...firsts).toFixed(0)} ms`,
+    );
   } finally {
-    await program.stop();
+    await Promise.all(programs.map((program) => program.stop()));
   }
 } finally {
+  await network.stop();
   await brokers.stop();
 }
 
@@ -63,8 +83,13 @@ async function createTopics(broker: Broker): Promise<void> {
 }
 
 /** Measures each message's delay between delivery on the source and on the destination. Returns sorted milliseconds. */
-async function addedLatencies(source: Broker, destination: Broker): Promise<readonly number[]> {
-  const topic = `segment://${NAMESPACE}/topic0/0000-ffff-0`;
+async function addedLatencies(
+  source: Broker,
+  destination: Broker,
+  index: number,
+  messages: number,
+): Promise<readonly number[]> {
+  const topic = `segment://${NAMESPACE}/topic${index}/0000-ffff-0`;
   const clients = [source, destination].map(({ serviceUrl }) => createPulsarClient({ serviceUrls: [serviceUrl] }));
   const arrivals = new EventEmitter();
   const ignore = () => undefined;
@@ -72,7 +97,7 @@ async function addedLatencies(source: Broker, destination: Broker): Promise<read
     const events = { onEntry: () => arrivals.emit(`${i}`, performance.now()), onClosed: ignore };
     const result = await client.subscribe({ topic, subscription: 'latency', durable: true }, events);
     if (result.type !== 'subscribed') throw new Error(`no consumer on ${topic}: ${result.type}`);
-    result.consumer.flow(LATENCY_MESSAGES);
+    result.consumer.flow(messages);
   }
   const opened = await clients[0]?.openProducer(
     { topic },
@@ -81,7 +106,7 @@ async function addedLatencies(source: Broker, destination: Broker): Promise<read
   if (opened?.type !== 'opened') throw new Error(`no producer on ${topic}: ${opened?.type}`);
   const entry = writeEntry([{ payload: new Uint8Array(1024) }], { producerName: 'bench', publishTimeMs: Date.now() });
   const waits: number[] = [];
-  for (let i = 0; i < LATENCY_MESSAGES; i++) {
+  for (let i = 0; i < messages; i++) {
     opened.producer.send(BigInt(i), 1, entry);
     const signal = AbortSignal.timeout(ARRIVAL_LIMIT_MS);
     const [[here], [there]] = await Promise.all([once(arrivals, '0', { signal }), once(arrivals, '1', { signal })]);

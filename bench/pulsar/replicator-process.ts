@@ -89,9 +89,14 @@ export class ReplicatorProcess {
   }
 
   /** Returns what the program reports about its topics. Rejects while the status page does not answer. */
-  async status(): Promise<StatusDocument> {
-    const response = await fetch(`${this.url}status.json`);
-    return (await response.json()) as StatusDocument;
+  async status(query = ''): Promise<StatusDocument> {
+    return JSON.parse(await this.get(`status.json${query}`)) as StatusDocument;
+  }
+
+  async get(route: string): Promise<string> {
+    const response = await fetch(`${this.url}${route}`);
+    if (!response.ok) throw new Error(`${route}: ${await response.text()}`);
+    return response.text();
   }
 
   get pid(): number | undefined {

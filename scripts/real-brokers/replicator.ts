@@ -153,8 +153,8 @@ export class ReplicatorProcess {
     return `http://127.0.0.1:${this.port}/`;
   }
 
-  async status(): Promise<StatusDocument> {
-    const response = await fetch(`${this.url}status.json`, { signal: AbortSignal.timeout(5_000) });
+  async status(query = ''): Promise<StatusDocument> {
+    const response = await fetch(`${this.url}status.json${query}`, { signal: AbortSignal.timeout(5_000) });
     return (await response.json()) as StatusDocument;
   }
 

@@ -5,7 +5,7 @@
 import type { StateTopic } from '../adapters/pulsar/index.js';
 import { checkVersion, NewerVersionError, show } from '../core/errors.js';
 import { formatSourcePosition } from '../core/index.js';
-import type { LayoutController, Replicator } from '../runtime/index.js';
+import type { LayoutController, Replicator, TopicPage } from '../runtime/index.js';
 import { packStatus, type StatusRequest } from './processes.js';
 import type { StatusDocument } from './status/index.js';
 
@@ -61,6 +61,7 @@ export interface MergeRequest {
 
 /** The topics of this process, by `tenant/namespace/name`. */
 export interface OperatedTopics {
+  wake?(topic: string): Promise<unknown>;
   get(topic: string):
     | {
         direction(from: string, to: string): OperatedDirection | undefined;
@@ -79,7 +80,7 @@ export interface OperatedDirection {
 export function answerOperators(
   { name, state }: { readonly name: string; readonly state: Pick<StateTopic, 'process' | 'answer'> },
   topics: OperatedTopics,
-  status: () => StatusDocument,
+  status: (page?: TopicPage) => StatusDocument,
   onCommand?: (notice: CommandNotice) => void,
 ): () => void {
   return state.answer((question) => {
@@ -100,7 +101,7 @@ export function answerOperators(
       checkVersion(`the request to ${state.process}`, version, VERSION);
       return work();
     };
-    if (asked?.process === state.process) return answer(() => packStatus(status()));
+    if (asked?.process === state.process) return answer(() => packStatus(status(asked.page)));
     if (notice?.process === state.process) {
       const { process: _, ...command } = notice;
       return answer(() => {
@@ -110,8 +111,13 @@ export function answerOperators(
     }
     if (direction?.process === state.process) {
       const { topic, from } = direction;
-      return answer(() => act(direction, topics.get(topic)?.direction(from, name)));
+      return answer(async () => {
+        if (direction.action === 'halt') await topics.wake?.(topic);
+        return act(direction, topics.get(topic)?.direction(from, name));
+      });
     }
+    // The request is offered again after each heartbeat, so the leader answers when the topic is awake.
+    if (merge !== undefined) void topics.wake?.(merge.topic);
     const controller = merge === undefined ? undefined : topics.get(merge.topic)?.controller(name);
     if (merge === undefined || controller === undefined) return undefined;
     return answer(() => {

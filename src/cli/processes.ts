@@ -6,6 +6,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { directionsTo, type InventoryCluster } from '../adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
+import type { TopicPage } from '../runtime/index.js';
 import type { Call } from './arguments.js';
 import { matches } from './config/index.js';
 import { joinStatus, readableStatus, type StatusDocument, statusOf } from './status/index.js';
@@ -14,10 +15,13 @@ import { namesPattern, otherTopics } from './targets.js';
 /** A request for the status of one process. It is sent through a state topic. */
 export interface StatusRequest {
   readonly process: string;
+  readonly page?: TopicPage | undefined;
 }
 
 /** How long a process may take to answer, in milliseconds. */
 const ANSWER_MS = 2_000;
+/** The same if it has to list all its sleeping topics. */
+const ALL_TOPICS_MS = 20_000;
 
 export function packStatus(status: StatusDocument): object {
   return { gzip: gzipSync(JSON.stringify(status)).toString('base64') };
@@ -40,12 +44,15 @@ export function runningIn(
 /** Requests the status of all other isthmus processes. Omits those that time out. */
 export async function askProcesses(
   states: readonly StateTopic[],
-  timeoutMs = ANSWER_MS,
+  givenMs?: number,
+  page?: TopicPage,
 ): Promise<readonly StatusDocument[]> {
   const answers = Array.from(runningIn(states).keys(), async (process) => {
     for (const state of states) {
       if (state.process === process || !state.members().some((member) => member.process === process)) continue;
-      const request = { status: { process } satisfies StatusRequest };
+      const request = { status: { process, page } satisfies StatusRequest };
+      const timeoutMs =
+        givenMs ?? (page?.limit === undefined && state.dividers().includes(process) ? ALL_TOPICS_MS : ANSWER_MS);
       const answer = await state.ask(request, AbortSignal.timeout(timeoutMs)).catch(() => undefined);
       if (answer !== undefined) return unpackStatus(answer);
     }
@@ -58,6 +65,7 @@ export async function askProcesses(
 export async function readStatus(
   clusters: ReadonlyMap<string, InventoryCluster>,
   call: Call,
+  isShort = false,
 ): Promise<StatusDocument | string> {
   const failures: string[] = [];
   const states = Array.from(clusters, async ([name, cluster]) => {
@@ -70,7 +78,8 @@ export async function readStatus(
     }
   });
   const read = (await Promise.all(states)).flat();
-  const [first, ...others] = await askProcesses(read);
+  const page = call.topic === undefined || call.all ? (isShort ? { limit: 10 } : undefined) : { search: call.topic };
+  const [first, ...others] = await askProcesses(read, undefined, page);
   if (first === undefined) {
     const names = [...runningIn(read).keys()];
     const reason = names.length === 0 ? 'no process replicates' : `${names.join(', ')} does not answer`;

@@ -3,7 +3,7 @@ import { supervisedCluster } from '../adapters/pulsar/cluster/index.js';
 import type { Condition } from '../core/health/index.js';
 import { type GivenSettings, matches } from '../core/selection/index.js';
 import { systemClock } from '../platform/index.js';
-import { createSupervisor, type Supervisor, type SupervisorSettings } from '../runtime/index.js';
+import { createSupervisor, type Supervisor, type SupervisorSettings, type TopicPage } from '../runtime/index.js';
 import type { Cluster } from './cluster.js';
 import { type Config, changeOf } from './config/index.js';
 import { commandLine, eventLine, lineAt } from './event-text.js';
@@ -26,6 +26,7 @@ export class Program {
   /** The cached status of the other isthmus processes, and the time at which it was requested. */
   private others: Promise<readonly StatusDocument[]> = Promise.resolve([]);
   private askedAtMs = Number.NEGATIVE_INFINITY;
+  private askedPage: string | undefined;
   /** Why the changed configuration file is not applied. */
   private refusal: string | undefined;
   /** The changed settings that apply only after a restart. */
@@ -49,6 +50,7 @@ export class Program {
         ...settingsOf(config),
         budget: config.budget,
         nearCluster: config.nearCluster,
+        sleepAfterMs: config.sleepAfterSeconds && config.sleepAfterSeconds * 1_000,
         conditions: () => this.conditions(),
         trace: (direction) =>
           traced !== undefined && matches(traced, direction.topic)
@@ -70,7 +72,7 @@ export class Program {
         scraped.topics.flatMap(({ topic, subscriptions }) => subscriptions.map((line) => ({ ...line, topic }))),
     });
     this.metrics = () => {
-      scraped = supervisor.status();
+      scraped = supervisor.status({ limit: 0 });
       return text();
     };
   }
@@ -82,7 +84,10 @@ export class Program {
   }
 
   private async followEvents(): Promise<void> {
-    const topics = { get: (name: string) => this.supervisor.topic(name) };
+    const topics = {
+      get: (name: string) => this.supervisor.topic(name),
+      wake: (name: string) => this.supervisor.wake(name),
+    };
     for await (const event of this.supervisor) {
       const line = eventLine(event, this.suggest);
       if (line !== undefined) this.log(...line);
@@ -92,7 +97,7 @@ export class Program {
       answerOperators(
         cluster,
         topics,
-        () => this.status(),
+        (page) => this.status(page),
         (notice) => this.log(...commandLine(notice)),
       );
     }
@@ -130,18 +135,22 @@ export class Program {
     );
   }
 
-  async statusOfAll(): Promise<StatusDocument> {
+  async statusOfAll(page?: TopicPage): Promise<StatusDocument> {
     const nowMs = systemClock.now();
-    if (nowMs - this.askedAtMs >= ASK_MS) {
-      this.askedAtMs = nowMs;
-      this.others = askProcesses(this.ready.map(({ state }) => state));
+    if (nowMs - this.askedAtMs >= ASK_MS || JSON.stringify(page) !== this.askedPage) {
+      [this.askedAtMs, this.askedPage] = [nowMs, JSON.stringify(page)];
+      this.others = askProcesses(
+        this.ready.map(({ state }) => state),
+        undefined,
+        page,
+      );
     }
-    return joinStatus(this.status(), ...(await this.others));
+    return joinStatus(this.status(page), ...(await this.others));
   }
 
-  status(): StatusDocument {
+  status(page?: TopicPage): StatusDocument {
     const { config, supervisor } = this;
-    const { topics, obstacles, problems, lags, audits } = supervisor.status();
+    const { topics, obstacles, problems, lags, audits, totals } = supervisor.status(page);
     const atMs = Date.now();
     return statusDocument(
       {
@@ -152,7 +161,8 @@ export class Program {
         problems,
         lags,
         audits,
-        topics: topics.filter(({ directions }) => directions.length > 0),
+        ...(totals && { totals }),
+        topics: topics.filter(({ directions, isAsleep }) => isAsleep || directions.length > 0),
         obstacles,
         budget: { ...config.budget, ...supervisor.slowPath.report() },
       },

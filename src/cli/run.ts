@@ -42,7 +42,7 @@ export async function run(
     if (config.http !== undefined) {
       server = await startStatusServer({
         ...config.http,
-        status: () => program.statusOfAll(),
+        status: (page) => program.statusOfAll(page),
         isReady: () => program.isReady,
         metrics: program.metrics,
       });
@@ -50,7 +50,7 @@ export async function run(
     }
     program.start();
     const following = follower.follow(stopping.signal);
-    const timer = setInterval(() => progress?.show(program.status()), SHOW_MS);
+    const timer = setInterval(() => progress?.show(program.status({ limit: 0 })), SHOW_MS);
     await Promise.race([end, following]);
     clearInterval(timer);
     progress?.end();

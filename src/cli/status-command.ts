@@ -17,7 +17,7 @@ export function statusCommand(invocation: Invocation): Promise<number> {
   };
   return withClusters(invocation, async (_, clusters) => {
     const show = async (): Promise<number> => {
-      const found = await readStatus(clusters, call);
+      const found = await readStatus(clusters, call, options.isShort && !json);
       if (watch && !json) terminal.clear();
       if (typeof found === 'string') print.error(found);
       else print.log(json ? JSON.stringify(found) : statusText(found, options));

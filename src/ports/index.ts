@@ -27,6 +27,7 @@ export type * from './cutover.js';
 export type * from './cutover-group.js';
 export type * from './entry-source.js';
 export type * from './finding.js';
+export type * from './idle-watch.js';
 export type * from './layout-store.js';
 export type * from './load-source.js';
 export type * from './locked-subscription.js';

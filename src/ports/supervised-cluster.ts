@@ -13,6 +13,7 @@ import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
 import type { Finding } from './finding.js';
+import type { MeetProcesses, WatchIdle } from './idle-watch.js';
 import type { LoadSource } from './load-source.js';
 import type { Operations } from './operations.js';
 import type { ExchangeHandler, PeerChannel } from './peer-channel.js';
@@ -37,6 +38,12 @@ export interface SupervisedCluster {
   closeTopic?(topic: SupervisedTopic): void | Promise<void>;
   /** True while calls queue for the cluster. With this method, topics are opened in turns, so that thousands can start. */
   isBusy?(): boolean;
+  /** Needed for the option `sleepAfterMs`, unless the cluster `isRemote`. */
+  readonly watchIdle?: WatchIdle;
+  /** True if its topics have only `remote`, because the cluster replicates its own entries. */
+  readonly isRemote?: boolean;
+  /** @internal Needed for `sleepAfterMs` with `sharesSegments`. */
+  readonly meetProcesses?: MeetProcesses;
   /** The limits for the layout of a topic; default 64 segments of 1,024 buckets. */
   readonly caps?: Caps;
   /**

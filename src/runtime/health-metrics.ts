@@ -5,6 +5,11 @@ import type { MetricTable } from '../platform/index.js';
 export const HEALTH_METRICS = {
   problem: ['gauge', '{problem}', 'Always 1. One series for each problem, with its code, severity and place.'],
   problems: ['gauge', '{problem}', 'The number of problems, by severity: critical or warning.'],
+  directions: [
+    'gauge',
+    '{direction}',
+    'The directions of this process by their state, also the sleeping ones. Only if topics can sleep.',
+  ],
   'direction.up_to_date': [
     'gauge',
     '{direction}',
@@ -32,13 +37,28 @@ export const HEALTH_METRICS = {
 
 type Attributes = Record<string, string | number>;
 
+/** If topics can sleep, only so many get series of their own. */
+const MAX_TOPICS = 500;
+
+/** Chooses the topics that get series: those with problems, then the late ones, then the other awake ones. */
+export function topicsWithSeries(health: Health | undefined): (topic: string | undefined) => boolean {
+  if (health?.totals === undefined) return () => true;
+  const { problems, lags } = health;
+  const places = [...problems.map(({ place }) => place), ...lags.filter(({ state }) => state !== 'upToDate'), ...lags];
+  const chosen = new Set([...new Set(places.flatMap(({ topic }) => topic ?? []))].slice(0, MAX_TOPICS));
+  return (topic) => topic === undefined || chosen.has(topic);
+}
+
 export function observeHealth(
-  { problems, lags, audits }: Health,
+  { problems, lags, audits, totals }: Health,
   observe: (name: keyof typeof HEALTH_METRICS, value: number, attributes: Attributes) => void,
 ): void {
   for (const { code, severity, place } of problems) observe('problem', 1, { code, severity, ...attributesOf(place) });
   for (const severity of ['critical', 'warning']) {
     observe('problems', problems.filter((problem) => problem.severity === severity).length, { severity });
+  }
+  for (const [state, unlisted] of Object.entries(totals ? { ...totals.unlisted, behind: 0 } : {})) {
+    observe('directions', unlisted + lags.filter((lag) => lag.state === state).length, { state });
   }
   for (const lag of lags) {
     const { state, lagMs, completeBeforeMs, elsewhere } = lag;

@@ -5,7 +5,7 @@
  */
 import type { Health } from '../core/health/index.js';
 import { callHost, type MetricMeter, type MetricTable, observeMetrics } from '../platform/index.js';
-import { HEALTH_METRICS, observeHealth } from './health-metrics.js';
+import { HEALTH_METRICS, observeHealth, topicsWithSeries } from './health-metrics.js';
 import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SharedLimit } from './shared-limit.js';
@@ -127,10 +127,15 @@ export function observeReplication(meter: MetricMeter, observed: ObservedReplica
   return observeMetrics(meter, METRICS, (observe) => collect(observed, observe));
 }
 
-function collect(observed: ObservedReplication, observe: Observe): void {
+function collect(observed: ObservedReplication, observeAll: Observe): void {
   const { slowPath, rates } = observed;
+  const health = callHost('the metrics of problems', () => observed.health?.());
+  const hasSeries = topicsWithSeries(health);
+  const observe: Observe = (name, value, attributes) => {
+    if (hasSeries(attributes.topic?.toString())) observeAll(name, value, attributes);
+  };
   callHost('the metrics of problems', () => {
-    if (observed.health) observeHealth(observed.health(), observe);
+    if (health) observeHealth(health, observe);
   });
   callHost('the metrics of replicators', () => {
     for (const { cluster, topic, replicator } of observed.replicators()) {

@@ -207,7 +207,7 @@ describe('what destroys data', () => {
     };
     const confirm = async () => {
       const topics = { get: () => ({ direction: () => direction, controller: () => undefined }) };
-      answerOperators({ name: 'b', state }, topics, expect.unreachable);
+      answerOperators({ name: 'b', state }, topics, () => expect.unreachable());
       await joined(state, ORDERS);
       return true;
     };

@@ -40,7 +40,12 @@ describe.each(["public/default/x$(id) 'a&b'", 'public/default/x*', 'public/defau
         touched.add(name);
         return { direction: () => direction, controller: () => undefined };
       };
-      answerOperators({ name: 'b', state }, { get }, expect.unreachable, (notice) => touched.add(notice.topic));
+      answerOperators(
+        { name: 'b', state },
+        { get },
+        () => expect.unreachable(),
+        (notice) => touched.add(notice.topic),
+      );
       const prepare = async (name: string) => {
         for (const broker of brokers.values()) broker.create(`segment://${name}/0000-ffff-0`);
         await state.cursors(storeOf(name, 'a', 'b')).write(new Map([[0, CURSOR]]));

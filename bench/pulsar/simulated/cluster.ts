@@ -1,6 +1,6 @@
 /**
  * A simulated Pulsar cluster with many empty topics. It runs in a separate process, so that only isthmus is measured, and sends
- * its addresses to the parent process. It sends a second message when every topic has had a reader.
+ * its addresses to the parent process.
  * Arguments: the name of the cluster, the namespace, and the number of topics.
  */
 import { once } from 'node:events';
@@ -12,15 +12,11 @@ import { segmentOf, serveAdmin } from './admin.js';
 import { type SimulatedCluster, serveClient } from './wire.js';
 
 const [name = '', namespace, count] = process.argv.slice(2);
-const read = new Set<string>();
 const cluster: SimulatedCluster = {
   name,
   broker: new MemoryBroker(),
   topics: new Set(Array.from({ length: Number(count) }, (_, i) => `${namespace}/topic${i}`)),
   layout: createLayout({ segments: 1, buckets: 4, nowMs: Date.now() }),
-  onReading(segment) {
-    if (!read.has(segment) && read.add(segment).size === cluster.topics.size) process.send?.('all topics are read');
-  },
 };
 for (const topic of cluster.topics) cluster.broker.create(segmentOf(topic));
 

@@ -22,8 +22,6 @@ export interface SimulatedCluster {
   /** The scalable topics, by `tenant/namespace/name`. All have the same layout with one segment. */
   readonly topics: ReadonlySet<string>;
   readonly layout: Layout;
-  /** Called when a reader of a segment asks for entries, which is the last step of the start of a direction. */
-  readonly onReading: (segment: string) => void;
 }
 
 const NOWHERE = { ledgerId: 0n, entryId: -1n };
@@ -42,7 +40,6 @@ export function serveClient(socket: Socket, url: string, cluster: SimulatedClust
   const client = cluster.broker.client();
   const producers = new Map<bigint, Producer>();
   const consumers = new Map<bigint, Consumer>();
-  const topicsOfConsumers = new Map<bigint, string>();
   const ignore = () => undefined;
   const say = (command: Command, bytes?: Uint8Array) => void socket.write(frame(command, bytes));
   const refuse = (requestId: bigint, refusal: Refusal) => {
@@ -75,7 +72,6 @@ export function serveClient(socket: Socket, url: string, cluster: SimulatedClust
     );
     if (result.type !== 'subscribed') return refuse(requestId, result);
     consumers.set(consumerId, result.consumer);
-    topicsOfConsumers.set(consumerId, topic);
     say({ success: { requestId } });
   };
 
@@ -106,9 +102,6 @@ export function serveClient(socket: Socket, url: string, cluster: SimulatedClust
         .get(send.producerId)
         ?.send(send.sequenceId, 1, { head: bytes.subarray(commandEnd, end), payload: EMPTY });
     if (flow) consumers.get(flow.consumerId)?.flow(flow.messagePermits);
-    const read = flow && topicsOfConsumers.get(flow.consumerId);
-    if (read?.startsWith('segment://')) cluster.onReading(read);
-    if (closeConsumer) topicsOfConsumers.delete(closeConsumer.consumerId);
     if (ack)
       consumers.get(ack.consumerId)?.ack(
         'cumulative',

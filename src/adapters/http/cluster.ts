@@ -19,6 +19,7 @@ export function createHttpCluster(options: HttpClusterOptions): SupervisedCluste
   const shared = new SharedCalls(new Link({ ...options, cluster: name, peer: options }));
   return {
     name,
+    isRemote: true,
     openTopic: (topic) => ({
       remote: () => remoteTopicOn(shared, { ...options, cluster: name, topic }),
     }),

@@ -4,9 +4,10 @@ import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/
 import { type CreateLayoutOptions, createLayout } from '../../core/layout/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
 import { defaultCodecs, systemClock, timeOfDay } from '../../platform/index.js';
-import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate } from '../../ports/index.js';
+import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
+import { watchIdle } from './idle-watch.js';
 import { parentsFirst, putSegments } from './layouts.js';
 import { acquireLease, type Lease } from './lease.js';
 import { entryLimitOf } from './limits.js';
@@ -59,6 +60,8 @@ export interface Broker {
   subscriptions(topic: string): SubscriptionCluster;
   /** For a supervisor: true while many transactions wait for the storage. */
   isBusy?(): boolean;
+  /** For a supervisor whose topics sleep. */
+  readonly watchIdle?: WatchIdle;
   /** For a supervisor: reports all topics now and after each change, whatever the namespace. Rejects when the signal aborts. */
   watchTopics(namespace: string, onUpdate: (update: TopicListUpdate) => void, signal: AbortSignal): Promise<never>;
 }
@@ -148,6 +151,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
         onUpdate({ type: 'snapshot', topics: brokerIn(values).topics });
       }
     },
+    watchIdle: async (name, context) => watchIdle(storeOf(name), context),
     isBusy: () => records.isBusy,
     subscriptions: (name) => subscriptionCluster(storeOf(name)),
     lease: (name, signal) => acquireLease(records, name, leaseMs, signal),

@@ -86,7 +86,15 @@ export interface ConfigChange {
   readonly waiting: readonly string[];
 }
 
-const FIXED = ['name', 'nearCluster', 'stateNamespace', 'subscriptionPrefix', 'budget', 'http'] as const;
+const FIXED = [
+  'name',
+  'nearCluster',
+  'sleepAfterSeconds',
+  'stateNamespace',
+  'subscriptionPrefix',
+  'budget',
+  'http',
+] as const;
 
 export function changeOf(running: Config, wanted: Config): ConfigChange {
   const waiting: string[] = FIXED.filter((key) => asText(running[key]) !== asText(wanted[key]));

@@ -242,7 +242,9 @@ const HTTP_OR_FLAG = z.union([
 
 const BUDGET = group({
   bytesPerSecond: withDefault(one(BYTES), '16MiB', { about: 'The bytes that are re-batched in each second' }),
-  slots: withDefault(one(count()), 1, { about: 'The entries that are re-batched at the same time' }),
+  slots: withDefault(one(count()), 8, {
+    about: 'The segments that are re-batched at the same time, on up to eight cores',
+  }),
 });
 
 const PREFIX = text(
@@ -305,6 +307,12 @@ export function configSchema(surroundings: Surroundings) {
       about: 'The cluster beside which this process runs. Each direction goes to the processes nearest to its source',
       absent: 'unknown',
       example: 'east',
+    }),
+    sleepAfterSeconds: optional(one(seconds(1, 86_400)), {
+      about:
+        'A topic sleeps after this time without a message, and the processes divide the topics. Use it above a few hundred topics',
+      absent: 'all topics stay awake in all processes',
+      example: '1m',
     }),
     budget: withDefault(BUDGET, null, {
       about: 'The limits for re-batching. Entries that are copied verbatim never wait for them',

@@ -94,6 +94,7 @@ export class Session {
     this.asked ??= askProcesses(
       Array.from(this.clusters.values(), ({ state }) => state),
       STATUS_MS,
+      { limit: 0 },
     );
     return this.asked;
   }

@@ -7,6 +7,7 @@ import { describeTopic } from '../../adapters/pulsar/cluster/index.js';
 import {
   type DirectionAudit,
   type DirectionLag,
+  type Health,
   type LossFacts,
   listedAmong,
   type ObstacleFacts,
@@ -80,6 +81,7 @@ export interface SubscriptionLine {
 
 export interface TopicView {
   readonly topic: string;
+  readonly isAsleep?: boolean;
   readonly move?: MoveStatus;
   readonly subscriptions?: readonly SubscriptionLine[];
   readonly clusters: readonly ClusterView[];
@@ -108,6 +110,8 @@ export interface StatusDocument {
   readonly lags?: readonly DirectionLag[];
   /** The continuous comparison of each direction that has one. */
   readonly audits?: readonly DirectionAudit[];
+  /** Present with `sleepAfterSeconds`: the numbers of all topics and directions, and of the sleeping ones that are not listed. */
+  readonly totals?: NonNullable<Health['totals']>;
   /** The limits on re-batching, and their use. */
   readonly budget?: BudgetLine;
   readonly topics: readonly TopicLine[];
@@ -142,6 +146,8 @@ export interface MoveLine {
 
 export interface TopicLine {
   readonly topic: string;
+  /** True while the topic sleeps. `clusters` and `directions` are empty then, and `lags` has its directions. */
+  readonly isAsleep?: boolean;
   /** Present if the topic is moved. `convergence` then describes the move, and `clusters` is empty. */
   readonly move?: MoveLine;
   /** The subscriptions that are kept ready for a failover. */
@@ -234,11 +240,14 @@ export function statusDocument(
   };
 }
 
+const ASLEEP: Convergence = { state: 'unknown', reason: 'asleep' };
+
 function topicLine(
-  { topic, move, subscriptions = [], clusters, directions }: TopicView,
+  { topic, isAsleep, move, subscriptions = [], clusters, directions }: TopicView,
   process: string,
   suggest: Suggest,
 ): TopicLine {
+  if (isAsleep) return { topic, isAsleep, subscriptions, convergence: ASLEEP, clusters: [], directions: [] };
   return {
     topic,
     subscriptions,

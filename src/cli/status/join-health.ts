@@ -18,14 +18,28 @@ export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[
   const reported = all.flatMap(({ problems = [] }) => problems).sort((a, b) => a.sinceMs - b.sinceMs);
   const audits = all.flatMap(({ audits = [] }) => audits);
   audits.sort((a, b) => (b.verifiedUpToMs ?? 0) - (a.verifiedUpToMs ?? 0));
+  const lags = joinLags(joined, all);
   return {
+    ...joinTotals(all, lags.length),
     problems: [...grouped(reported, problemKey).map(([first]) => first), ...silent(joined, all)].sort(compareProblems),
-    lags: joinLags(joined, all),
+    lags,
     audits: grouped(audits, keyOf).map((same) => ({
       ...same.find(({ failure }) => failure !== undefined),
       ...same[0],
     })),
   };
+}
+
+/** A direction that no process has reported is unknown, for example because its owner has just died. */
+function joinTotals(all: readonly StatusDocument[], listed: number): Pick<Health, 'totals'> {
+  const totals = all.flatMap((one) => one.totals ?? []).sort((a, b) => b.directions - a.directions);
+  const [most] = totals;
+  if (most === undefined) return {};
+  const sum = (state: 'upToDate' | 'unknown') => totals.reduce((total, { unlisted }) => total + unlisted[state], 0);
+  const moves = new Set(all.flatMap(({ topics }) => topics.flatMap(({ topic, move }) => (move ? topic : []))));
+  const unlisted = Math.max(0, most.directions + moves.size - listed);
+  const unknown = Math.max(sum('unknown'), unlisted - sum('upToDate'));
+  return { totals: { ...most, unlisted: { upToDate: Math.max(0, unlisted - unknown), unknown } } };
 }
 
 function silent({ members, atMs }: StatusDocument, all: readonly StatusDocument[]): readonly Problem[] {

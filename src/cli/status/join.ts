@@ -56,7 +56,8 @@ export function statusOf(
   const concerns = ({ place: { topic, namespace } }: Problem) =>
     topic === undefined ? namespace === undefined || namespaces.some((one) => matches(namespace, one)) : selects(topic);
   const health = status.problems && { problems: problems.filter(concerns), lags: own(lags), audits: own(audits) };
-  return { ...status, topics: own(status.topics), obstacles, ...health };
+  const { totals: _, ...rest } = status;
+  return { ...rest, topics: own(status.topics), obstacles, ...health };
 }
 
 function joinTopic(same: Group<TopicLine>): TopicLine {
@@ -74,7 +75,7 @@ function joinTopic(same: Group<TopicLine>): TopicLine {
     ({ subscription, from, to }) => `${from}>${to} ${subscription}`,
   );
   return {
-    ...(same.find(({ move }) => move?.stage !== 'unknown') ?? same[0]),
+    ...(same.find(({ move, isAsleep }) => !isAsleep && move?.stage !== 'unknown') ?? same[0]),
     subscriptions: subscriptions.map((lines) => lines.find(({ failure }) => failure !== undefined) ?? lines[0]),
     clusters: clusters.map(joinCluster),
     directions: directions.map(joinDirection),

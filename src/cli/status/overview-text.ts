@@ -12,15 +12,17 @@ const SHORT = { problemsOfCode: 2, rows: 10 };
 const STATE_WORDS = { behind: 'behind', unknown: 'lag unknown', upToDate: 'up to date' } as const;
 const STATES = ['behind', 'unknown', 'upToDate'] as const;
 
-export function summaryLine({ problems, lags = [] }: StatusDocument): string {
+export function summaryLine({ problems, lags = [], totals }: StatusDocument): string {
   if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
   const critical = problems.filter(({ severity }) => severity === 'critical').length;
+  const unlisted = { behind: 0, unknown: 0, upToDate: 0, ...totals?.unlisted };
+  const all = lags.length + unlisted.unknown + unlisted.upToDate;
   const counts = STATES.flatMap((state) => {
-    const { length } = lags.filter((lag) => lag.state === state);
+    const length = lags.filter((lag) => lag.state === state).length + unlisted[state];
     return length === 0 ? [] : `${length.toLocaleString('en-US')} ${STATE_WORDS[state]}`;
   });
   const found = problems.length === 0 ? 'no problems' : `${plural(problems.length, 'problem')}, ${critical} critical`;
-  return `${found}; ${plural(lags.length, 'direction')}${lags.length === 0 ? '' : `: ${counts.join(', ')}`}`;
+  return `${found}; ${plural(all, 'direction')}${all === 0 ? '' : `: ${counts.join(', ')}`}`;
 }
 
 /** The problems in the order of the document, and the obstacles that are no problems yet. */
@@ -95,7 +97,7 @@ export function verifiedText(audits: readonly DirectionAudit[]): string {
   return earliestMs === 0 ? 'not yet' : `${new Date(earliestMs).toISOString().slice(0, 19)}Z`;
 }
 
-const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-' } as const;
+const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asleep: 'asleep' } as const;
 
 function cellsOf(row: TopicRow): readonly string[] {
   const { topic, line, problem, lags, audits } = row;
@@ -105,14 +107,16 @@ function cellsOf(row: TopicRow): readonly string[] {
     problem?.code ?? STATE_WORDS[stateOf(row)],
     lagMs === undefined ? '-' : duration(lagMs),
     backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
-    line?.move === undefined ? LAYOUT_WORDS[line?.convergence.state ?? 'unknown'] : `move: ${line.move.stage}`,
+    line?.move
+      ? `move: ${line.move.stage}`
+      : LAYOUT_WORDS[line?.isAsleep ? 'asleep' : (line?.convergence.state ?? 'unknown')],
     audits.length === 0 ? '-' : verifiedText(audits),
     topic,
   ];
 }
 
 /** The name comes last, so that a long one does not widen the other rows. */
-export function* tableLines(rows: readonly TopicRow[], suggest: Suggest, isShort: boolean): Iterable<string> {
+export function* tableLines(rows: readonly TopicRow[], suggest: Suggest, isShort: boolean, all = 0): Iterable<string> {
   const head = ['STATE', 'LAG', 'BACKLOG', 'LAYOUTS', 'VERIFIED UP TO', 'TOPIC'];
   const shown = isShort ? rows.slice(0, SHORT.rows) : rows;
   const table = [head, ...shown.map(cellsOf)];
@@ -120,6 +124,6 @@ export function* tableLines(rows: readonly TopicRow[], suggest: Suggest, isShort
   for (const cells of table) {
     yield cells.map((cell, i) => (i < head.length - 1 ? cell.padEnd(widths[i] ?? 0) : cell)).join('  ');
   }
-  const more = rows.length - shown.length;
+  const more = isShort ? Math.max(all, rows.length) - shown.length : 0;
   if (more > 0) yield `and ${plural(more, 'more topic')}. To list everything: ${suggest(['status', '--all'])}`;
 }

@@ -57,7 +57,7 @@ export class Progress {
   }
 }
 
-function progressText({ topics, problems = [] }: StatusDocument, perSecond: number): string {
+function progressText({ topics, problems = [], totals }: StatusDocument, perSecond: number): string {
   const directions = topics.flatMap((topic) => topic.directions);
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
   const moved = topics.filter(({ move }) => move !== undefined).length;
@@ -69,7 +69,7 @@ function progressText({ topics, problems = [] }: StatusDocument, perSecond: numb
     ...(worst ? [`${plural(problems.length, 'problem')}: ${worst.code} ${problemPlaceText(worst.place)}`.trim()] : []),
     ...(moved > 0 && moved === topics.length
       ? []
-      : [`${converged} of ${plural(topics.length - moved, 'topic')} converged`]),
+      : [`${converged} of ${plural(topics.length - moved, totals ? 'awake topic' : 'topic')} converged`]),
     ...(moved > 0 ? [plural(moved, 'move')] : []),
     `${Math.round(perSecond)} entries/s`,
     `${verbatim} verbatim, ${rebatched} re-batched`,

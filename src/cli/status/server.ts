@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
-import { messageOf } from '../../core/errors.js';
+import { messageOf, show } from '../../core/errors.js';
+import type { TopicPage } from '../../runtime/index.js';
 import type { StatusDocument } from './document.js';
 import { METRICS_CONTENT_TYPE } from './metrics.js';
 import { withOldMembers } from './other-versions.js';
@@ -13,7 +14,7 @@ export interface StatusServerOptions {
   readonly host?: string;
   /** Host header values to accept besides localhost and IP addresses, for example the name of a reverse proxy. */
   readonly names?: readonly string[];
-  status(): StatusDocument | Promise<StatusDocument>;
+  status(page?: TopicPage): StatusDocument | Promise<StatusDocument>;
   isReady(): boolean;
   metrics(): string;
 }
@@ -93,8 +94,13 @@ async function answer(
     switch (url.split('?', 1)[0]) {
       case '/':
         return page;
-      case '/status.json':
-        return { status: 200, type: 'application/json', body: JSON.stringify(withOldMembers(await status())) };
+      case '/status.json': {
+        const { after, limit, search } = Object.fromEntries(new URLSearchParams(url.slice('/status.json'.length)));
+        if (limit !== undefined && !/^\d{1,9}$/.test(limit))
+          return text(400, `limit is ${show(limit)}: must be a whole number`);
+        const page = { ...(after && { after }), ...(limit && { limit: Number(limit) }), ...(search && { search }) };
+        return { status: 200, type: 'application/json', body: JSON.stringify(withOldMembers(await status(page))) };
+      }
       case '/metrics':
         return { status: 200, type: METRICS_CONTENT_TYPE, body: metrics() };
       case '/healthz':

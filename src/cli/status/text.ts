@@ -33,7 +33,7 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
     }),
     ...(rows.length === 0 ? ['no topic is replicated yet'] : []),
     ...(rows.length > MAX_PARAGRAPHS
-      ? ['', ...tableLines(rows, suggest, isShort)]
+      ? ['', ...tableLines(rows, suggest, isShort, status.totals?.topics)]
       : rows.flatMap((row) => ['', ...topicLines(row, isDetailed)])),
   ]
     .map(printable)
@@ -42,7 +42,7 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
 
 function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean): Iterable<string> {
   const { subscriptions = [], convergence, clusters = [], directions = [] } = line ?? {};
-  yield `${topic}: ${convergence === undefined ? 'has not started' : layoutsText(convergence, line?.move !== undefined)}`;
+  yield `${topic}: ${convergence === undefined ? 'has not started' : layoutsText(convergence, line?.isAsleep ?? line?.move !== undefined)}`;
   const pairs = grouped([...directions, ...lags], arrowOf).map(([first]) => arrowOf(first));
   const width = Math.max(...pairs.map((pair) => pair.length));
   for (const pair of pairs) {

@@ -38,6 +38,16 @@ export interface Health {
   /** The lag of each direction of which the process replicates a segment, or should. */
   readonly lags: readonly DirectionLag[];
   readonly audits: readonly DirectionAudit[];
+  /** Present if topics can sleep. */
+  readonly totals?: {
+    /** The numbers of replicated topics and of their directions, in all processes. */
+    readonly topics: number;
+    readonly directions: number;
+    /** The numbers of sleeping directions that `lags` leaves out, by their state. */
+    readonly unlisted: { readonly upToDate: number; readonly unknown: number };
+    /** The value of `after` for the next page. Absent on the last one. */
+    readonly next?: string;
+  };
 }
 
 /** How far one direction of a topic is behind, by the figures of its source. */

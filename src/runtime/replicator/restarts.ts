@@ -6,7 +6,7 @@ import type { SourcePosition } from '../../core/entry/index.js';
 import { newCounters, type ReplicatorCounters } from '../../core/replication/index.js';
 import { EventStream, sleepOrAbort } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
-import type { Replicator, ReplicatorEvent, ReplicatorStatus } from './types.js';
+import type { Activity, Replicator, ReplicatorEvent, ReplicatorStatus } from './types.js';
 
 /** The part of a replicator that a step back ends. */
 export type Run = Omit<Replicator, typeof Symbol.asyncIterator>;
@@ -95,6 +95,14 @@ export class RestartingReplicator implements Replicator {
     if (this.restarting === undefined || this.stopping.signal.aborted) return status;
     const state = this.shared.paused.has(undefined) ? 'paused' : 'running';
     return { ...status, state, segments: [], failure: 'a cluster has gone back in time, so replication starts again' };
+  }
+
+  activity(): Activity | undefined {
+    return this.run.activity?.();
+  }
+
+  async proveRest(): Promise<boolean> {
+    return (await this.run.proveRest?.()) === true;
   }
 
   pause(segmentId?: number): void {

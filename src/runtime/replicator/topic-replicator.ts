@@ -32,11 +32,12 @@ import { MoveRouting } from './move-routing.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 import { Pacing } from './pacing.js';
 import { hasOpenReports } from './reports.js';
+import { activityOf, proveRest } from './rest.js';
 import type { Run, RunHost } from './restarts.js';
 import { SharedOwnership } from './shared-ownership.js';
 import { SoleOwnership } from './sole-ownership.js';
 import { segmentsStatus } from './status.js';
-import type { ReplicatorOptions, ReplicatorPorts, ReplicatorStatus } from './types.js';
+import type { Activity, ReplicatorOptions, ReplicatorPorts, ReplicatorStatus } from './types.js';
 import { untilReplicated } from './until-replicated.js';
 
 const IDLE_POLL_FACTOR = 6;
@@ -118,6 +119,7 @@ export class TopicReplicator implements Run {
       cursors: this.ownership.cursors,
       schemas,
       slowPath,
+      threads: ports.threads,
       rate,
       clock,
       random: this.host.random,
@@ -260,6 +262,14 @@ export class TopicReplicator implements Run {
       counters: copyOfCounters(this.shared.counters),
       ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),
     };
+  }
+
+  activity(): Activity | undefined {
+    return activityOf(this.host, this.remoteLayout, this.status());
+  }
+
+  async proveRest(): Promise<boolean> {
+    return (await proveRest(this.host, this.ownership.unclaimed)) && !this.tasks.signal.aborted;
   }
 
   skip(segmentId: number, position: SourcePosition): boolean {

@@ -1,5 +1,7 @@
 /** The interface of a replicator. */
+import type { SegmentIdentity } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
+import type { Layout } from '../../core/layout/index.js';
 import type {
   ReplicatorCounters,
   SegmentNotice,
@@ -7,7 +9,16 @@ import type {
   SourceLoss,
   StepBack,
 } from '../../core/replication/index.js';
-import type { Clock, CursorStore, EntrySource, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
+import type {
+  Clock,
+  CursorStore,
+  EntrySource,
+  Random,
+  RemoteTopic,
+  RemoteTopicLayout,
+  SchemaTranslator,
+} from '../../ports/index.js';
+import type { DivisionThreads } from '../division/threads.js';
 import type { SegmentStatus } from '../segment/driver.js';
 import type { SharedLimit } from '../shared-limit.js';
 
@@ -20,6 +31,8 @@ export interface ReplicatorPorts {
   readonly schemas?: SchemaTranslator;
   /** Limits re-batching. All replicators of the process can share one limit. Default: no limit. */
   readonly slowPath?: SharedLimit;
+  /** @internal Only with the default codecs. */
+  readonly threads?: DivisionThreads | undefined;
   /** Limits the send rate to the remote cluster. All replicators to that cluster can share one limit. Default: no limit. */
   readonly rate?: SharedLimit;
   /** The clock for timers and timestamps; default: the system clock. */
@@ -119,8 +132,23 @@ export interface Replicator extends AsyncIterable<ReplicatorEvent> {
    */
   untilReplicated(signal?: AbortSignal): Promise<void>;
   status(): ReplicatorStatus;
+  /** @internal Undefined until both layouts are known. */
+  activity?(): Activity | undefined;
+  /** @internal */
+  proveRest?(): Promise<boolean>;
   /** Skips the held entry at `position`. Returns false, and changes nothing, if no entry is held at that position. */
   skip(segmentId: number, position: SourcePosition): boolean;
   /** True if this remote does not need a sealed segment any more, because it is fully replicated. Undefined if unknown. */
   hasDrained(segmentId: number): boolean | undefined;
+}
+
+export interface Activity {
+  readonly source: Layout;
+  readonly remote: RemoteTopicLayout;
+  readonly identities: readonly SegmentIdentity[];
+  /** The number of entries that were replicated or skipped. */
+  readonly entries: number;
+  /** True if this process has all live segments, each waits for entries, and there is nothing to report. */
+  readonly isIdle: boolean;
+  readonly isBlocked: boolean;
 }

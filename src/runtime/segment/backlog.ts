@@ -56,6 +56,7 @@ export class BacklogWatch {
   isAcknowledged = false;
   /** The sequence number of the latest backlog query, used to discard stale answers. */
   private query = 0;
+  private answeredQuery = 0;
   private unacknowledged: SourcePosition | undefined;
   /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
   private settledBefore: SourcePosition | undefined;
@@ -162,6 +163,15 @@ export class BacklogWatch {
     await this.peek();
   }
 
+  /** True if the source reports no backlog to a question that is asked now. */
+  async isEmptyNow(): Promise<boolean> {
+    const { query } = this;
+    await this.refresh();
+    return (
+      this.isAcknowledged || (this.answeredQuery > query && this.entries === 0 && this.unacknowledged === undefined)
+    );
+  }
+
   private async count(): Promise<void> {
     const query = ++this.query;
     const askedAtMs = this.clock.now();
@@ -177,7 +187,7 @@ export class BacklogWatch {
       const isDrained = this.segment.report().state === 'drained';
       const waiting = isDrained || (isDoubted && (await this.isAtLastPosition())) ? 0 : reported;
       if (query !== this.query) return;
-      [this.entries, this.failure] = [reported, undefined];
+      [this.entries, this.failure, this.answeredQuery] = [reported, undefined, query];
       this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
       this.age.measured(
         waiting === 0 ? 0 : waiting + this.mayBeDeleted(waiting),

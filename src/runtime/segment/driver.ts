@@ -28,13 +28,13 @@ import { type GuardContext, StepBackGuard } from '../step-backs/guard.js';
 import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
+import { type PermitContext, Permits } from './permits.js';
 import { SegmentProducers } from './producers.js';
 import { SegmentReads } from './reads.js';
 import { segmentStart } from './start.js';
 
-export interface SegmentContext extends SearchContext, Omit<GuardContext, 'options'> {
+export interface SegmentContext extends SearchContext, PermitContext, Omit<GuardContext, 'options'> {
   readonly schemas: SchemaTranslator | undefined;
-  readonly slowPath: SharedLimit | undefined;
   readonly rate: SharedLimit | undefined;
   readonly counters: ReplicatorCounters;
   readonly chunkTurns: ChunkTurns;
@@ -89,7 +89,7 @@ export class SegmentDriver {
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
   isUnchecked: boolean;
   private readonly ending = sharedAbortController();
-  private cancelGrant = () => {};
+  private readonly permits: Permits;
   private readonly cursors: ConfirmedCursors;
   private readonly reads: SegmentReads;
   private limit: Extract<SegmentEvent, { type: 'limit' }>;
@@ -100,7 +100,7 @@ export class SegmentDriver {
   /** Resolves when replication of the segment has ended and all its producers are closed. */
   readonly ended = this.end.promise;
   /** Always the same object, because a host may use it as the key of a map. */
-  private readonly identity: SegmentIdentity;
+  readonly identity: SegmentIdentity;
   /** The cursor record that was stored last, or the one with which this driver began. */
   latestRecord: CursorRecord;
 
@@ -110,6 +110,7 @@ export class SegmentDriver {
     private readonly context: SegmentContext,
   ) {
     const { source, remote, options, counters, clock, random, schemas, slowPath } = context;
+    this.permits = new Permits(context, () => this.dispatch({ type: 'granted' }));
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.isUnchecked = source.holds !== undefined;
@@ -339,22 +340,10 @@ export class SegmentDriver {
           .recover(effect)
           .then((recovery) => this.dispatch({ type: 'recovered', segmentId: effect.segmentId, recovery }));
         return;
-      case 'acquire': {
-        const { slowPath, clock } = context;
-        if (slowPath === undefined) return this.dispatch({ type: 'granted' });
-        return slowPath.acquire(this, { bytes: effect.bytes, messages: 0 }, () => {
-          // Yield to the event loop before re-batching, so that hundreds of re-batching segments cannot starve other replication.
-          // If the previous batch was slow to process, also wait a millisecond.
-          this.cancelGrant = after(clock, Math.min(1, slowPath.lastMs), () => {
-            const begunMs = clock.now();
-            this.dispatch({ type: 'granted' });
-            slowPath.lastMs = clock.now() - begunMs;
-          });
-        });
-      }
+      case 'acquire':
+        return this.permits.acquire(effect.bytes, this.machine.prepared);
       case 'release':
-        this.cancelGrant();
-        return context.slowPath?.release(this);
+        return this.permits.release();
       case 'write':
         void this.write(this.guard.evidence.addTo(effect.record));
         return;
@@ -380,7 +369,7 @@ export class SegmentDriver {
     this.backlog.forget();
     this.timer.clear();
     this.reads.cancel();
-    this.context.slowPath?.release(this);
+    this.permits.release();
     void this.producers.closeAll().then(() => this.end.resolve(end));
   }
 

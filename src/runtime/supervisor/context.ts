@@ -1,5 +1,6 @@
 import type { Codecs } from '../../core/entry/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
+import type { DivisionThreads } from '../division/threads.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { Admission } from './admission.js';
 import type { Place, SupervisorEvent, SupervisorOptions } from './types.js';
@@ -10,8 +11,9 @@ export interface Context {
   readonly random: Random;
   /** Aborts when the supervisor begins to stop. */
   readonly stopping: AbortSignal;
-  readonly options: Pick<SupervisorOptions, 'replicator' | 'controller' | 'trace' | 'nearCluster'>;
+  readonly options: Pick<SupervisorOptions, 'replicator' | 'controller' | 'trace' | 'nearCluster' | 'sleepAfterMs'>;
   readonly slowPath: SharedLimit;
+  readonly threads?: DivisionThreads | undefined;
   /** The rate limit of each destination cluster. */
   readonly rates: ReadonlyMap<string, SharedLimit>;
   readonly clusters: ReadonlyMap<string, SupervisedCluster>;

@@ -14,7 +14,7 @@ import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/inde
 import type { Context } from './context.js';
 import { StandbyGauges } from './standby-gauges.js';
 import type { Topics } from './topics.js';
-import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus } from './types.js';
+import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus, TopicPage } from './types.js';
 
 const JUDGE_MS = 5_000;
 /** The least time between two judgements, however many events there are. */
@@ -69,14 +69,22 @@ export class HealthMonitor {
   }
 
   /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
-  status(): SupervisorStatus {
+  status(page: TopicPage = {}): SupervisorStatus {
     const facts = this.facts();
     const topics = this.topics.all().map((topic) => topic.status());
     const audits = topics.flatMap((topic) => topic.audits ?? []);
     if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
     const directions = topics.flatMap((topic) => this.directionsOf(topic));
     const problems = this.judge(facts, topics, directions);
-    return { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, topics, ...facts };
+    const status = { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, topics, ...facts };
+    const asleep = this.topics.sleeping?.page(page);
+    if (asleep === undefined) return status;
+    return {
+      ...status,
+      lags: [...status.lags, ...asleep.lags],
+      topics: [...topics, ...asleep.topics],
+      totals: asleep.totals,
+    };
   }
 
   /**
@@ -104,12 +112,13 @@ export class HealthMonitor {
 
   private judge(
     facts: SupervisorFacts,
-    topics: readonly SupervisedTopicStatus[],
+    awake: readonly SupervisedTopicStatus[],
     directions: readonly DirectionFacts[],
   ): readonly Problem[] {
     const { clock, emit } = this.context;
     this.judgements++;
     this.gauges.sweep();
+    const topics = [...awake, ...(this.topics.sleeping?.incomplete() ?? [])];
     const all = { ...facts, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
     const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
     this.state = state;
@@ -128,6 +137,7 @@ export class HealthMonitor {
     for (const cluster of ready.values()) add(() => cluster.conditions?.(selection));
     for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
     add(() => this.topics.classic.conditions);
+    add(() => this.topics.sleeping?.conditions());
     add(() => this.hostConditions?.());
     return conditions;
   }

@@ -113,7 +113,7 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
 
   /** Waits until a started supervisor has the direction, because its replicator could otherwise start during a reset. */
   const running = async ({ topic, from, to }: NamedDirection, signal: AbortSignal) => {
-    const direction = () => topics.get(topic)?.direction(from, to);
+    const direction = () => topics.wake(topic)?.direction(from, to);
     if (!host.isStarted()) return undefined;
     await pollUntil(clock, () => direction() !== undefined, { intervalMs: 50, timeoutMs: LEAD_MS, signal });
     return direction();
@@ -172,6 +172,7 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
         for (const { place, stopped } of topics.get(topic)?.directions ?? []) {
           if (!selected.some(({ from, to }) => from === place.from && to === place.to)) await stopped;
         }
+        await topics.table?.stopped();
         const results = [];
         for await (const step of endTopic(operations, selection, { topic, directions, lost, isDryRun })) {
           if (step.type === 'removed') results.push(step.direction);

@@ -173,3 +173,17 @@ function checkRate(rate: Rate): void {
 function refuse(message: string): never {
   throw new IsthmusError('invalidArgument', message);
 }
+
+export function checkSleep(sleepAfterMs: number | undefined, clusters: readonly SupervisedCluster[]): void {
+  if (sleepAfterMs === undefined) return;
+  checkInteger('sleepAfterMs', sleepAfterMs, 0);
+  for (const { name, watchIdle, isRemote, sharesSegments, meetProcesses } of clusters) {
+    if (watchIdle === undefined && !isRemote)
+      throw new IsthmusError('invalidArgument', `sleepAfterMs: the cluster ${show(name)} needs watchIdle or isRemote`);
+    if (sharesSegments && meetProcesses === undefined)
+      throw new IsthmusError(
+        'invalidArgument',
+        `sleepAfterMs: the cluster ${show(name)} must not have sharesSegments, unless it is one of Pulsar`,
+      );
+  }
+}

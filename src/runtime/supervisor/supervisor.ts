@@ -3,17 +3,19 @@
  * one that does not answer does not delay the others.
  */
 import type { Codecs } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import { checkInteger, IsthmusError, messageOf } from '../../core/errors.js';
 import { followsPolicies } from '../../core/selection/index.js';
 import {
   defaultCodecs,
   EventStream,
   getOrCreate,
+  pollUntil,
   sharedAbortController,
   systemClock,
   systemRandom,
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
+import { DivisionThreads } from '../division/threads.js';
 import { createExchangeHandler } from '../exchange.js';
 import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
@@ -24,7 +26,8 @@ import { Step } from './obstacles.js';
 import { operatorOf } from './operate.js';
 import { type Policies, PolicyReader } from './policies.js';
 import { collectExchanges } from './repeated-exchanges.js';
-import { checkCluster, clustersByName, selectionOf } from './settings.js';
+import { checkCluster, checkSleep, clustersByName, selectionOf } from './settings.js';
+import { pruneSleeping } from './sleep/prune.js';
 import { Topics } from './topics.js';
 import type {
   DirectionChoice,
@@ -35,6 +38,7 @@ import type {
   SupervisorSettings,
   SupervisorStatus,
   TopicControl,
+  TopicPage,
 } from './types.js';
 import { untilTopicReplicated } from './until-replicated.js';
 
@@ -51,6 +55,9 @@ import { untilTopicReplicated } from './until-replicated.js';
 export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
   return new RunningSupervisor(ports, options);
 }
+
+/** How long a request waits for its topic to wake. */
+const WAKE_MS = { peer: 1_500, operator: 10_000 };
 
 class RunningSupervisor implements Supervisor {
   readonly slowPath: SharedLimit;
@@ -78,10 +85,13 @@ class RunningSupervisor implements Supervisor {
     this.clusters = clustersByName(clusters, options.moves === undefined ? 2 : 1);
     const selection = selectionOf(options, this.clusters);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
+    checkSleep(options.sleepAfterMs, clusters);
     this.slowPath = new SharedLimit(options.budget ?? {}, clock);
     this.rates = new Map(clusters.map(({ name }) => [name, new SharedLimit({}, clock)]));
     this.limitRates(options);
     let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(options.codecs);
+    // A test with its own clock must not depend on the timing of threads.
+    const usesThreads = options.codecs === undefined && clock === systemClock;
     this.context = {
       clock,
       random,
@@ -89,11 +99,14 @@ class RunningSupervisor implements Supervisor {
       clusters: this.clusters,
       stopping: this.stopping.signal,
       slowPath: this.slowPath,
+      threads: usesThreads ? DivisionThreads.open((error) => process.emitWarning(messageOf(error))) : undefined,
       rates: this.rates,
       admissions: admissionsOf(clusters, clock),
       topicCount: () => this.topics.byName.size,
       codecs: () => (codecs ??= defaultCodecs()),
       emit: (event) => {
+        // Directions start and stop whenever their topic wakes or falls asleep.
+        if (event.type === 'direction' && this.topics.table?.rows.has(event.topic)) return;
         this.events.emit(event);
         this.monitor.notice(event);
       },
@@ -111,6 +124,7 @@ class RunningSupervisor implements Supervisor {
     if (this.isStarted) return;
     this.isStarted = true;
     void this.monitor.run();
+    void this.topics.table?.run();
     this.topics.moved.refresh();
     void this.topics.classic.run();
     for (const cluster of this.clusters.values()) {
@@ -146,7 +160,10 @@ class RunningSupervisor implements Supervisor {
       if (leadership === undefined) this.leaderships.delete(name);
       else this.leaderships.set(name, leadership);
       this.topics.classic.refresh();
-      return Promise.all(this.topics.all().map((topic) => topic.leadershipChanged(cluster)));
+      return Promise.all([
+        this.topics.table?.stopped(),
+        ...this.topics.all().map((topic) => topic.leadershipChanged(cluster)),
+      ]);
     };
     const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange };
     return competeFor(cluster, candidate, this.context);
@@ -206,12 +223,14 @@ class RunningSupervisor implements Supervisor {
     // for the healthy clusters.
     await Promise.all([onEach((cluster) => cluster.abandonIfUnreachable?.()), this.topics.stop(), ...this.competing]);
     this.leaderships.clear();
+    this.context.threads?.close();
     await onEach((cluster) => cluster.close?.());
     this.events.close();
   }
 
-  status(): SupervisorStatus {
-    return this.monitor.status();
+  status(page?: TopicPage): SupervisorStatus {
+    if (page?.limit !== undefined) checkInteger('limit', page.limit, 0);
+    return this.monitor.status(page);
   }
 
   async untilReplicated(topic: string, options: DirectionChoice = {}): Promise<void> {
@@ -220,8 +239,8 @@ class RunningSupervisor implements Supervisor {
   }
 
   health(): ReturnType<Supervisor['health']> {
-    const { problems, lags, audits } = this.status();
-    return { problems, lags, audits };
+    const { problems, lags, audits, totals } = this.status({ limit: 0 });
+    return { problems, lags, audits, ...(totals && { totals }) };
   }
 
   private facts(): SupervisorFacts {
@@ -245,11 +264,39 @@ class RunningSupervisor implements Supervisor {
 
   exchangeHandler(cluster: string): ExchangeHandler {
     checkCluster('exchangeHandler', cluster, this.clusters);
-    return createExchangeHandler((topic) => this.topic(topic)?.controller(cluster));
+    const handler = createExchangeHandler((topic) => this.topic(topic)?.controller(cluster));
+    if (this.topics.table === undefined) return handler;
+    const hasController = (topic: TopicControl) =>
+      !this.leaderships.has(cluster) || topic.controller(cluster) !== undefined;
+    return {
+      exchange: async (from, requests) => {
+        await Promise.all(requests.map(({ topic }) => this.wakeUntil(topic, hasController, WAKE_MS.peer)));
+        return handler.exchange(from, requests);
+      },
+    };
+  }
+
+  async wake(name: string): Promise<TopicControl | undefined> {
+    const { wanted = [], clusters = [] } = this.topics.table?.rows.get(name)?.plan ?? {};
+    const hasStarted = (topic: TopicControl) =>
+      wanted.every(([from, to]) => !clusters.includes(to) || topic.direction(from, to));
+    await this.wakeUntil(name, hasStarted, WAKE_MS.operator);
+    return this.topic(name);
+  }
+
+  private async wakeUntil(name: string, isReady: (topic: TopicControl) => boolean, timeoutMs: number): Promise<void> {
+    const isOver = () => {
+      const topic = this.topics.wake(name);
+      return !this.topics.table?.rows.has(name) || (topic !== undefined && isReady(topic));
+    };
+    await pollUntil(this.context.clock, isOver, { intervalMs: 50, timeoutMs, signal: this.stopping.signal }).catch(
+      () => undefined,
+    );
   }
 
   async prune(): Promise<void> {
     for (const topic of [...this.topics.byName.values()]) await topic.prune();
+    if (this.topics.table) await pruneSleeping(this.topics.table, (cluster) => this.leaderships.has(cluster));
   }
 
   replicators(): ReturnType<Supervisor['replicators']> {

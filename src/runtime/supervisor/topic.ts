@@ -14,6 +14,7 @@ import { auditOf } from './direction-audit.js';
 import { LayoutLeader } from './layout-leader.js';
 import type { Leadership } from './leadership.js';
 import { type Instance, Restarter } from './restarter.js';
+import { type ScalingPlan, TopicScaling } from './scaling.js';
 import type { Obstacle, SupervisedTopicStatus, TopicControl } from './types.js';
 
 /** The settings of a topic. `messageTtlMs` has the message TTL of each source cluster. */
@@ -51,6 +52,9 @@ export class ReplicatedTopic implements TopicControl {
   private readonly openers = new Map<string, Restarter<Instance>>();
   private readonly directionsByKey = new Map<string, Direction>();
   private readonly leaders = new Map<string, LayoutLeader>();
+  /** If set, only these directions run here, and no layout controller. */
+  private only: TopicSettings['directions'] | undefined;
+  private assigned: readonly string[] | undefined;
 
   constructor(
     private readonly context: Context,
@@ -126,6 +130,33 @@ export class ReplicatedTopic implements TopicControl {
     this.reconcile();
   }
 
+  /** Replaces `add`, `deleted` and `change` for a topic that can sleep. It costs nothing if the arguments are the same objects. */
+  assign(settings: ResolvedSettings, clusters: readonly string[], only: TopicSettings['directions'] | undefined): void {
+    if (settings === this.settings && clusters === this.assigned && only === this.only) return;
+    [this.settings, this.assigned, this.only] = [settings, clusters, only];
+    for (const name of [...this.members.keys()]) if (!clusters.includes(name)) this.remove(name);
+    for (const cluster of clusters.flatMap((name) => this.context.clusters.get(name) ?? [])) this.add(cluster);
+    this.reconcile();
+  }
+
+  /** Changes the brokers' scaling as a leader would. Returns false if that has failed. */
+  async restrictScaling(signal: AbortSignal): Promise<boolean> {
+    const changes = Array.from(this.settings.convergeLayouts ? this.members.values() : [], async ({ ports: topic }) => {
+      const scaling = new TopicScaling();
+      if (topic !== undefined) await scaling.apply({ topic, ...this.scalingPlan() }, signal);
+      return scaling.failure === undefined;
+    });
+    return (await Promise.all(changes)).every(Boolean);
+  }
+
+  private scalingPlan(): Omit<ScalingPlan, 'topic'> {
+    const { mergeColdSegments = false, keepLowestCap = false } = this.settings;
+    const clusters = [...new Set(this.settings.directions.flat())]
+      .flatMap((name) => this.context.clusters.get(name) ?? [])
+      .map((cluster) => ({ cluster, ports: this.portsOn(cluster.name) }));
+    return { clusters, mergeColdSegments, keepLowestCap };
+  }
+
   /** Call this when this process has won or lost a lease. Resolves when everything that needed the last one has stopped. */
   leadershipChanged({ name, sharesSegments }: SupervisedCluster): Promise<unknown> {
     this.reconcile();
@@ -153,7 +184,9 @@ export class ReplicatedTopic implements TopicControl {
   }
 
   private reconcile(): void {
-    const linked = this.settings.directions.filter((pair) => pair.every((name) => this.members.get(name)?.ports));
+    const linked = (this.only ?? this.settings.directions).filter((pair) =>
+      pair.every((name) => this.members.get(name)?.ports),
+    );
     const plans = new Map<Direction, DirectionPlan>();
     for (const [from, to] of linked) {
       const plan = this.planOf(from, to);
@@ -162,24 +195,13 @@ export class ReplicatedTopic implements TopicControl {
     for (const direction of this.directions) direction.change(plans.get(direction));
 
     // Do not change the layout on a cluster if the topic is replicated neither from nor to it.
-    const members = [...new Set(linked.flat())];
-    const { mergeColdSegments = false, keepLowestCap = false } = this.settings;
-    const clusters = [...new Set(this.settings.directions.flat())]
-      .flatMap((name) => this.context.clusters.get(name) ?? [])
-      .map((cluster) => ({ cluster, ports: this.portsOn(cluster.name) }));
+    const members = this.only === undefined ? [...new Set(linked.flat())] : [];
     for (const name of new Set([...members, ...this.leaders.keys()])) {
       const member = this.members.get(name);
       const [topic, leadership] = [member?.ports, this.owner.leadership(name)];
       const converges = this.settings.convergeLayouts && members.includes(name);
       if (converges && member && topic?.layoutHost && leadership) {
-        this.leaderOf(member.cluster).change({
-          topic,
-          leadership,
-          members,
-          clusters,
-          mergeColdSegments,
-          keepLowestCap,
-        });
+        this.leaderOf(member.cluster).change({ topic, leadership, members, ...this.scalingPlan() });
       } else this.leaders.get(name)?.change(undefined);
     }
   }
@@ -259,7 +281,7 @@ export class ReplicatedTopic implements TopicControl {
 
   /** The directions that this process should replicate, whether or not they run. `source` is undefined until the topic is open. */
   wantedDirections(): readonly { readonly from: string; readonly to: string; readonly source?: SupervisedTopic }[] {
-    return this.settings.directions.flatMap(([from, to]) => {
+    return (this.only ?? this.settings.directions).flatMap(([from, to]) => {
       const { cluster, ports: source } = this.members.get(from) ?? {};
       if (cluster === undefined) return [];
       if (source === undefined) return { from, to };

@@ -9,12 +9,17 @@ import type { Leadership } from './leadership.js';
 import { MovedTopics } from './moves.js';
 import { Retention } from './retention.js';
 import { TopicSearch } from './search.js';
+import { SleepReport } from './sleep/report.js';
+import { TopicTable } from './sleep/table.js';
 import { ReplicatedTopic, type ResolvedSettings, type RunningTopic } from './topic.js';
 import { TopicCreation } from './topic-creation.js';
 import type { Obstacle } from './types.js';
 
 export class Topics {
+  /** If topics can sleep, this has only the awake ones, and `table` has all. */
   readonly byName = new Map<string, ReplicatedTopic>();
+  readonly table: TopicTable | undefined;
+  readonly sleeping: SleepReport | undefined;
   readonly moved: MovedTopics;
   readonly classic: ClassicCreation;
   readonly creation: TopicCreation;
@@ -31,10 +36,24 @@ export class Topics {
     this.moved = new MovedTopics(context, { ready: this.ready, selection: () => this.current, leadership });
     const leads = (cluster: string) => leadership(cluster)?.holds() === true;
     this.classic = new ClassicCreation(context, { ready: this.ready, selection: () => this.current, leads });
+    const { sleepAfterMs } = context.options;
+    if (sleepAfterMs !== undefined) {
+      this.table = new TopicTable(context, sleepAfterMs, {
+        ready: this.ready,
+        byName: this.byName,
+        leads: (cluster) => leadership(cluster) !== undefined,
+        settingsOf: (topic) => this.settingsOf(topic),
+        create: (topic, settings) => this.create(topic, settings, () => undefined),
+        onGone: (topic) => this.forget(topic),
+      });
+      this.table.select(current);
+      this.sleeping = new SleepReport(this.table, (topic, to) => this.keepsNothingFor(topic, to));
+    }
     this.retention = new Retention(context, {
       ready: this.ready,
       settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
       isReplicating: ({ topic, from, to }) =>
+        this.table?.isCaredFor(topic, from, to) ||
         Boolean(this.byName.get(topic)?.direction(from, to)?.replicator?.status().segments.length),
     });
     this.creation = new TopicCreation(context, {
@@ -63,6 +82,12 @@ export class Topics {
     return this.byName.get(name) ?? this.moved.byName.get(name);
   }
 
+  /** Like `get`, but wakes a sleeping topic. Its parts start a moment later. */
+  wake(name: string): RunningTopic | undefined {
+    this.table?.ask(name);
+    return this.get(name);
+  }
+
   all(): readonly RunningTopic[] {
     const moved = [...this.moved.byName].flatMap(([name, topic]) => (this.byName.has(name) ? [] : topic));
     return [...this.byName.values(), ...moved];
@@ -72,8 +97,9 @@ export class Topics {
   select(selection: Selection): void {
     this.current = selection;
     this.retention.refresh();
-    for (const topic of [...this.byName.values()]) {
-      topic.change(this.settingsOf(topic.name));
+    this.table?.select(selection);
+    for (const topic of [...this.known.keys()]) {
+      if (this.table === undefined) this.byName.get(topic)?.change(this.settingsOf(topic));
       this.stopIfGone(topic);
     }
     this.creation.refresh();
@@ -85,12 +111,14 @@ export class Topics {
   search(cluster: SupervisedCluster): void {
     const { name } = cluster;
     const search = new TopicSearch(this.context, cluster, {
-      knownTopics: () => this.byName.keys(),
+      knownTopics: () => this.known.keys(),
       onFound: (topic) => this.found(topic, name),
       onMissing: (missing) => {
         const topic = this.byName.get(missing);
         if (!this.isNamed(missing)) void this.retention.end((place) => place.topic === missing && place.from === name);
-        topic?.deleted(name, () => this.stopIfGone(topic));
+        if (this.table === undefined) return topic?.deleted(name, () => this.stopIfGone(missing));
+        this.table.remove(missing, name);
+        this.stopIfGone(missing);
       },
     });
     this.searches.get(name)?.stop();
@@ -98,7 +126,7 @@ export class Topics {
     search.start(this.current);
     for (const topic of namedTopics(this.current)) if (this.isCreated(topic)) this.creation.want(topic);
     for (const topic of namedTopics(this.current)) this.retention.keep(topic, name);
-    for (const topic of this.byName.keys()) this.assume(topic);
+    for (const topic of this.known.keys()) this.assume(topic);
   }
 
   private found(topic: string, cluster: string): void {
@@ -113,27 +141,44 @@ export class Topics {
     const cluster = this.ready.get(clusterName);
     if (cluster === undefined || this.context.stopping.aborted) return;
     if (!settingsFor(this.current, name).directions.flat().includes(clusterName)) return;
+    if (this.table !== undefined) return this.table.add(name, clusterName);
     const onIdle = () => this.forget(name);
-    const keepsNothingFor = (to: string) => !this.isKept(name) && this.searches.get(to)?.lacks(name) === true;
-    const owner = { leadership: this.leadership, keepsNothingFor, onIdle };
-    const create = () => new ReplicatedTopic(this.context, name, this.settingsOf(name), owner);
-    getOrCreate(this.byName, name, create).add(cluster);
+    getOrCreate(this.byName, name, () => this.create(name, this.settingsOf(name), onIdle)).add(cluster);
+  }
+
+  private create(name: string, settings: ResolvedSettings, onIdle: () => void): ReplicatedTopic {
+    const keepsNothingFor = (to: string) => this.keepsNothingFor(name, to);
+    return new ReplicatedTopic(this.context, name, settings, { leadership: this.leadership, keepsNothingFor, onIdle });
+  }
+
+  private keepsNothingFor(topic: string, to: string): boolean {
+    return !this.isKept(topic) && this.searches.get(to)?.lacks(topic) === true;
+  }
+
+  /** The replicated topics, awake or not. */
+  private get known(): ReadonlyMap<string, unknown> {
+    return this.table?.rows ?? this.byName;
+  }
+
+  private has(topic: string, cluster: string): boolean {
+    return this.table?.has(topic, cluster) ?? this.byName.get(topic)?.has(cluster) === true;
   }
 
   /** Adds the clusters that cannot list their topics to a topic that another cluster has listed. */
   private assume(name: string): void {
-    const topic = this.byName.get(name);
-    if (topic === undefined || this.isNamed(name) || this.isCreated(name) || !this.isListed(topic)) return;
+    if (this.isNamed(name) || this.isCreated(name) || !this.isListed(name)) return;
     for (const cluster of this.ready.values()) if (cluster.watchTopics === undefined) this.add(name, cluster.name);
   }
 
   /** Stops a topic that only assumed clusters still have. */
-  private stopIfGone(topic: ReplicatedTopic): void {
-    if (!this.isNamed(topic.name) && !this.isListed(topic)) void topic.stop();
+  private stopIfGone(topic: string): void {
+    if (this.isNamed(topic) || this.isListed(topic)) return;
+    this.table?.remove(topic);
+    void this.byName.get(topic)?.stop();
   }
 
-  private isListed(topic: ReplicatedTopic): boolean {
-    return [...this.ready.values()].some(({ name, watchTopics }) => watchTopics !== undefined && topic.has(name));
+  private isListed(topic: string): boolean {
+    return [...this.ready.values()].some(({ name, watchTopics }) => watchTopics !== undefined && this.has(topic, name));
   }
 
   private forget(topic: string): void {
@@ -165,7 +210,8 @@ export class Topics {
   }
 
   obstacles(): readonly Obstacle[] {
-    const names = new Set([...namedTopics(this.current), ...this.byName.keys()]);
+    const incomplete = this.sleeping?.incomplete().map(({ topic }) => topic) ?? [];
+    const names = new Set([...namedTopics(this.current), ...this.byName.keys(), ...incomplete]);
     return [
       ...[...this.searches.values()].flatMap(({ obstacles }) => obstacles),
       ...[...names].flatMap((name) => this.missing(name)),
@@ -178,14 +224,15 @@ export class Topics {
 
   /** Reports the clusters that should have a topic and lack it, unless its check or its creation reports them. */
   private missing(name: string): readonly Obstacle[] {
-    const topic = this.byName.get(name);
     const { directions, createTopics } = settingsFor(this.current, name);
     const isNamed = this.isNamed(name);
     if (createTopics && !this.creation.isDone(name)) return [];
-    const expected = isNamed ? directions.flat() : directions.filter(([from]) => topic?.has(from)).map(([, to]) => to);
+    const expected = isNamed
+      ? directions.flat()
+      : directions.filter(([from]) => this.has(name, from)).map(([, to]) => to);
     return [...new Set(expected)].flatMap((cluster): Obstacle | [] => {
       const search = this.searches.get(cluster);
-      if (search === undefined || topic?.has(cluster) || search.isChecking(name)) return [];
+      if (search === undefined || this.has(name, cluster) || search.isChecking(name)) return [];
       if ((isNamed || createTopics) && !search.lacks(name)) return [];
       const place = { cluster, topic: name };
       const remedy = createTopics
@@ -204,7 +251,7 @@ export class Topics {
 
   async stop(): Promise<void> {
     for (const search of this.searches.values()) search.stop();
-    const topics = Array.from(this.byName.values(), (topic) => topic.stop());
+    const topics = [this.table?.stop(), ...Array.from(this.byName.values(), (topic) => topic.stop())];
     await Promise.all([this.creation.stop(), this.retention.end(() => true), this.moved.stop(), ...topics]);
   }
 }

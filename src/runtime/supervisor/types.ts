@@ -53,13 +53,18 @@ export interface SupervisorSettings {
 
 /** The options of `createSupervisor`: the topics to replicate, and how this process works on them. */
 export interface SupervisorOptions extends SupervisorSettings {
-  /** Default: `defaultCodecs()`. */
+  /** Default: `defaultCodecs()`. Batches are divided on other threads only without this option. */
   readonly codecs?: Codecs;
   /**
    * The cluster beside which this process runs. On Pulsar, each direction is replicated by the processes that are nearest to its
    * source. Default: unknown.
    */
   readonly nearCluster?: string | undefined;
+  /**
+   * A topic sleeps when it has had no entry for this time, and on Pulsar the processes divide the topics. Needs the port `watchIdle`.
+   * Default: all topics stay awake in all processes.
+   */
+  readonly sleepAfterMs?: number | undefined;
   /** The limit on re-batching, shared by all topics. Default: none. */
   readonly budget?: RateLimitSettings;
   /** Options for every replicator. Here, `stopTimeoutMs` is 10,000 by default. */
@@ -152,6 +157,8 @@ export interface SupervisorStatus extends Health {
 /** The status of one topic of a supervisor, with its clusters and directions. */
 export interface SupervisedTopicStatus {
   readonly topic: string;
+  /** True while the topic sleeps. The lists are empty then, and `lags` has its directions. */
+  readonly isAsleep?: boolean;
   /** Present if the topic is moved. `clusters` is empty then. */
   readonly move?: MoveStatus;
   /** The clusters that have the topic. */
@@ -237,7 +244,11 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
    * throws `invalidArgument` and changes nothing.
    */
   change(settings: SupervisorSettings): void;
-  status(): SupervisorStatus;
+  /**
+   * Has all awake topics. `page` limits the sleeping ones: to the first `limit` names that come after `after`, and that contain
+   * each word of `search`.
+   */
+  status(page?: { readonly after?: string; readonly limit?: number; readonly search?: string }): SupervisorStatus;
   /**
    * Resolves when each entry that the topic has now is stored on its destinations, or was left out, for example because it has
    * expired. It covers the directions whose source this process can read, also if another process replicates them. It keeps
@@ -302,7 +313,10 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
   ): Promise<readonly ChangedDirection[]>;
   /** Finds what would keep the selected topics from being replicated, and changes nothing on a cluster. */
   check(options?: Pick<DirectionChoice, 'signal'>): Promise<CheckResult>;
+  /** Undefined for a topic that is not awake in this process. */
   topic(name: string): TopicControl | undefined;
+  /** Like `topic`, but runs a sleeping topic here for at least 20 seconds. Waits for at most 10 seconds until it has started. */
+  wake(name: string): Promise<TopicControl | undefined>;
   /** Answers the layout requests that other clusters send to a cluster. */
   exchangeHandler(cluster: string): ExchangeHandler;
   /** Calls `prune` of each topic on the clusters that this process leads. Failures are reported as events. */
@@ -310,3 +324,5 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
   /** The limit on re-batching. */
   readonly slowPath: SharedLimit;
 }
+
+export type TopicPage = NonNullable<Parameters<Supervisor['status']>[0]>;

@@ -41,7 +41,7 @@ async function untilDirectionReplicated(
   { topic, from, to }: DirectionPlace,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const direction = () => topics.get(topic)?.direction(from, to);
+  const direction = () => topics.wake(topic)?.direction(from, to);
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const replicator = direction()?.replicator;
     if (replicator !== undefined) {

@@ -13,6 +13,7 @@ import type {
 import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 import { SharedTopicPorts } from './shared-topic-ports.js';
+import { sleepPorts } from './sleep-ports.js';
 import { TOPICS } from './stage.js';
 import { TopicPorts } from './topic-ports.js';
 
@@ -29,6 +30,7 @@ export function clusterPorts(
   const { name } = cluster;
   const required: SupervisedCluster = {
     name,
+    ...sleepPorts(agent, cluster),
     openTopic: async (topic) => {
       await agent.call('openTopic', () => undefined);
       return new TopicPorts(agent, cluster, topic, clusters);

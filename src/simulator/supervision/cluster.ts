@@ -1,7 +1,7 @@
 /** The stored state of a simulated cluster: its topics, its lease, its policies and its pauses. */
 import type { Layout } from '../../core/layout/index.js';
 import { deferred, Notifier } from '../../platform/index.js';
-import type { ExchangeHandler } from '../../ports/index.js';
+import type { ExchangeHandler, ProcessNotice } from '../../ports/index.js';
 import type { Process } from '../process.js';
 import { CLUSTERS, type Stage } from './stage.js';
 import { StoredTopic } from './stored-topic.js';
@@ -25,6 +25,8 @@ export class SimulatedCluster {
   policy: readonly string[] = CLUSTERS;
   /** Rises each time the cluster ends all watches of topics. */
   watchEpoch = 0;
+  /** The last notice of each process. */
+  readonly notices = new Map<string, ProcessNotice & { readonly atMs: number }>();
   lease: Lease | undefined;
   private term = 0;
 

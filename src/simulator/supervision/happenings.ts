@@ -50,13 +50,15 @@ export function happen(world: World): void {
   const [topic, process] = [world.pick(TOPICS), world.pick(world.processes)];
   world.trace(() => `${kind}: ${topic}, ${cluster.name}, ${other.name}, ${process.agent.process.name}`);
   world.count(kind);
+  if (world.sleeps && ['pause', 'halt'].includes(kind)) void process.supervisor.wake(topic);
   act({ world, topic, cluster, other, process });
 }
 
 function write({ world }: Pick<Scene, 'world'>): void {
-  for (const { topics } of world.clusters.values()) {
+  for (const { topics, changes } of world.clusters.values()) {
     for (const stored of topics.values())
       for (let i = world.pick([0, 1, 3]); i > 0; i--) stored.write(world.clock.nowMs);
+    if (world.sleeps) changes.wake();
   }
 }
 

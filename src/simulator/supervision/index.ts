@@ -7,12 +7,15 @@ import { messageOf } from '../../core/errors.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { happen } from './happenings.js';
 import { settle, shutDown } from './settling.js';
+import { checkSleepers } from './sleep-checks.js';
 import { World } from './world.js';
 
 export interface SupervisionOptions {
   readonly seeds: readonly number[];
   /** The number of random events in each simulation; default 40. */
   readonly steps?: number;
+  /** If true, idle topics sleep, and the processes divide them. */
+  readonly sleeps?: boolean;
   readonly onTrace?: (line: string) => void;
 }
 
@@ -29,15 +32,17 @@ const STEPS_PER_ROUND = 20;
 export async function simulateSupervisors({
   seeds,
   steps = 40,
+  sleeps = false,
   onTrace,
 }: SupervisionOptions): Promise<SupervisionReport> {
   const counts = new Map<string, number>();
   for (const seed of seeds) {
-    const world = new World(seed, counts, onTrace);
+    const world = new World(seed, sleeps, counts, onTrace);
     try {
       for (let step = 1; step <= steps; step++) {
         happen(world);
-        await world.timeline.advance(world.pick([0, 5, 30, 200, 1_000, 3_000]));
+        await world.timeline.advance(world.pick([0, 5, 30, 200, 1_000, 3_000, ...(sleeps ? [25_000] : [])]));
+        if (sleeps) checkSleepers(world);
         if (step % STEPS_PER_ROUND === 0 || step === steps) await settle(world);
       }
       await shutDown(world);

@@ -3,6 +3,7 @@ import { equalShapes, shapeOf } from '../../core/layout/index.js';
 import { defaultSettings, namespaceOf, type Selection, settingsFor } from '../../core/selection/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { remove } from './happenings.js';
+import { checkSleepers, sleepFaults } from './sleep-checks.js';
 import { CLUSTERS, directionKey, TOPICS } from './stage.js';
 import type { SupervisorProcess } from './supervisor-process.js';
 import type { World } from './world.js';
@@ -37,6 +38,7 @@ export async function shutDown(world: World): Promise<void> {
 async function until(world: World, faults: () => readonly string[]): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += CHECK_MS) {
     await world.timeline.advance(CHECK_MS);
+    if (world.sleeps) checkSleepers(world);
     const [fault] = faults();
     if (fault === undefined) return;
     if (waitedMs >= SETTLE_MS) throw new BrokenInvariant(fault);
@@ -74,6 +76,10 @@ function* faultsOf(world: World, topic: string): Iterable<string> {
   // A topic that is selected by its name may stay open where it was deleted, because no watch reports that.
   const mayStay = (cluster: string) =>
     directions.flat().includes(cluster) && (topic in world.settings.topics || stored(cluster));
+  if (world.sleeps) {
+    if (CLUSTERS.every((cluster) => stored(cluster) || !mayStay(cluster))) yield* sleepFaults(world, topic, linked);
+    return;
+  }
   for (const process of world.processes) {
     const leads = (cluster: string) => world.clusters.get(cluster)?.lease?.process === process.agent.process;
     const runsHere = (from: string) => world.isShared || leads(from);

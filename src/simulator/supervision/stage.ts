@@ -11,6 +11,8 @@ export interface Stage {
    * stores pauses. False if they behave like a broker that gives only the required ports.
    */
   readonly isShared: boolean;
+  /** True if idle topics sleep. */
+  readonly sleeps?: boolean;
   random(): number;
   /** The delay of the next network message, in milliseconds. */
   delayMs(): number;

@@ -12,7 +12,8 @@ export class StoredTopic {
   readonly memory: MemoryTopic;
   isDeleted = false;
   /** The number of messages that were written on this cluster. Their sequence ids count from 0. */
-  private written = 0;
+  written = 0;
+  private readonly writtenAtMs: number[] = [];
   private readonly claimsByRemote = new Map<string, Claims>();
 
   constructor(cluster: string, layout: Layout) {
@@ -25,6 +26,7 @@ export class StoredTopic {
 
   write(nowMs: number): void {
     const id = this.written++;
+    this.writtenAtMs.push(nowMs);
     const partitionKey = `key ${id % KEYS}`;
     const { segmentId } = this.memory.route(segmentHash(hashKey(partitionKey)));
     const message = { partitionKey, sequenceId: BigInt(id), payload: new Uint8Array(1) };
@@ -35,6 +37,12 @@ export class StoredTopic {
   missingOn(destination: StoredTopic): number {
     const copies = new Set(destination.copiesFrom(this.memory.cluster));
     return this.written - copies.size;
+  }
+
+  /** Infinite if the destination has all messages. */
+  oldestMissingAtMs(destination: StoredTopic): number {
+    const copies = new Set(destination.copiesFrom(this.memory.cluster));
+    return this.writtenAtMs.find((_, id) => !copies.has(id)) ?? Number.POSITIVE_INFINITY;
   }
 
   /** True if no message of a cluster is stored twice, or after a later message of its key. */

@@ -20,7 +20,12 @@ export class SupervisorProcess {
     this.agent = agent;
     this.supervisor = createSupervisor(
       { clusters: ports, clock: agent.clock, random: { next: () => stage.random() } },
-      { ...settings, codecs: {}, replicator: { drainDelayMs: 3_000, backlogDelayMs: 20_000 } },
+      {
+        ...settings,
+        codecs: {},
+        sleepAfterMs: stage.sleeps ? 500 : undefined,
+        replicator: { drainDelayMs: 3_000, backlogDelayMs: 20_000 },
+      },
     );
     this.supervisor.start();
     void this.followEvents(stage);

@@ -25,6 +25,7 @@ export class World implements Stage {
 
   constructor(
     seed: number,
+    readonly sleeps: boolean,
     private readonly counts: Map<string, number>,
     private readonly onTrace?: (line: string) => void,
   ) {

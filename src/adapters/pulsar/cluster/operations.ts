@@ -86,7 +86,8 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
   const ask = (action: 'halt' | 'release') => askMembers(state(), store, { action, topic, from }, state().process);
   return {
     backlog: () => records.backlog(),
-    isRunning: async () => (await state().membersOf(store)).length > 0 && !(await state().paused(store)).has(undefined),
+    isRunning: async () =>
+      (await membersOf(state(), store, as === undefined)).length > 0 && !(await state().paused(store)).has(undefined),
     async compare(compare) {
       const [source, destination] = [clusterOf(clusters, from), clusterOf(clusters, to)];
       if (as !== undefined) {
@@ -126,6 +127,11 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
   };
 }
 
+/** If the topic `maySleep`, each process that divides topics can wake it at any time. */
+async function membersOf(state: StateTopic, store: StoreName, maySleep: boolean): Promise<readonly string[]> {
+  return [...new Set([...(await state.membersOf(store)), ...(maySleep ? state.dividers() : [])])];
+}
+
 /** Sends a request about a direction to each process that replicates it, but for the one `except`, and returns the answers. */
 export async function askMembers(
   state: StateTopic,
@@ -133,12 +139,12 @@ export async function askMembers(
   request: object,
   except?: string,
 ): Promise<readonly unknown[]> {
-  const processes = (await state.membersOf(store)).filter((process) => process !== except);
+  const processes = (await membersOf(state, store, true)).filter((process) => process !== except);
   const answers = processes.map(async (process) => {
     try {
       return [await state.ask({ direction: { ...request, process } }, signal)];
     } catch (error) {
-      if ((await state.membersOf(store)).includes(process)) throw error;
+      if ((await membersOf(state, store, true)).includes(process)) throw error;
       // The process has ended before it answered, so continue without its answer.
       return [];
     }

@@ -17,6 +17,7 @@ import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
+import { IdleWatches } from './idle-watch.js';
 import { prepareCluster } from './internal-topics.js';
 import { leaderships } from './leader.js';
 import { allOperations } from './operations.js';
@@ -39,11 +40,12 @@ export function pulsarCluster(options: PulsarClusterOptions): SupervisedCluster 
 /** A deleted topic stays open for this time, so that its leftover segments are removed if it is created again. */
 const KEEP_DELETED_MS = 10 * 60_000;
 
-const CONNECTIONS = new WeakMap<SupervisedCluster, PulsarConnection>();
+const CONNECTIONS = new WeakMap<object, PulsarConnection>();
 
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const terminated = new TerminatedWatch(admin);
+  const idle = new IdleWatches(connection);
   const cluster: SupervisedCluster = {
     name,
     caps,
@@ -59,7 +61,13 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
     isBusy: () => admin.isBusy,
-    openTopic: async (topic, { onRecreated }) => new PulsarTopic(connection, topic, caps, onRecreated, terminated),
+    watchIdle: (topic, { destinations, onChange }) =>
+      idle.watch(topic, destinations.flatMap((one) => CONNECTIONS.get(one) ?? []).slice(), onChange),
+    meetProcesses: (own) => state.meet(own),
+    async openTopic(topic, { onRecreated }) {
+      idle.open.get(topic)?.handOver();
+      return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
+    },
     async openMove(move, destination, context) {
       const to = CONNECTIONS.get(destination);
       if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');

@@ -2,8 +2,16 @@
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
 import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 import { directionOf, type NamedDirection } from '../topic/index.js';
+
+/** No process uses the store of a sleeping topic. With many of those, the result of a search is kept for some time. */
+const SEARCH = { freeStores: 1_000, msPerStore: 3 };
+const FOUND = new WeakMap<
+  object,
+  { readonly selection: Selection; readonly untilMs: number; readonly conditions: readonly Condition[] }
+>();
 
 /** @internal */
 export function* stateConditions(
@@ -14,7 +22,20 @@ export function* stateConditions(
   if (!state.isConnected) {
     yield { code: 'clusterUnreachable', place: { cluster }, cause: 'this process is not connected to its state topic' };
   }
-  const { unreadable, unattended } = state.known();
+  const known = FOUND.get(state);
+  if (known?.selection === selection && systemClock.now() < known.untilMs) return yield* known.conditions;
+  const records = state.known();
+  const conditions = [...conditionsOf(cluster, records, selection)];
+  const untilMs = systemClock.now() + (records.unattended.length - SEARCH.freeStores) * SEARCH.msPerStore;
+  FOUND.set(state, { selection, untilMs, conditions });
+  yield* conditions;
+}
+
+function* conditionsOf(
+  cluster: string,
+  { unreadable, unattended }: ReturnType<StateTopic['known']>,
+  selection: Selection,
+): Iterable<Condition> {
   for (const record of unreadable) yield* recordConditions(cluster, record);
   for (const store of unattended) {
     const direction = directionOf(store, cluster);

@@ -37,6 +37,7 @@ export async function connectTopics(
     requests: topicRequests(from.admin, topic),
     layouts,
     members,
+    idleUntilMs: from.idleTimes.take(store.topic, to.name),
     discardRules: () => discardRules(from, store.topic, subscription),
     onRefused: (segmentId, reason) => {
       if (reason === undefined) refusals.delete(segmentId);

@@ -9,6 +9,7 @@ import {
   type PulsarClientOptions,
   type TokenProvider,
 } from '../protocol/index.js';
+import { IdleTimes } from '../source/index.js';
 import { StateTopic } from '../state/index.js';
 import { askBrokerName } from './names.js';
 
@@ -47,6 +48,8 @@ export class PulsarConnection {
   readonly lockTopic: string;
   /** @internal When this process last found a source subscription missing, by `topic subscription`; in Unix milliseconds. */
   readonly missingAtMs = new Map<string, number>();
+  /** @internal */
+  readonly idleTimes = new IdleTimes();
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {

@@ -42,7 +42,7 @@ export interface SegmentLockOptions extends FeedOptions {
  * A ledger that is deleted within this time after the process had read everything counts as empty, in milliseconds. Otherwise each
  * unload of an idle topic would be reported.
  */
-const BRIEF_ABSENCE_MS = 120_000;
+export const BRIEF_ABSENCE_MS = 120_000;
 /** The replicator asks for the end of its last read, or of the one before. */
 const SEEN_ENTRIES = 4;
 

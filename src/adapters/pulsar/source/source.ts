@@ -47,6 +47,8 @@ export interface PulsarSourceOptions {
   readonly onRefused?: (segmentId: number, reason: string | undefined) => void;
   /** Returns the policies that can delete unacknowledged entries, see `EntrySource.discardRules`. Default: none. */
   readonly discardRules?: () => Promise<readonly DiscardRule[]>;
+  /** @internal Until when the topic is known to have had no unread entry, by `Clock.now`. */
+  readonly idleUntilMs?: number | undefined;
   readonly clock?: Clock;
 }
 
@@ -138,6 +140,9 @@ class TopicSource implements PulsarSource {
 
   private changed(before: Layout | undefined, { segments }: Layout): void {
     for (const id of this.caughtUpAtMs.keys()) if (!segments.has(id)) this.caughtUpAtMs.delete(id);
+    const { idleUntilMs } = this.options;
+    if (before === undefined && idleUntilMs !== undefined)
+      for (const id of segments.keys()) this.caughtUpAtMs.set(id, idleUntilMs);
     const added = before === undefined ? [] : [...segments.keys()].filter((id) => !before.segments.has(id));
     for (const id of added) this.caughtUpAtMs.set(id, this.options.clock.now());
     // Segments were sealed. The broker would prune them unread if the subscription had been deleted.

@@ -48,29 +48,47 @@ const WRITTEN: CursorWrite = { type: 'written' };
 /** The longest interval between heartbeats that a process can have, in milliseconds. */
 const LONGEST_HEARTBEAT_MS = 60_000;
 
+/** A process keeps the stores of all topics, and most have only cursors. So they share these, and copy a collection to change it. */
+const [NO_ENTRIES, NO_PAUSES]: [ReadonlyMap<string, never>, ReadonlySet<never>] = [new Map<string, never>(), new Set()];
+
+function withEntry<Value>(
+  map: ReadonlyMap<string, Value>,
+  key: string,
+  value: Value | undefined,
+): ReadonlyMap<string, Value> {
+  if (value !== undefined) return new Map(map).set(key, value);
+  if (!map.has(key)) return map;
+  return map.size === 1 ? NO_ENTRIES : new Map([...map].filter(([other]) => other !== key));
+}
+
 export class StoreFold {
   /** The cursors of each segment, by session. An unreadable cursor is an error; its key still has the session that fences. */
   private readonly sessions = new Map<number, Map<number, CursorRecord | IsthmusError>>();
   /** Why records cannot be read that may change the cursor of any segment, by key. */
-  readonly blockers = new Map<string, IsthmusError>();
-  readonly bundles = new Map<string, OpenBundle>();
+  blockers: ReadonlyMap<string, IsthmusError> = NO_ENTRIES;
+  bundles: ReadonlyMap<string, OpenBundle> = NO_ENTRIES;
   /** The ids of the segments that operators have paused. If they have paused the whole topic, the set contains `undefined`. */
-  readonly paused = new Set<number | undefined>();
-  /** Each subscription's progress on another cluster. The map is replaced on every deletion, so callers can detect deletions. */
-  subscriptions = new Map<string, SubscriptionRecord>();
+  paused: ReadonlySet<number | undefined> = NO_PAUSES;
+  private progress: Map<string, SubscriptionRecord> | undefined;
   /** The progress of the continuous audit, which the audit itself parses. */
   audit: unknown;
   /** The records of a move, by their kind. */
-  readonly move = new Map<string, unknown>();
+  move: ReadonlyMap<string, unknown> = NO_ENTRIES;
 
   constructor(private readonly store: string) {}
+
+  /** Each subscription's progress on another cluster. The map is replaced on every deletion, so callers can detect deletions. */
+  get subscriptions(): Map<string, SubscriptionRecord> {
+    this.progress ??= new Map();
+    return this.progress;
+  }
 
   get hasCursors(): boolean {
     return this.sessions.size > 0;
   }
 
   get isEmpty(): boolean {
-    return [this.sessions, this.blockers, this.bundles, this.paused, this.subscriptions, this.move].every(
+    return [this.sessions, this.blockers, this.bundles, this.paused, this.progress ?? NO_ENTRIES, this.move].every(
       ({ size }) => size === 0,
     );
   }
@@ -110,7 +128,7 @@ export class StoreFold {
   }
 
   removeSubscription(subscription: string): void {
-    this.subscriptions = new Map(this.subscriptions);
+    this.progress = new Map(this.progress);
     this.subscriptions.delete(subscription);
   }
 
@@ -125,7 +143,7 @@ export class StoreFold {
   putBundle(bundle: Omit<OpenBundle, 'rest'>, { puts, removed }: Bundle): CursorWrite {
     const verdict = this.judge(puts);
     const rest = new Map<string, object | undefined>();
-    this.bundles.set(bundle.key, { ...bundle, rest });
+    this.bundles = withEntry(this.bundles, bundle.key, { ...bundle, rest });
     if (verdict.type === 'fenced') return verdict;
     for (const segmentId of removed) {
       for (const key of this.keysOf(segmentId)) rest.set(key, undefined);
@@ -158,7 +176,7 @@ export class StoreFold {
   }
 }
 
-export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near'> {
+export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls'> {
   /** Stays the same object for as long as the heartbeats of the process are equal. */
   readonly groups: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;
@@ -216,9 +234,9 @@ export class StateFold implements LogFollower<CursorWrite> {
 
   fold(text: string, payload: Uint8Array): CursorWrite | IsthmusError {
     const name = cursorStoreOf(text);
-    const blockers = name === undefined ? undefined : this.store(name).blockers;
+    const store = name === undefined ? undefined : this.store(name);
     this.refused.delete(text);
-    blockers?.delete(text);
+    if (store !== undefined) store.blockers = withEntry(store.blockers, text, undefined);
     let key: RecordKey | undefined;
     try {
       key = parseKey(text);
@@ -227,7 +245,7 @@ export class StateFold implements LogFollower<CursorWrite> {
       const verdict = this.apply(text, key, parseValue(payload));
       if (key.type === 'member' && payload.length > 0) this.heartbeats.set(key.process, new Uint8Array(payload));
       // An unreadable bundle may have fenced the writer, so no cursor counts as written while there is one.
-      const [blocker] = payload.length === 0 ? [] : (blockers?.values() ?? []);
+      const [blocker] = payload.length === 0 ? [] : (store?.blockers.values() ?? []);
       return blocker ?? verdict;
     } catch (error) {
       if (!(error instanceof IsthmusError)) throw error;
@@ -269,14 +287,13 @@ export class StateFold implements LogFollower<CursorWrite> {
       return WRITTEN;
     }
     if (key.type === 'move') {
-      if (value === undefined) store.move.delete(key.kind);
-      else store.move.set(key.kind, value);
+      store.move = withEntry(store.move, key.kind, value);
       for (const listener of this.moveListeners.get(key.store) ?? []) listener();
       return WRITTEN;
     }
     if (key.type === 'pause') {
-      if (value === undefined) store.paused.delete(key.segmentId);
-      else store.paused.add(key.segmentId);
+      const others = [...store.paused].filter((segmentId) => segmentId !== key.segmentId);
+      store.paused = new Set(value === undefined ? others : [...others, key.segmentId]);
       this.onChange(key.store);
       return WRITTEN;
     }
@@ -295,7 +312,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     if (value !== undefined) {
       return store.putBundle({ key: text, process: key.process, seenMs: this.clock.now() }, parseBundle(value));
     }
-    store.bundles.delete(text);
+    store.bundles = withEntry(store.bundles, text, undefined);
     return WRITTEN;
   }
 
@@ -313,6 +330,6 @@ export class StateFold implements LogFollower<CursorWrite> {
     else if (key?.type === 'audit') this.apply(text, key, undefined);
     else if (key?.type === 'subscription') this.store(key.store).removeSubscription(key.subscription);
     else if (key?.type === 'cursor') this.store(key.store).putUnreadable(key.segmentId, key.session, error);
-    else if (store !== undefined) this.store(store).blockers.set(text, error);
+    else if (store !== undefined) this.store(store).blockers = withEntry(this.store(store).blockers, text, error);
   }
 }

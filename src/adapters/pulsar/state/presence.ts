@@ -1,10 +1,10 @@
 /** Tells the other processes, by heartbeats in the state topic, that this one is alive and which topics it replicates. */
 import { getOrCreate, sleepOrAbort } from '../../../platform/index.js';
-import type { Clock, CursorWrite } from '../../../ports/index.js';
+import type { Clock, CursorWrite, MeetProcesses, ProcessNotice } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { Group, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
-import { type Heartbeat, memberKey } from './records.js';
+import { type Heartbeat, memberKey, parseStoreKey } from './records.js';
 
 export interface PresenceOptions {
   readonly process: string;
@@ -26,6 +26,9 @@ const GATHER_MS = 100;
 /** Each heartbeat lists all groups, so with thousands of them that time grows by this much for each. */
 const GATHER_MS_PER_GROUP = 0.5;
 
+/** Only missing heartbeats show that the share of a process needs a new owner, so they come more often. */
+const DIVIDING_HEARTBEAT_MS = 2_000;
+
 export class Presence {
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
   private readonly groups = new Map<string, Group>();
@@ -35,6 +38,9 @@ export class Presence {
   /** True once a heartbeat was stored. The fold then has all earlier records, so it knows all live processes. */
   private isLoaded = false;
   private near: Heartbeat['near'];
+  private notice: ProcessNotice | undefined;
+  /** The topics in the groups of a process. */
+  private readonly topics = new WeakMap<ReadonlySet<string>, readonly string[]>();
   /**
    * Identifies the replay and the heartbeats of the other live processes for which all groups were updated. Without it, each
    * heartbeat and each pause would visit every group.
@@ -60,6 +66,30 @@ export class Presence {
       }
       return group;
     });
+  }
+
+  meet(own: ProcessNotice): ReturnType<MeetProcesses> {
+    const { process, clock, log, fold } = this.options;
+    const isNews = own.key !== this.notice?.key || own.calls.join() !== this.notice?.calls.join();
+    [this.notice, this.near] = [own, own.nearCluster ?? null];
+    if (isNews) this.start();
+    if (!log.isFollowing) return undefined;
+    // A process that is behind with the state topic lacks its own heartbeats too, and must not take the others for dead.
+    const nowMs = fold.members.get(process)?.heardMs ?? clock.now();
+    const others = new Map<string, ProcessNotice>();
+    for (const [name, member] of fold.members) {
+      if (name === process || isSilent(member, nowMs)) continue;
+      // A process that does not divide expects the others to take their share of each topic that it runs.
+      const { divides: key, near, calls = this.topicsIn(member.groups) } = member;
+      others.set(name, { key, nearCluster: near ?? undefined, calls });
+    }
+    return { process, others };
+  }
+
+  private topicsIn(groups: ReadonlySet<string>): readonly string[] {
+    const topics = this.topics.get(groups) ?? Array.from(groups, (key) => parseStoreKey(key).topic);
+    this.topics.set(groups, topics);
+    return topics;
   }
 
   /** Writes a heartbeat soon, and then regularly. */
@@ -94,6 +124,11 @@ export class Presence {
     else if (paused !== undefined) this.groups.get(paused)?.update(fold.members, fold.store(paused).paused);
   }
 
+  private get intervalMs(): number {
+    const { heartbeatMs } = this.options;
+    return this.notice === undefined ? heartbeatMs : Math.min(heartbeatMs, DIVIDING_HEARTBEAT_MS);
+  }
+
   private beatSoon(): void {
     if (this.willBeat) return;
     this.willBeat = true;
@@ -110,24 +145,25 @@ export class Presence {
   }
 
   private async keepBeating(): Promise<void> {
-    const { clock, heartbeatMs, closing } = this.options;
+    const { clock, closing } = this.options;
     while (!closing.aborted) {
-      await sleepOrAbort(clock, heartbeatMs, closing);
+      await sleepOrAbort(clock, this.intervalMs, closing);
       // Ignore a failed heartbeat. If the state topic cannot be reached, the next read or write of a cursor reports it.
       if (!closing.aborted) await this.beat().catch(() => undefined);
     }
   }
 
   private async beat(): Promise<void> {
-    const { clock, log, process, heartbeatMs, onBeat } = this.options;
+    const { clock, log, process, onBeat } = this.options;
     this.beatAtMs = clock.now();
-    const { near } = this;
+    const { near, notice } = this;
     const groups = [...this.groups.keys()];
     const refused: string[] = [];
     for (const [key, group] of this.groups) if (group.isRefused) refused.push(key);
     const heartbeat: Heartbeat = {
       groups,
-      intervalMs: heartbeatMs,
+      intervalMs: this.intervalMs,
+      ...(notice?.key !== undefined && { divides: notice.key, calls: notice.calls }),
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),
     };

@@ -67,6 +67,10 @@ export interface Heartbeat {
   readonly near?: string | null;
   /** The keys of the groups whose source has refused this process for some time. Absent if there are none. */
   readonly refused?: readonly string[];
+  /** Present if the process divides the topics with those that have the same value. `groups` then has only its awake topics. */
+  readonly divides?: string;
+  /** The topics that it wants all processes to run. */
+  readonly calls?: readonly string[];
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -186,13 +190,14 @@ export function parseSubscription(value: unknown): SubscriptionRecord {
 }
 
 export function parseHeartbeat(value: unknown): Heartbeat {
-  const { groups, intervalMs, near, refused } = versioned(value, 'a heartbeat');
+  const { groups, intervalMs, near, refused, divides, calls = [] } = versioned(value, 'a heartbeat');
   const text = (name: unknown) => (typeof name === 'string' ? name : refuse(`group ${show(name)}`, 'a name is text'));
   return {
     groups: list(groups, 'groups').map(text),
     intervalMs: integer(intervalMs, 'intervalMs'),
     ...((typeof near === 'string' || near === null) && { near }),
     ...(refused !== undefined && { refused: list(refused, 'refused').map(text) }),
+    ...(typeof divides === 'string' && { divides, calls: list(calls, 'calls').map(text) }),
   };
 }
 

@@ -6,7 +6,15 @@
 import { randomUUID } from 'node:crypto';
 import { checkInteger } from '../../../core/errors.js';
 import { getOrCreate, sharedAbortController, withSignals } from '../../../platform/index.js';
-import type { AuditStore, Clock, CursorStore, CursorWrite } from '../../../ports/index.js';
+import type {
+  AuditStore,
+  Clock,
+  CursorRecord,
+  CursorStore,
+  CursorWrite,
+  MeetProcesses,
+  ProcessNotice,
+} from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
 import { StateCursors } from './cursors.js';
@@ -56,6 +64,7 @@ export class StateTopic {
   private readonly stores = new Map<string, StateCursors>();
   private readonly presence: Presence;
   private readonly closing = sharedAbortController();
+  private pauseListener: ((name: StoreName) => void) | undefined;
 
   /** Throws `invalidArgument` if `heartbeatMs` is out of its range. */
   constructor({ client, topic, clock, ...options }: StateTopicOptions) {
@@ -70,7 +79,11 @@ export class StateTopic {
       },
       clock,
     );
-    this.fold = new StateFold(clock, (store) => this.presence.updateGroups(store), this.calls);
+    const onChange = (store?: string) => {
+      this.presence.updateGroups(store);
+      if (store !== undefined) this.pauseListener?.(parseStoreKey(store));
+    };
+    this.fold = new StateFold(clock, onChange, this.calls);
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
     const onBeat = () => {
       this.calls.answerAll();
@@ -142,6 +155,32 @@ export class StateTopic {
   /** Tells the other processes that this one replicates a topic to a remote. The nearest to the source share the segments. */
   join(name: StoreName, placement?: ProcessPlacement): PausableMembers {
     return this.presence.join(storeKey(name), placement);
+  }
+
+  /** @internal */
+  meet(own: ProcessNotice): ReturnType<MeetProcesses> {
+    return this.presence.meet(own);
+  }
+
+  /** @internal Returns, without a request, the live processes that divide the topics. */
+  dividers(): readonly string[] {
+    return this.members().flatMap(({ process }) =>
+      this.fold.members.get(process)?.divides === undefined ? [] : process,
+    );
+  }
+
+  /** @internal Sets the listener for the pauses of all topics. */
+  onPause(listener: (name: StoreName) => void): void {
+    this.pauseListener = listener;
+  }
+
+  /** @internal Returns the cursors as far as this process has read them; none if one is unreadable. */
+  knownCursors(name: StoreName): ReadonlyMap<number, CursorRecord> {
+    try {
+      return this.fold.store(storeKey(name)).records();
+    } catch {
+      return new Map();
+    }
   }
 
   /** Returns the names of the live processes, optionally only those that replicate the given topic to the given remote. */

@@ -49,24 +49,28 @@ function remedyOf(remedy, commandLine) {
   return el('span', { class: 'remedy' }, el('b', {}, 'What to do: '), remedy, commandLine === undefined ? undefined : [': ', el('code', { class: 'mono' }, commandLine)]);
 }
 
-const inState = (lags, state) => count(lags.filter((lag) => lag.state === state).length);
+// The sleeping topics outside of the page are only counted.
+const inState = ({ lags, totals }, state) => count(lags.filter((lag) => lag.state === state).length + (totals?.unlisted[state] ?? 0));
+const inAll = ({ lags, totals }) => count(lags.length + sum(Object.values(totals?.unlisted ?? {})));
 
-function titleOf({ problems, lags }) {
-  if (problems.length === 0) return `${inState(lags, 'upToDate')} of ${count(lags.length)} directions up to date`;
+function titleOf(status) {
+  const { problems } = status;
+  if (problems.length === 0) return `${inState(status, 'upToDate')} of ${inAll(status)} directions up to date`;
   const [{ code, place }] = problems;
   return `! ${[code, place.topic ?? placeText(place)].filter(Boolean).join(': ')}${problems.length > 1 ? ` and ${count(problems.length - 1)} more` : ''}`;
 }
 
-function tiles({ topics, lags, budget }) {
+function tiles(status) {
+  const { topics, lags, budget, totals } = status;
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
   const perSecond = [...rates.values()];
   const { picture, words } = trend(({ all }) => all);
   return el('dl', { class: 'tiles' },
-    tile('Directions up to date', inState(lags, 'upToDate'), `of ${count(lags.length)}; ${inState(lags, 'behind')} behind, ${inState(lags, 'unknown')} unknown`),
+    tile('Directions up to date', inState(status, 'upToDate'), `of ${inAll(status)}; ${inState(status, 'behind')} behind, ${inState(status, 'unknown')} unknown`),
     tile('Longest lag', lagText(longestLag(lags)), `backlog ${backlogText(lags)}`),
     el('div', { class: 'wide' }, el('dt', {}, 'Longest lag over time'), el('dd', {}, picture, el('small', {}, words))),
     tile('Replicated', rates.size === 0 ? '–' : `${count(sum(perSecond.map((rate) => rate.entries)))} entries/s`, rates.size === 0 ? undefined : `${bytes(sum(perSecond.map((rate) => rate.bytes)))}/s`),
-    tile('Equal layouts', `${count(converged)} of ${count(topics.filter(({ move }) => !move).length)}`, 'topics'),
+    tile('Equal layouts', `${count(converged)} of ${count(topics.filter(({ move, isAsleep }) => !move && !isAsleep).length)}`, totals ? 'awake topics' : 'topics'),
     budget === undefined ? undefined : tile('Budget for re-batching', `${Math.round(budget.utilisation * 100)} %`, budgetText(budget)),
   );
 }
@@ -104,8 +108,9 @@ function topicRows({ topics, problems, lags, audits }) {
 
 const COLUMNS = { Topic: undefined, State: 'state', Lag: 'num', 'Lag over time': 'extra', Backlog: 'num extra', Layouts: 'extra', 'Verified up to': 'extra' };
 
-function topicTable(rows) {
-  if (rows.length === 0) return el('p', { class: 'card empty' }, 'No topic is replicated yet.');
+function topicTable(rows, totals) {
+  const all = Math.max(rows.length, totals?.topics ?? 0);
+  if (all === 0) return el('p', { class: 'card empty' }, 'No topic is replicated yet.');
   const words = filter.value.toLowerCase().split(/[\s*]+/);
   const found = rows.filter(({ topic, state, problems }) => {
     const text = [`topic://${topic}`, STATES[state][0], ...problems.flatMap(({ code, severity }) => [code, severity])].join(' ').toLowerCase();
@@ -118,8 +123,8 @@ function topicTable(rows) {
       shown.map((row) => topicBody(row, opened.get(row.topic) ?? rows.length <= 4)),
     ),
     el('p', { class: 'rows' },
-      `${count(shown.length)} of ${plural(rows.length, 'topic')}${found.length < rows.length ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
-      shown.length < found.length ? el('button', { class: 'link', 'data-more': true }, 'Show more') : undefined,
+      `${count(shown.length)} of ${plural(all, 'topic')}${found.length < all && !totals?.next ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
+      shown.length < found.length || totals?.next ? el('button', { class: 'link', 'data-more': true }, 'Show more') : undefined,
     ),
   );
 }
@@ -134,7 +139,7 @@ function topicBody(row, isOpen) {
       el('td', { class: 'num' }, lagText(lagMs)),
       el('td', { class: 'extra', title: words }, picture),
       el('td', { class: 'num extra' }, backlogText(lags)),
-      el('td', { class: 'extra' }, line === undefined ? '–' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)),
+      el('td', { class: 'extra' }, line === undefined ? '–' : line.isAsleep ? 'asleep' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)),
       el('td', { class: 'extra' }, verifiedText(audits)),
     ),
     isOpen ? el('tr', {}, el('td', { class: 'detail', colspan: Object.keys(COLUMNS).length }, topicDetail(row))) : undefined,

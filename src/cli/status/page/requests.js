@@ -11,7 +11,8 @@ async function ask() {
   if (document.visibilityState === 'hidden') return;
   const number = ++asked;
   try {
-    const answer = await fetch('status.json', { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const page = new URLSearchParams({ limit: rowLimit, search: filter.value.replace('topic://', '') });
+    const answer = await fetch(`status.json?${page}`, { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (!answer.ok) throw new Error(`it answers ${answer.status}: ${(await answer.text()).slice(0, 200)}`);
     const status = await answer.json();
     // An earlier request can be answered after a later one.
@@ -43,7 +44,7 @@ function draw() {
   const { status, rows } = latest;
   const members = el('ul', { class: 'members', 'aria-label': 'processes that share the topics' }, status.members.map(member));
   patch(document.getElementById('view'), el('div', {}, problemList(status), cutoverList(status), tiles(status), members));
-  patch(document.getElementById('topics'), el('div', {}, topicTable(rows)));
+  patch(document.getElementById('topics'), el('div', {}, topicTable(rows, status.totals)));
 }
 
 function tell() {

@@ -2,6 +2,7 @@
 function topicDetail(row) {
   const { line } = row;
   if (line === undefined) return el('p', { class: 'empty' }, 'The replication of this topic has not started.');
+  if (line.isAsleep) return el('p', { class: 'empty' }, 'This topic sleeps. Its next message wakes it.');
   return el('div', { class: 'body' },
     line.move ? [] : layouts(line),
     remarks(line),

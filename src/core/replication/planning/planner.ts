@@ -20,6 +20,7 @@ import type { SegmentWait } from '../segment/segment-events.js';
 import { NO_SENDS, type SegmentState } from '../segment/segment-state.js';
 import type { Chunking } from './chunking.js';
 import { holdOf, opensPayload, type PlanInput, type PlannedSend, planSends, slowPathCost } from './plan-sends.js';
+import { PreparedPlans } from './prepared-plans.js';
 import { SchemaTrust } from './schema-trust.js';
 
 /** The outcome of routing one entry: `done` if it was enqueued or skipped, otherwise the reason why it must wait. */
@@ -31,6 +32,7 @@ const FOR_RESULTS: SegmentWait = { for: 'results' };
 const PERMIT = { batches: 64, span: 256 };
 
 export class Planner {
+  readonly prepared = new PreparedPlans();
   private grant: 'none' | 'asked' | 'held' = 'none';
   /** The bytes that the permit covers, less those of the batches that it has opened. */
   private grantBytes = 0;
@@ -86,7 +88,9 @@ export class Planner {
 
   /** Releases the rate limiter's permit to open a batch, or cancels the pending request for a permit. */
   release(): void {
-    if (this.grant !== 'none') this.state.emit({ type: 'release' });
+    if (this.grant === 'none') return;
+    this.state.emit({ type: 'release' });
+    this.prepared.clear();
     this.grant = 'none';
   }
 
@@ -188,7 +192,7 @@ export class Planner {
   private carryOut(record: EntryRecord, input: PlanInput, remote: RemoteTopicLayout): Step {
     const isSlow = opensPayload(input);
     if (isSlow && !this.mayOpen(record, input)) return { for: 'budget' };
-    const plan = planSends(input);
+    const plan = isSlow ? this.prepared.planOf(input) : planSends(input);
     if (isSlow && this.grantBytes === 0) this.release();
     if (plan.kind === 'hold') {
       const limit = plan.reason === 'tooLarge' ? this.state.limit.entryLimitName : undefined;
@@ -321,7 +325,7 @@ export class Planner {
     }
     if (this.grant === 'held') this.release();
     if (this.grant === 'none') {
-      const bytes = this.costFrom(record, cost, input.remote);
+      const bytes = this.costFrom(record, cost, input);
       this.grant = 'asked';
       this.grantBytes = bytes;
       this.askedAtMs = this.state.nowMs;
@@ -331,7 +335,8 @@ export class Planner {
   }
 
   /** Adds to the cost of a batch that of the next batches that have to be opened too, within the limits of a permit. */
-  private costFrom(first: EntryRecord, firstCost: number, remote: PlanInput['remote']): number {
+  private costFrom(first: EntryRecord, firstCost: number, input: PlanInput): number {
+    this.prepared.expected = [input];
     const { window, start, options } = this.state;
     const { permitBytes = 0 } = options;
     if (firstCost >= permitBytes) return firstCost;
@@ -342,13 +347,14 @@ export class Planner {
       if (!record.needsPlan) continue;
       const entry = parsed(record);
       if (entry === undefined) break;
-      const path = choosePath(entry, start.source, remote, this.pathOptions);
+      const path = choosePath(entry, start.source, input.remote, this.pathOptions);
       if (path.kind === 'hold') break;
       if (path.kind === 'skip' || !opensPayload({ path, entry, maxEntryBytes: this.state.limit.maxEntryBytes }))
         continue;
       const cost = slowPathCost(entry, options);
       if (total + cost > permitBytes || ++batches > PERMIT.batches) break;
       total += cost;
+      this.prepared.expected.push({ ...input, entry, position: record.position, path, done: undefined });
     }
     return total;
   }

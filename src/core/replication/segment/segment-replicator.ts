@@ -4,6 +4,7 @@ import { hasReached, isRemoteReplaced } from '../cursor/cursor.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
 import { Planner } from '../planning/planner.js';
+import type { PreparedPlans } from '../planning/prepared-plans.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 import { Expiry } from './expiry.js';
 import { Reading } from './reading.js';
@@ -85,6 +86,11 @@ export class SegmentReplicator {
     if (this.state.phase !== 'failed') return;
     this.planner.release();
     this.lanes.closeAll();
+  }
+
+  /** @internal */
+  get prepared(): PreparedPlans {
+    return this.planner.prepared;
   }
 
   flush(): readonly SegmentEffect[] {

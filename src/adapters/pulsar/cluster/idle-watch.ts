@@ -1,0 +1,175 @@
+/**
+ * Watches a sleeping topic with one reader at the end of each active segment. The broker gives it the next entry, and tells it when
+ * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
+ */
+import type { Segment } from '../../../core/layout/index.js';
+import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
+import { allEnded, systemClock } from '../../../platform/index.js';
+import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
+import { limitsOf, readNamespace } from '../admin/index.js';
+import type { PulsarConnection } from '../connection/index.js';
+import {
+  type Consumer,
+  type ConsumerEvents,
+  type EntryPosition,
+  type Refusal,
+  reasonOf,
+  SERVER_ERROR,
+} from '../protocol/index.js';
+import { entryAt, isAfter, LATEST, later, newReaderName } from '../reading/index.js';
+import { required, segmentTopic, storeOf } from '../topic/index.js';
+
+const IGNORED = { onUpdate: () => undefined, onClosed: () => undefined };
+const POLICIES_MS = 60_000;
+
+type OnChange = Parameters<WatchIdle>[1]['onChange'];
+
+export class IdleWatches {
+  /** The open watches, by topic. */
+  readonly open = new Map<string, Watch>();
+  private readonly expiries = new Map<string, { readonly atMs: number; readonly expires: Promise<boolean> }>();
+
+  constructor(readonly cluster: PulsarConnection) {
+    cluster.state.onPause(({ topic }) => this.open.get(topic)?.onEntry());
+  }
+
+  async watch(topic: string, destinations: readonly PulsarConnection[], onChange: OnChange): ReturnType<WatchIdle> {
+    const watch = new Watch(this, topic, destinations, onChange);
+    this.open.set(topic, watch);
+    let opened: Awaited<ReturnType<WatchIdle>>;
+    try {
+      opened = await watch.start();
+      return opened;
+    } finally {
+      if (opened === undefined) watch.close(false);
+    }
+  }
+
+  /** True if the brokers delete the subscriptions of a topic that have no consumer, as that of a sleeping topic has none. */
+  expiresSubscriptions(topic: string): Promise<boolean> {
+    const [namespace, atMs] = [namespaceOf(topic), systemClock.now()];
+    const known = this.expiries.get(namespace);
+    if (known !== undefined && atMs - known.atMs < POLICIES_MS) return known.expires;
+    const expires = readNamespace(this.cluster.admin, namespace, limitsOf).then(
+      (limits) => Number(required(limits, `the limits of ${namespace}`).subscriptionExpirationMinutes) > 0,
+    );
+    this.expiries.set(namespace, { atMs, expires });
+    expires.catch(() => this.expiries.delete(namespace));
+    return expires;
+  }
+}
+
+class Watch implements IdleWatch, ConsumerEvents {
+  private readers: readonly Consumer[] = [];
+  /** The ends of the segments and the latest resets, when the watch began. */
+  private state = '';
+  /** True if an earlier watch has ended a moment ago on an idle topic, and no entry has come since. */
+  private isContinued = false;
+
+  constructor(
+    private readonly all: IdleWatches,
+    private readonly topic: string,
+    private readonly destinations: readonly PulsarConnection[],
+    private readonly onChange: OnChange,
+  ) {}
+
+  onEntry(): void {
+    this.onChange('work');
+  }
+
+  onEndOfTopic(): void {
+    this.onChange('work');
+  }
+
+  onClosed(): void {
+    this.onChange('doubt');
+  }
+
+  async start(): ReturnType<WatchIdle> {
+    const { topic, destinations } = this;
+    const { client, idleTimes } = this.all.cluster;
+    if (await this.losesSubscription()) return undefined;
+    const session = await client.openLayoutSession(`topic://${topic}`, IGNORED);
+    if (session.type !== 'opened') return session.type === 'unsupported' ? undefined : unlessTemporary(session);
+    session.session.close();
+    const { segments } = session.first;
+    const active = segments.filter(({ state }) => state === 'active').sort((a, b) => a.range.start - b.range.start);
+    const readers = await allEnded(active.map((segment) => this.openReader(segment)));
+    if (readers.includes(undefined)) return undefined;
+    this.readers = readers.flatMap((reader) => reader ?? []).slice();
+    const ends = await this.ends();
+    this.state = this.describe(ends);
+    const hasBacklog = this.cursors().some((records) =>
+      segments.some((segment) => {
+        const record = recordOf(segment, records);
+        return segment.state === 'active'
+          ? isAfter(entryAt(ends[active.indexOf(segment)]), record?.settled)
+          : !record?.drained;
+      }),
+    );
+    this.isContinued = !hasBacklog && destinations.every(({ name }) => idleTimes.get(topic, name) !== undefined);
+    return { layout: { active }, hasBacklog, watch: this };
+  }
+
+  async isUnchanged(): Promise<boolean> {
+    return this.describe(await this.ends()) === this.state && !(await this.losesSubscription());
+  }
+
+  close(wasIdle: boolean): void {
+    const { topic, all } = this;
+    if (all.open.get(topic) === this) all.open.delete(topic);
+    if (wasIdle || this.isContinued) this.noteIdle();
+    for (const reader of this.readers) void reader.close();
+  }
+
+  /** Call this before the replicators of the topic start. */
+  handOver(): void {
+    if (this.isContinued) this.noteIdle();
+    this.isContinued = false;
+  }
+
+  private noteIdle(): void {
+    for (const { name } of this.destinations) this.all.cluster.idleTimes.set(this.topic, name);
+  }
+
+  private async losesSubscription(): Promise<boolean> {
+    return this.destinations.length > 0 && this.all.expiresSubscriptions(this.topic);
+  }
+
+  private async openReader(segment: Segment): Promise<Consumer | undefined> {
+    const { client, subscriptionPrefix } = this.all.cluster;
+    const subscription = newReaderName(`${subscriptionPrefix}.watch`);
+    const topic = segmentTopic(this.topic, segment);
+    const result = await client.subscribe({ topic, subscription, durable: false, from: LATEST }, this);
+    if (result.type !== 'subscribed') return unlessTemporary(result);
+    this.readers = [...this.readers, result.consumer];
+    result.consumer.flow(1);
+    return result.consumer;
+  }
+
+  private ends(): Promise<readonly (EntryPosition | undefined)[]> {
+    const asked = this.readers.map(async (reader) => {
+      const answer = await reader.lastMessageId();
+      if (answer.type !== 'answered') throw new Error(`the end of ${this.topic}: ${reasonOf(answer)}`);
+      return later(answer.last, answer.markDelete);
+    });
+    return Promise.all(asked);
+  }
+
+  private cursors() {
+    return this.destinations.map(({ name, state }) =>
+      state.knownCursors(storeOf(this.topic, this.all.cluster.name, name)),
+    );
+  }
+
+  private describe(ends: readonly (EntryPosition | undefined)[]): string {
+    return [...ends.map((end) => `${end?.ledgerId}:${end?.entryId}`), ...this.cursors().map(resetSessionOf)].join();
+  }
+}
+
+/** Throws if the cluster does not answer. Only an awake topic can explain or repair another refusal. */
+function unlessTemporary(refusal: Refusal): undefined {
+  if (refusal.type === 'unreachable' || refusal.code === SERVER_ERROR.serviceNotReady)
+    throw new Error(reasonOf(refusal));
+}

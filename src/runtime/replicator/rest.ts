@@ -1,0 +1,45 @@
+/** Tells a supervisor whether a replicator has anything left to do, so that its topic can sleep. */
+import type { RemoteTopicLayout } from '../../ports/index.js';
+import type { OwnershipHost } from './ownership.js';
+import { hasOpenReports } from './reports.js';
+import type { Activity, ReplicatorStatus } from './types.js';
+
+const STILL_MS = 5_000;
+
+export function activityOf(
+  { drivers, records, sourceLayout }: OwnershipHost,
+  remote: RemoteTopicLayout | undefined,
+  { state, failure, counters, segments }: ReplicatorStatus,
+): Activity | undefined {
+  const source = sourceLayout();
+  if (source === undefined || remote === undefined) return undefined;
+  const live = segments.filter((one) => one.state !== 'drained');
+  const waits = ({ segmentId, state, failure }: (typeof live)[number]) =>
+    state === 'running' &&
+    failure === undefined &&
+    source.segments.get(segmentId)?.state === 'active' &&
+    drivers.get(segmentId)?.isIdle;
+  const isWell = state === 'running' && failure === undefined && !hasOpenReports(records);
+  return {
+    source,
+    remote,
+    identities: Array.from(drivers.values(), ({ identity }) => identity),
+    entries: Object.values(counters.skipped).reduce(
+      (sum, n) => sum + n,
+      counters.verbatimEntries + counters.rebatchedEntries,
+    ),
+    isIdle: isWell && live.length === source.active.length && live.every(waits),
+    isBlocked: failure !== undefined || live.some(({ stillMs = 0 }) => stillMs > STILL_MS),
+  };
+}
+
+/** Asks both clusters. True if no segment has a backlog. Rejects if a cluster has gone back in time, or does not answer. */
+export async function proveRest({ drivers, source }: OwnershipHost, unclaimed: ReadonlySet<number>): Promise<boolean> {
+  const own = Array.from(drivers.values(), async (driver) => {
+    if (driver.isUnchecked) return false;
+    const [isEmpty] = await Promise.all([driver.backlog.isEmptyNow(), driver.isDrained || driver.guard.checkBoth()]);
+    return isEmpty;
+  });
+  const others = Array.from(unclaimed, async (segmentId) => (await source.backlog(segmentId)) === 0);
+  return (await Promise.all([...own, ...others])).every(Boolean);
+}

@@ -1,0 +1,67 @@
+/**
+ * Decides which process owns a direction of a topic. All processes compute that from the list of live ones that the clusters give.
+ * Among those nearest to the source, the highest hash of process and topic wins, so a process that comes or goes moves only its own
+ * share. While their lists differ, a direction can have two owners, but never none. The claims on segments keep two apart.
+ */
+import { hashKey } from '../../../core/ring/index.js';
+import { distanceOf } from '../../../core/routing/index.js';
+import type { Direction, Selection } from '../../../core/selection/index.js';
+import type { MeetProcesses, SupervisedCluster } from '../../../ports/index.js';
+import type { Context } from '../context.js';
+
+export class Shares {
+  /** The topics that other processes want all processes to run. */
+  called: ReadonlySet<string> = new Set();
+  private key = '';
+  private readonly views = new Map<string, ReturnType<MeetProcesses>>();
+  /** The views and the leases, as far as owners depend on them. */
+  private basis = '';
+
+  constructor(
+    private readonly context: Context,
+    private readonly ready: ReadonlyMap<string, SupervisedCluster>,
+    private readonly leads: (cluster: string) => boolean,
+  ) {}
+
+  get hasOthers(): boolean {
+    return [...this.views.values()].some((view) => view?.others.size);
+  }
+
+  select({ topics, defaults }: Selection): void {
+    const entries = Array.from(topics, ([entry, own]) => JSON.stringify([entry, own.directions ?? null]));
+    const pairs = typeof defaults.directions === 'string' ? [defaults.directions] : defaults.directions.map(String);
+    this.key = hashKey(JSON.stringify([pairs.sort(), entries.sort()])).toString(16);
+  }
+
+  /** Returns true if owners may have changed. */
+  refresh(calls: readonly string[]): boolean {
+    const { key, views, basis: before } = this;
+    const own = { key, calls, nearCluster: this.context.options.nearCluster };
+    for (const [name, cluster] of this.ready) views.set(name, cluster.meetProcesses?.(own));
+    this.called = new Set(
+      [...views.values()].flatMap((view) => [...(view?.others.values() ?? [])].flatMap((one) => one.calls)),
+    );
+    this.basis = JSON.stringify(
+      Array.from(views, ([name, view]) => [
+        this.leads(name),
+        view &&
+          [...view.others].flatMap(([process, one]) => (one.key === key ? `${process} ${one.nearCluster}` : [])).sort(),
+      ]),
+    );
+    return this.basis !== before;
+  }
+
+  owns(topic: string, [from, to]: Direction): boolean {
+    if (this.context.clusters.get(from)?.sharesSegments !== true) return this.leads(from);
+    // A process counts only if it reaches both clusters.
+    const [view, other = view] = [from, to].flatMap((name) => this.views.get(name) ?? []);
+    if (view === undefined) return true;
+    const rank = (process: string, near: string | undefined) =>
+      hashKey(`${process} ${topic}`) - distanceOf(near, { from, to }) * 2 ** 32;
+    const own = rank(view.process, this.context.options.nearCluster);
+    for (const [process, { key, nearCluster }] of view.others) {
+      if (key === this.key && other?.others.has(process) && rank(process, nearCluster) > own) return false;
+    }
+    return true;
+  }
+}
