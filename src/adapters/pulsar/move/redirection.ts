@@ -82,6 +82,7 @@ export class PulsarRedirection implements Redirection {
   async send(): Promise<void> {
     const members = await this.begun();
     if (members.length === 0) return;
+    const wasMarked = (await this.progress()) === 'marked';
     this.options.onStep('redirecting the clients');
     for (const [namespace, admin] of namespacesOf(members)) {
       await change(admin, 'POST', `${await this.checkCluster(admin)}?migrated=false`, this.urls);
@@ -89,7 +90,10 @@ export class PulsarRedirection implements Redirection {
     }
     await onAll(members, ({ from, topic }) =>
       change(from.admin, 'PUT', `${persistentPath(`persistent://${topic}`)}/unload`),
-    );
+    ).catch((error: unknown) => {
+      // A broker refuses to unload a marked topic a second time. If one is still loaded, its clients do not arrive.
+      if (!wasMarked) throw error;
+    });
     await this.untilFollowed(members);
     await end(members);
   }
