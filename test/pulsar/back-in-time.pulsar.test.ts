@@ -9,7 +9,7 @@ import { CHECK, expectOk, Stage, subscribeCheck } from './stage.js';
 interface Case {
   readonly from: 'a' | 'b';
   /** Whether the program runs during the restore. */
-  readonly mode: 'running' | 'stopped';
+  readonly mode: 'running' | 'stopped' | 'sleeping';
   /** The number of messages after the restore. With more than 50, the log grows past its old end. */
   readonly after: number;
   /** If true, `a` splits its segment after the backup, and forgets that too. */
@@ -25,6 +25,8 @@ const CASES: Readonly<Record<string, Case>> = {
   'a restored destination, while no message follows': { from: 'b', mode: 'running', after: 0 },
   'a restored destination, while the program is stopped': { from: 'b', mode: 'stopped', after: 30 },
   'a restored destination that forgets a split': { from: 'b', mode: 'running', after: 30, splits: true },
+  'a restored source, while its topic sleeps': { from: 'a', mode: 'sleeping', after: 30 },
+  'a restored destination, while its topic sleeps': { from: 'b', mode: 'sleeping', after: 0 },
 };
 const ALL = Object.values(CASES);
 const KEYS = 5;
@@ -71,10 +73,15 @@ beforeAll(async () => {
       await subscribeCheck(broker, topicOf(one));
     }
   }
-  for (const mode of ['running', 'stopped'] as const) {
+  for (const mode of ['running', 'stopped', 'sleeping'] as const) {
     const own = ALL.filter((one) => one.mode === mode);
     const topics = Object.fromEntries(own.map((one) => [topicOf(one), { directions: `${one.from} -> ${toOf(one)}` }]));
-    const more = { topics, stateNamespace: `public/state-${mode}`, defaults: { convergeLayouts: false } };
+    const more = {
+      topics,
+      stateNamespace: `public/state-${mode}`,
+      defaults: { convergeLayouts: false },
+      ...(mode === 'sleeping' && { sleepAfterSeconds: 1 }),
+    };
     programs.set(mode, await ReplicatorProcess.start({ clusters: brokers.all, name: mode, more }));
   }
   await Promise.all(ALL.map((one) => sendAndReplicate(one, 0, 20)));
@@ -85,6 +92,9 @@ beforeAll(async () => {
   afterRestart = reports.flatMap(({ problems }) => problems.filter(({ code }) => /Lost|WentBack/.test(code)));
   const stopped = programs.get('stopped') as ReplicatorProcess;
   await stopped.kill();
+  await programs
+    .get('sleeping')
+    ?.until('its topics sleep', ({ topics }) => topics.filter((one) => one.isAsleep).length === 2);
   await restore(a);
   await Promise.all(ALL.map((one) => send(one, 70, one.after)));
   await stopped.restart();

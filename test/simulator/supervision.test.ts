@@ -31,3 +31,9 @@ it('a leader goes on after a late write of the leader before has fenced it', asy
   const { failure } = await simulateSupervisors({ seeds: [20], steps: 20 });
   expect(failure).toBeUndefined();
 });
+
+it('topics sleep and wake under the same faults, and each direction ends with one owner', async () => {
+  const { failure, counts } = await simulateSupervisors({ seeds: [1, 2, 3], sleeps: true });
+  expect(failure).toBeUndefined();
+  expect(['asleep', 'watch reports work', 'watch reports doubt'].filter((what) => !counts.has(what))).toEqual([]);
+});

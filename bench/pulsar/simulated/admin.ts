@@ -20,6 +20,8 @@ export function segmentOf(topic: string): string {
 /** Ends the process at an unknown request, because a wrong answer would change what the benchmark measures. */
 export function serveAdmin(cluster: SimulatedCluster, request: IncomingMessage, response: ServerResponse): void {
   const [path = ''] = (request.url ?? '').replace('/admin/v2/', '').split('?');
+  // Pulsar 5.0.1 has no policies of scalable topics.
+  if (path.startsWith('topic/')) return void response.writeHead(404).end();
   const answer = answerOf(cluster, request.method ?? '', path.split('/').map(decodeURIComponent));
   if (answer === undefined) throw new Error(`the simulated cluster cannot answer ${request.method} ${request.url}`);
   request.resume();

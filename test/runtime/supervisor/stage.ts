@@ -88,8 +88,7 @@ export class TestCluster {
   };
 }
 
-/** Starts a supervisor. `advance` lets virtual time pass; by default enough for a start or a restart. */
-export function supervise(clusters: readonly SupervisedCluster[], options: SupervisorOptions) {
+export function virtualTime() {
   const timeline = new Timeline(true);
   const clock: Clock = {
     now: () => timeline.clock.nowMs,
@@ -98,6 +97,12 @@ export function supervise(clusters: readonly SupervisedCluster[], options: Super
       return orAborted(promise, signal).finally(timeline.clock.schedule(Math.ceil(ms), resolve));
     },
   };
+  return { timeline, clock };
+}
+
+/** Starts a supervisor. `advance` lets virtual time pass; by default enough for a start or a restart. */
+export function supervise(clusters: readonly SupervisedCluster[], options: SupervisorOptions) {
+  const { timeline, clock } = virtualTime();
   const supervisor = createSupervisor({ clusters, clock, random: { next: () => 0.01 } }, { codecs: {}, ...options });
   const events: SupervisorEvent[] = [];
   supervisor.start();

@@ -2,17 +2,46 @@
 import { isSameEntry } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { type Evidence, entryChecksum } from '../../../core/replication/index.js';
-import { withSignals } from '../../../platform/index.js';
+import { deferred, sleepOrAbort, withSignals } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed, type FeedOptions } from './feed.js';
 import { entryAt, isAfter, LAST_ID } from './positions.js';
 import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
+import { newReaderName } from './reader-name.js';
 
 export type ProbePlace = Pick<FeedOptions, 'client' | 'clock' | 'topic' | 'readerName'>;
 
 /** An open transaction or a dispatch rate can keep a broker from delivering an entry. In milliseconds. */
 const DELIVERY_MS = 10_000;
 const BUFFER_BYTES = 1024 * 1024;
+
+/** The time for which an entry may follow the answer to a later request. */
+const GRACE_MS = 100;
+
+/** True if the broker delivers the entry at once. That takes two round trips. False proves nothing. */
+export async function deliversEntry(
+  { client, clock, topic, readerName }: ProbePlace,
+  { position, checksum }: Evidence,
+): Promise<boolean> {
+  const { promise: delivered, resolve } = deferred<boolean>();
+  const from = { ledgerId: position.ledgerId, entryId: position.entryId };
+  const result = await client.subscribe(
+    { topic, subscription: newReaderName(readerName), durable: false, from },
+    {
+      onEntry: (entry) => resolve(isSameEntry(entry, from) && entryChecksum(entry.bytes) === checksum),
+      onClosed: () => resolve(false),
+    },
+  );
+  if (result.type !== 'subscribed') return false;
+  const { consumer } = result;
+  consumer.flow(1);
+  const late = (signal: AbortSignal) =>
+    consumer
+      .lastMessageId()
+      .then(() => sleepOrAbort(clock, GRACE_MS, signal))
+      .then(() => false);
+  return withSignals([], (signal) => Promise.race([delivered, late(signal)])).finally(() => void consumer.close());
+}
 
 /** See `EntrySource.holds`. Returns undefined if the broker has an entry there, and does not deliver it. */
 export async function hasEntry(place: ProbePlace, { position, checksum }: Evidence): Promise<boolean | undefined> {

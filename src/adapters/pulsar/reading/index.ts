@@ -1,6 +1,6 @@
 /** Reads segments without a durable subscription. Only this folder knows how brokers treat ends, markers and empty ledgers. */
 
-export { firstEntry, hasEntry } from './evidence.js';
+export { deliversEntry, firstEntry, hasEntry } from './evidence.js';
 export { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
 export { boundAt, entryAt, isAfter, LAST_ID, LATEST, later, readerStart } from './positions.js';
 export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastPositionOf } from './probes.js';

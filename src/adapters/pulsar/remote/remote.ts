@@ -19,7 +19,7 @@ import type {
   WatermarkResult,
 } from '../../../ports/index.js';
 import { CHUNK_PADDING_BYTES, type PulsarClient } from '../protocol/index.js';
-import { hasEntry, type ReadBackWait, readBack } from '../reading/index.js';
+import { deliversEntry, hasEntry, type ReadBackWait, readBack } from '../reading/index.js';
 import type { TopicRequests } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
 import { TopicPin } from './pin.js';
@@ -201,8 +201,11 @@ class TopicRemote implements PulsarRemote {
   async holds(segmentId: number, evidence: Evidence): Promise<boolean> {
     const { client, clock, readSubscription: readerName } = this.settings;
     const topic = await this.topics.of(segmentId);
+    if (topic === undefined) return true;
+    const place = { client, clock, topic, readerName };
+    if (evidence.checksum !== undefined && (await deliversEntry(place, evidence))) return true;
     // An open transaction of an application must not block replication, so an entry that is not delivered counts as kept.
-    return topic === undefined || (await hasEntry({ client, clock, topic, readerName }, evidence)) !== false;
+    return (await hasEntry(place, evidence)) !== false;
   }
 
   close(): Promise<void> {

@@ -1,0 +1,141 @@
+/** Two hosts whose topics sleep. Each has its own supervisor, and sees the other one as a remote cluster. */
+import { type BrokerStorage, createSupervisor, type SupervisedCluster, type Supervisor } from 'isthmus';
+import { memoryStorage } from 'isthmus/adapters/memory';
+import { openBroker } from 'isthmus/adapters/storage';
+import { expect, it } from 'vitest';
+import { metricsText } from '../../../src/cli/status/index.js';
+import { virtualTime } from './stage.js';
+
+/** A storage that can go back to an earlier state without a sign. */
+function restorable() {
+  let current = memoryStorage();
+  const writes: ReturnType<Parameters<BrokerStorage['update']>[1]>[] = [];
+  const storage: BrokerStorage = {
+    get: (keys) => current.get(keys),
+    read: (...args) => current.read(...args),
+    update: (keys, decide) =>
+      current.update(keys, (values) => writes[writes.push(decide(values)) - 1] as (typeof writes)[0]),
+  };
+  const backUp =
+    (kept = [...writes]) =>
+    () => {
+      current = memoryStorage();
+      for (const write of kept) void current.update([], () => write);
+    };
+  return { storage, backUp };
+}
+
+async function hosts(names: readonly string[], directions?: readonly (readonly [string, string])[]) {
+  const { timeline, clock } = virtualTime();
+  const supervisors = new Map<string, Supervisor>();
+  const open = async (cluster: string, peer: string) => {
+    const { storage, backUp } = restorable();
+    const broker = await openBroker(storage, { cluster, remotes: [peer], clock, codecs: {}, pollMs: 1_000 });
+    for (const name of names) await broker.createTopic(name);
+    const asRemote: SupervisedCluster = {
+      name: cluster,
+      isRemote: true,
+      openTopic: (name) => ({ remote: broker.openTopic(name).remote }),
+      channel: (from) => ({
+        exchange: async (_, requests) => ({
+          type: 'answered',
+          results: (await supervisors.get(cluster)?.exchangeHandler(cluster).exchange(from, requests)) ?? [],
+        }),
+      }),
+    };
+    const send = (name: string) =>
+      broker
+        .openTopic(name)
+        .producer('shop')
+        .send([{ payload: new Uint8Array(1) }]);
+    const stored = async (name: string) => Number((await broker.subscriptions(name).ends()).get(0)?.entryId ?? -1) + 1;
+    return { broker, asRemote, backUp, send, stored };
+  };
+  const [a, b] = [await open('a', 'b'), await open('b', 'a')];
+  const start = (own: typeof a, other: typeof a) => {
+    const options = { topics: { '*': { ...(directions && { directions }) } }, sleepAfterMs: 5_000, codecs: {} };
+    const supervisor = createSupervisor({ clusters: [own.broker, other.asRemote], clock }, options);
+    supervisors.set(own.broker.name, supervisor);
+    supervisor.start();
+    return { ...own, supervisor };
+  };
+  const all = { a: start(a, b), b: start(b, a), advance: (ms: number) => timeline.advance(ms) };
+  await all.advance(5_000);
+  return all;
+}
+
+const awakeIn = ({ supervisor }: { supervisor: Supervisor }) =>
+  supervisor.status({ limit: 0 }).topics.map(({ topic }) => topic);
+
+it('only a topic with work is awake, and the status lists the others in pages', async () => {
+  const { a, b, advance } = await hosts(['bills', 'clicks', 'orders']);
+  expect([awakeIn(a), awakeIn(b)]).toEqual([[], []]);
+  expect(a.supervisor.status({ after: 'bills', limit: 1 })).toMatchObject({
+    topics: [{ topic: 'clicks', isAsleep: true }],
+    lags: [{ topic: 'clicks', from: 'a', state: 'upToDate' }],
+    totals: { topics: 3, directions: 3, unlisted: { upToDate: 2, unknown: 0 }, next: 'clicks' },
+  });
+  expect(a.supervisor.status({ search: 'OR*rs' }).topics).toMatchObject([{ topic: 'orders' }]);
+  await a.send('orders');
+  await advance(1_000);
+  expect([awakeIn(a), await b.stored('orders'), [...a.supervisor.controllers()]]).toEqual([['orders'], 1, []]);
+  await advance(10_000);
+  expect([awakeIn(a), awakeIn(b)]).toEqual([[], []]);
+});
+
+it('a split wakes both hosts, which converge, sleep again, and prune the sealed segment', async () => {
+  const { a, b, advance } = await hosts(['orders']);
+  await a.broker.openTopic('orders').split(0);
+  await advance(120_000);
+  expect((await b.broker.openTopic('orders').loadLayout()).active).toHaveLength(2);
+  expect([awakeIn(a), awakeIn(b)]).toEqual([[], []]);
+  await a.broker.openTopic('orders').subscribe('app');
+  await a.supervisor.prune();
+  expect([...(await a.broker.openTopic('orders').loadLayout()).segments.keys()]).toEqual([1, 2]);
+});
+
+it('a destination that goes back in time during the sleep gets its copies again', async () => {
+  const { a, b, advance } = await hosts(['orders'], [['a', 'b']]);
+  await a.send('orders');
+  await advance(10_000);
+  const restore = b.backUp();
+  await a.send('orders');
+  await advance(10_000);
+  restore();
+  expect([awakeIn(a), await b.stored('orders')]).toEqual([[], 1]);
+  await advance(90_000);
+  expect(await b.stored('orders')).toBe(2);
+  expect(a.supervisor.status().problems).toMatchObject([{ code: 'clusterWentBack' }]);
+});
+
+it('a call wakes a topic, and a paused topic stays awake', async () => {
+  const { a, b, advance } = await hosts(['orders']);
+  const [topic] = await Promise.all([a.supervisor.wake('orders'), advance(1_000)]);
+  topic?.direction('a', 'b')?.pause();
+  await advance(60_000);
+  await a.send('orders');
+  await advance(5_000);
+  expect([awakeIn(a), await b.stored('orders')]).toEqual([['orders'], 0]);
+  topic?.direction('a', 'b')?.resume();
+  await Promise.all([a.supervisor.untilReplicated('orders'), advance(5_000)]);
+  expect(await b.stored('orders')).toBe(1);
+});
+
+it('sleep is refused for a cluster that cannot be watched', () => {
+  const clusters = ['a', 'b'].map((name) => ({ name, openTopic: () => ({}) }));
+  expect(() => createSupervisor({ clusters }, { topics: {}, sleepAfterMs: 1 })).toThrow(
+    '"a" needs watchIdle or isRemote',
+  );
+});
+
+it('at most 500 topics have series, and the late ones are among them', () => {
+  const lags = Array.from({ length: 600 }, (_, i) => ({
+    ...{ topic: `t${i}`, from: 'a', to: 'b', elsewhere: [] },
+    state: i === 599 ? ('behind' as const) : ('upToDate' as const),
+  }));
+  const totals = { topics: 1_000, directions: 1_000, unlisted: { upToDate: 400, unknown: 0 } };
+  const text = metricsText({ replicators: () => [], health: () => ({ problems: [], audits: [], lags, totals }) })();
+  expect(text.match(/^isthmus_direction_up_to_date/gm)).toHaveLength(500);
+  expect(text).toContain('topic="t599"');
+  expect(text).toContain('isthmus_directions{state="upToDate"} 999');
+});
