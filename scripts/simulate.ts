@@ -5,6 +5,7 @@
  * `--scenario move` moves a topic instead of replicating it, and `--scenario cutover` also cuts the move over.
  * `--scenario restore` lets the source and the remote go back in time.
  * `--supervisor` simulates two supervisors with several topics instead; it takes `--seeds`, `--first`, `--steps` and `--trace`.
+ * With `--sleep`, their idle topics sleep.
  * `--health` takes the same options, and checks that the status and the list of problems tell the truth.
  */
 import { parseArgs } from 'node:util';
@@ -30,6 +31,7 @@ const { values } = parseArgs({
     faults: { type: 'string' },
     trace: { type: 'boolean', default: false },
     health: { type: 'boolean', default: false },
+    sleep: { type: 'boolean', default: false },
     supervisor: { type: 'boolean', default: false },
   },
 });
@@ -43,6 +45,7 @@ if (values.supervisor || values.health) {
   const { counts, failure } = await (values.health ? simulateHealth : simulateSupervisors)({
     seeds: Array.from({ length: seeds }, (_, i) => firstSeed + i),
     steps,
+    sleeps: values.sleep,
     ...(values.trace ? { onTrace: console.log } : {}),
   });
   printCounts('seen', counts);

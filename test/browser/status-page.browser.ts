@@ -214,9 +214,9 @@ it('while the program does not answer, the status page says so and shows how old
   const { page, server } = await shown(statusView([convergedTopic('orders')]));
   expect(await page.getByRole('alert').isHidden()).toBe(true);
   await page.getByText('live', { exact: true }).waitFor();
-  await page.route('**/status.json', (route) => route.fulfill({ status: 500, body: 'it broke' }));
+  await page.route('**/status.json*', (route) => route.fulfill({ status: 500, body: 'it broke' }));
   await page.getByRole('alert').getByText('does not answer any more (it answers 500: it broke)').waitFor();
-  await page.unroute('**/status.json');
+  await page.unroute('**/status.json*');
   await page.getByRole('alert').waitFor({ state: 'hidden' });
   await server.close();
   await page.getByRole('alert').getByText('does not answer any more (no connection)').waitFor();
@@ -397,5 +397,20 @@ it('the page shows a group in the earliest phase of its topics, and its name as 
   expect(await text()).toContain(`The cut-over of ${name} (2 topics) is stopping`);
   tell(viewOf('done', 'done'));
   await expect.poll(text).toContain('is done: the applications can use the destination');
+  expect(complaints).toEqual([]);
+});
+
+it('sleeping topics outside of the page are counted, and the filter asks the program for them', async () => {
+  const topic = 'shop/eu/quiet';
+  const { page, complaints } = await shown({
+    ...statusView([]),
+    topics: [{ topic, isAsleep: true, clusters: [], directions: [] }],
+    problems: [],
+    lags: [{ topic, from: 'a', to: 'b', state: 'upToDate', lagMs: 0, backlog: 0, elsewhere: [] }],
+    totals: { topics: 100_000, directions: 100_000, unlisted: { upToDate: 99_997, unknown: 2 }, next: topic },
+  });
+  await expect.poll(() => page.title()).toContain('99,998 of 100,000 directions up to date');
+  expect(await page.locator('#topics').innerText()).toMatch(/asleep.*1 of 100,000 topics\. Show more/s);
+  await Promise.all([page.waitForRequest(/limit=\d+&search=orders$/), page.fill('#filter', 'orders')]);
   expect(complaints).toEqual([]);
 });

@@ -35,7 +35,7 @@ export interface Mutant extends SourceChange {
   /** The maximum number of seeds that the simulator needs to detect the injected bug. */
   readonly seeds: number;
   /** Default: the simulation of single replicators and controllers. */
-  readonly world?: 'supervisor';
+  readonly world?: 'supervisor' | 'sleep';
   readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps'>;
 }
 

@@ -24,12 +24,12 @@ export async function firstCaught(
   seeds: readonly number[],
   isInjected = true,
 ): Promise<Pick<SimulationFailure, 'seed' | 'invariant' | 'message'> | undefined> {
-  if (mutant.world === 'supervisor') {
+  if (mutant.world !== undefined) {
     const entry = 'src/simulator/supervision/index.ts';
     const { simulateSupervisors } = await (isInjected
       ? buildModule<Supervision>(entry, mutant)
       : unchanged<Supervision>(entry));
-    return (await simulateSupervisors({ seeds })).failure;
+    return (await simulateSupervisors({ seeds, sleeps: mutant.world === 'sleep' })).failure;
   }
   const { simulate } = await (isInjected ? buildSimulator(mutant) : unchanged<Simulator>('src/simulator/index.ts'));
   const { failure } = await simulate({ ...mutant.options, seeds, shrinks: false });

@@ -20,7 +20,24 @@ function tested(...change: Change): TestedMutant {
 
 const STALLS = ['delivery', 'progress', 'layouts'];
 
+function sleeping(what: string, file: string, from: string, to: string): Mutant {
+  return {
+    ...simulated(['green', 'shares', 'sleep', ...STALLS], `sleep: ${what}`, `sleep/${file}`, from, to),
+    world: 'sleep',
+  };
+}
+
 export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
+  sleeping('an entry does not wake its topic', 'table', 'this.work.add(row)', 'row'),
+  sleeping('a watch that reports nothing is believed', 'watches', 'guard?.watch?.isUnchanged()', 'true'),
+  sleeping('a lost watch leaves the proof', 'watches', 'this.disprove(row.share);', ''),
+  sleeping('the share of a dead process stays', 'shares', 'return this.basis !== before;', 'return false;'),
+  sleeping(
+    'different layouts call no leader',
+    'awake',
+    '!equalShapes({ cells: source.active }, { cells: remote.active })',
+    'false',
+  ),
   simulated(
     ['exclusive', 'closing', 'lease', 'garbage', 'repair'],
     'an instance is not stopped before the next one starts',
@@ -236,7 +253,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     'if (cluster.watchTopics === undefined) this.add(name, cluster.name);',
     ';',
   ),
-  tested('an assumed cluster keeps a deleted topic', 'topics', 'void topic.stop();', ';'),
+  tested('an assumed cluster keeps a deleted topic', 'topics', 'void this.byName.get(topic)?.stop();', ';'),
   tested(
     'a created topic is taken to exist after its deletion',
     'topics',
@@ -253,6 +270,13 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   ),
   tested('disabling automatic merges is not retried', 'layout-leader', 'void this.followScaling(signal);', ''),
   tested('the controllers of one lease have the same term', 'leadership', 'controllers++', 'controllers'),
+  {
+    what: 'a divided batch gets the parts of another one',
+    file: 'runtime/division/threads.ts',
+    from: 'onPlan(own[index] as',
+    to: 'onPlan(own[own.length - 1 - index] as',
+    test: 'runtime/division.slow.test.ts',
+  },
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),
 ];

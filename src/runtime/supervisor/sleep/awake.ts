@@ -121,7 +121,10 @@ export class AwakeTopic {
     this.seen = { entries, atMs: nowMs };
     const isRefused = topic.directions.some(({ failure }) => failure !== undefined);
     if (hasStarted && !isRefused && all.every(({ isBlocked }) => !isBlocked)) this.healthyAtMs = nowMs;
-    if (nowMs - this.healthyAtMs > BLOCKED_MS || all.some((one) => this.needsOthers(one, isBusy))) this.call();
+    const isBlocked = nowMs - this.healthyAtMs > BLOCKED_MS;
+    // Under a limit on consumers, a watch can have the place that a replicator needs.
+    if (isBlocked) this.host.watches.closeAll(row);
+    if (isBlocked || all.some((one) => this.needsOthers(one, isBusy))) this.call();
     if (!hasStarted || all.length === 0) return undefined;
     this.running.resolve();
     this.scaling ??= this.restrictScaling();
