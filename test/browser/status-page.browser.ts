@@ -410,7 +410,7 @@ it('sleeping topics outside of the page are counted, and the filter asks the pro
     totals: { topics: 100_000, directions: 100_000, unlisted: { upToDate: 99_997, unknown: 2 }, next: topic },
   });
   await expect.poll(() => page.title()).toContain('99,998 of 100,000 directions up to date');
-  expect(await page.locator('#topics').innerText()).toMatch(/asleep.*1 of 100,000 topics\. Show more/s);
+  expect(await page.locator('#topics').textContent()).toMatch(/asleep.*1 of 100,000 topics\. Show more/s);
   await Promise.all([page.waitForRequest(/limit=\d+&search=orders$/), page.fill('#filter', 'orders')]);
   expect(complaints).toEqual([]);
 });

@@ -23,6 +23,7 @@ const STALLS = ['delivery', 'progress', 'layouts'];
 function sleeping(what: string, file: string, from: string, to: string): Mutant {
   return {
     ...simulated(['green', 'shares', 'sleep', ...STALLS], `sleep: ${what}`, `sleep/${file}`, from, to),
+    seeds: 100,
     world: 'sleep',
   };
 }

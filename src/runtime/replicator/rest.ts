@@ -14,11 +14,12 @@ export function activityOf(
   const source = sourceLayout();
   if (source === undefined || remote === undefined) return undefined;
   const live = segments.filter((one) => one.state !== 'drained');
-  const waits = ({ segmentId, state, failure }: (typeof live)[number]) =>
+  const waits = ({ segmentId, state, failure, waitingFor, unsettledEntries }: (typeof live)[number]) =>
     state === 'running' &&
     failure === undefined &&
     source.segments.get(segmentId)?.state === 'active' &&
-    drivers.get(segmentId)?.isIdle;
+    // The error of a read stays until the next entry comes.
+    (drivers.get(segmentId)?.isIdle || (waitingFor.for === 'source' && unsettledEntries === 0));
   const isWell = state === 'running' && failure === undefined && !hasOpenReports(records);
   return {
     source,

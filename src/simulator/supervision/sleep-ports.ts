@@ -4,7 +4,7 @@ import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 
 /** The share of the watches that report nothing, like a reader that the broker has forgotten. */
-const DEAF = 0.05;
+const DEAF = 0.4;
 const HEARTBEAT_MS = 2_000;
 
 export function sleepPorts(

@@ -132,7 +132,10 @@ export class Watches {
     const [before, askedAtMs] = [share?.provenAtMs, this.context.clock.now()];
     if (share === undefined || before === undefined) return;
     const answers = share.guards.map(async (guard) => {
-      if ((await orUndefined(async () => guard?.watch?.isUnchanged())) !== true) this.changed(row, guard, 'doubt');
+      if ((await orUndefined(async () => guard?.watch?.isUnchanged())) || !share.guards.includes(guard)) return;
+      // The watch has missed something, so it must not be closed as an idle one.
+      this.disprove(share);
+      this.changed(row, guard, 'doubt');
     });
     await Promise.all(answers);
     if (share.provenAtMs === before) share.provenAtMs = askedAtMs;
