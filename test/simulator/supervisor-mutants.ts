@@ -31,7 +31,6 @@ function sleeping(what: string, file: string, from: string, to: string): Mutant 
 export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
   sleeping('an entry does not wake its topic', 'table', 'this.work.add(row)', 'row'),
   sleeping('a watch that reports nothing is believed', 'watches', 'guard?.watch?.isUnchanged()', 'true'),
-  sleeping('a lost watch leaves the proof', 'watches', 'this.disprove(row.share);', ''),
   sleeping('the share of a dead process stays', 'shares', 'return this.basis !== before;', 'return false;'),
   sleeping(
     'different layouts call no leader',
@@ -277,6 +276,10 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     from: 'onPlan(own[index] as',
     to: 'onPlan(own[own.length - 1 - index] as',
     test: 'runtime/division.slow.test.ts',
+  },
+  {
+    ...tested('sleep: a lost watch leaves the proof', 'sleep/watches', 'this.disprove(row.share);', ''),
+    test: 'runtime/supervisor/sleep.test.ts',
   },
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),

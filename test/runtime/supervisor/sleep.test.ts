@@ -49,7 +49,7 @@ async function hosts(names: readonly string[], directions?: readonly (readonly [
         .producer('shop')
         .send([{ payload: new Uint8Array(1) }]);
     const stored = async (name: string) => Number((await broker.subscriptions(name).ends()).get(0)?.entryId ?? -1) + 1;
-    return { broker, asRemote, backUp, send, stored };
+    return { broker, storage, asRemote, backUp, send, stored };
   };
   const [a, b] = [await open('a', 'b'), await open('b', 'a')];
   const start = (own: typeof a, other: typeof a) => {
@@ -106,6 +106,17 @@ it('a destination that goes back in time during the sleep gets its copies again'
   await advance(90_000);
   expect(await b.stored('orders')).toBe(2);
   expect(a.supervisor.status().problems).toMatchObject([{ code: 'clusterWentBack' }]);
+});
+
+it('a sleeping topic is not up to date while its cluster does not answer, and is checked afterwards', async () => {
+  const { a, advance } = await hosts(['orders']);
+  const { get } = a.storage;
+  a.storage.get = () => Promise.reject(new Error('the database is down'));
+  await advance(2_000);
+  expect(a.supervisor.status().lags).toMatchObject([{ state: 'unknown' }]);
+  a.storage.get = get;
+  await advance(10_000);
+  expect(a.supervisor.status()).toMatchObject({ topics: [{ isAsleep: true }], lags: [{ state: 'upToDate' }] });
 });
 
 it('a call wakes a topic, and a paused topic stays awake', async () => {

@@ -213,7 +213,10 @@ export class SegmentLock implements FeedGuard {
     const { ledgerId, entryId } = position;
     this.settled = later(position, this.settled);
     const result = await this.consumer.ackAnswered('cumulative', [{ ledgerId, entryId }]);
-    if (result.type !== 'answered') throw new Error(`acknowledging ${this.options.topic}: ${reasonOf(result)}`);
+    // A broker refuses a position that the subscription has passed, as it has when a new ledger begins.
+    const isDone =
+      result.type === 'answered' || (result.type === 'refused' && !isAfter(position, await this.markDelete()));
+    if (!isDone) throw new Error(`acknowledging ${this.options.topic}: ${reasonOf(result)}`);
     this.acknowledged = later(position, this.acknowledged);
   }
 
