@@ -55,6 +55,8 @@ export class SegmentSearches {
   /** The remote segment that is being read back, and the number of entries read so far. */
   progress: { readonly segmentId: number; readonly entries: number } | undefined;
   private readonly early = new EarlySearches();
+  /** The remote segments on which this session has had a producer. */
+  private readonly reached = new Set<number>();
 
   constructor(
     private readonly context: SearchContext,
@@ -111,6 +113,7 @@ export class SegmentSearches {
   ): Promise<Extract<SegmentEvent, { type: 'opened' | 'openFailed' }>> {
     const { laneId, segmentId } = effect;
     const { source, remote } = this.context;
+    this.reached.add(segmentId);
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
       await this.owner.guard.checkBoth();
@@ -179,6 +182,10 @@ export class SegmentSearches {
         if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
+      // The segment was sealed before its lane could open. It has no copies, and the keeper of the pin finds its end.
+      const isUntouched = effect.knowsCopies && effect.checkpoint === undefined && !this.reached.has(segmentId);
+      if (isUntouched && this.owner.mayRest)
+        return { type: 'copies', copies: [], end: undefined, lastPosition: undefined };
       await this.owner.guard.checkBoth();
       const chunks: FoundCopy[] = [];
       const found = await this.readBack(effect, undefined, chunks);
