@@ -88,6 +88,7 @@ export function answerOperators(
       direction,
       merge,
       notice,
+      selects,
       status: asked,
       version,
     } = question as {
@@ -95,6 +96,7 @@ export function answerOperators(
       readonly direction?: DirectionRequest;
       readonly merge?: MergeRequest;
       readonly notice?: NoticeRequest;
+      readonly selects?: Pick<DirectionRequest, 'process' | 'topic' | 'from'>;
       readonly status?: StatusRequest;
     };
     const answer = async (work: () => object | Promise<object>) => {
@@ -107,6 +109,12 @@ export function answerOperators(
       return answer(() => {
         onCommand?.(command);
         return {};
+      });
+    }
+    if (selects?.process === state.process) {
+      return answer(async () => {
+        await topics.wake?.(selects.topic);
+        return { isSelected: topics.get(selects.topic)?.direction(selects.from, name) !== undefined };
       });
     }
     if (direction?.process === state.process) {

@@ -20,7 +20,7 @@ export interface AuditedTopic {
   end(segment: Segment): Promise<SourcePosition | undefined>;
   /** Entries up to this position may be deleted, and all later ones are kept. Undefined only if none was ever deleted. */
   deletedUpTo(segment: Segment): Promise<SourcePosition | undefined>;
-  /** About how many bytes the entries of the topic have. With it, a long comparison tells the time that remains. */
+  /** About how many bytes the entries of the topic have. With it, a long comparison reports the time that remains. */
   storedBytes?(): Promise<number>;
   /**
    * Yields the entries after the position `after`, up to `through` or to the end of a sealed segment. Leaves out deleted entries, and

@@ -1,4 +1,4 @@
-/** What a cluster gives so that its topics can sleep, and so that processes can divide them. */
+/** The ports with which topics sleep, and with which processes divide them. */
 import type { Layout } from '../core/layout/index.js';
 
 /**
@@ -34,7 +34,7 @@ export type WatchIdle = (
 
 export type IdleWatch = NonNullable<Awaited<ReturnType<WatchIdle>>>['watch'];
 
-/** What a process tells the others through a cluster. */
+/** The notice that a process publishes to the others. */
 export interface ProcessNotice {
   /** Processes with the same key select the same topics, and divide them. Absent if the process holds all that it selects. */
   readonly key?: string | undefined;

@@ -141,3 +141,30 @@ it('a ledger that ends while its topic sleeps is no loss, and a topic whose subs
     JSON.stringify(await rest(a.broker, 'GET', `scalable/${topic}/segments/0/stats`)).includes('isthmus.b.read');
   await waitFor('the topic is awake', hasConsumer, 180_000);
 }, 600_000);
+
+it('the commands merge and end reach a sleeping topic', async () => {
+  const {
+    topics: [topic = ''],
+    start,
+  } = await sleepingNamespace(stage, 1);
+  const [one, two] = [await start('one'), await start('two')];
+  expectOk(await stage.a.admin.split(topic, 0));
+  const haveSegments = (count: number) => async () =>
+    (await Promise.all(stage.sides.map(({ admin }) => admin.scalableLayout(topic)))).every(
+      (layout) => expectOk(layout).active.length === count,
+    );
+  await waitFor('b follows the split', haveSegments(2));
+  await untilAsleep(one, 1, Date.now());
+  const ids = expectOk(await stage.a.admin.scalableLayout(topic)).active.map(({ segmentId }) => String(segmentId));
+  expect(await one.call('merge', topic, ...ids, '--cluster', 'a')).toMatchObject({ code: 0 });
+  await waitFor('both have merged', haveSegments(1));
+  const withoutTopic = { topics: { [topic]: { directions: [] } } };
+  two.configure(withoutTopic);
+  await untilAsleep(one, 1, Date.now());
+  expect(await two.call('end', topic, '--yes')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('one still replicates it'),
+  });
+  one.configure(withoutTopic);
+  expect(await two.call('end', topic, '--yes')).toMatchObject({ code: 0 });
+}, 600_000);

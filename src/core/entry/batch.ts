@@ -7,7 +7,7 @@ import { hashBytes } from '../ring/index.js';
 import { type Codecs, DEFAULT_MAX_MESSAGES, type DecodeLimits } from './codec.js';
 import { type Entry, openPayload } from './entry.js';
 import { Inner } from './fields.js';
-import { readKeyValue } from './keyvalue.js';
+import { locateKeyValue, readKeyValue } from './keyvalue.js';
 import { BYTES, decodeText, readUint32, toUint64, VARINT, WireReader } from './wire.js';
 
 /** The minimum size of a message in a batch, in bytes: a length prefix, and metadata with only `payload_size`. */
@@ -101,7 +101,7 @@ export class BatchTable {
           break;
         case Inner.properties:
           reader.expect(BYTES);
-          readKeyValue(bytes, reader.valueStart, reader.valueEnd, 'undecodableBatch');
+          locateKeyValue(bytes, reader.valueStart, reader.valueEnd, 'undecodableBatch');
           break;
         case Inner.compactedOut:
         case Inner.eventTime:

@@ -6,7 +6,7 @@ import { BYTES, decodeText, WireReader, WireWriter } from './wire.js';
 const POSITION_KEY = new TextEncoder().encode(SOURCE_POSITION_PROPERTY);
 
 /** Returns the offsets of a property: key start, key end, value start, value end. */
-function locate(
+export function locateKeyValue(
   bytes: Uint8Array,
   start: number,
   end: number,
@@ -34,13 +34,13 @@ function locate(
 
 /** Reads one property. Throws an error with `code` if it is malformed. */
 export function readKeyValue(bytes: Uint8Array, start: number, end: number, code: IsthmusErrorCode): [string, string] {
-  const [keyStart, keyEnd, valueStart, valueEnd] = locate(bytes, start, end, code);
+  const [keyStart, keyEnd, valueStart, valueEnd] = locateKeyValue(bytes, start, end, code);
   return [decodeText(bytes, keyStart, keyEnd), decodeText(bytes, valueStart, valueEnd)];
 }
 
 /** True if this property contains the source position. Throws `malformedEntry` if the property is malformed. */
 export function isPositionProperty(bytes: Uint8Array, start: number, end: number): boolean {
-  const [keyStart, keyEnd] = locate(bytes, start, end, 'malformedEntry');
+  const [keyStart, keyEnd] = locateKeyValue(bytes, start, end, 'malformedEntry');
   if (keyEnd - keyStart !== POSITION_KEY.length) return false;
   for (let i = 0; i < POSITION_KEY.length; i++) if (bytes[keyStart + i] !== POSITION_KEY[i]) return false;
   return true;

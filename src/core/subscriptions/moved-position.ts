@@ -21,7 +21,7 @@ import {
 import type { Acknowledgement } from './segment-progress.js';
 import type { Unacknowledged } from './unacknowledged.js';
 
-/** What a partition stores, and what its subscriptions have acknowledged. */
+/** The ledgers of a partition, and the acknowledgements of its subscriptions. */
 export interface PartitionCursors {
   /** The last position of each ledger that has entries and is not deleted, in ascending order. Entry ids count from 0. */
   readonly ledgers: readonly SourcePosition[];
@@ -64,7 +64,7 @@ const UNPREPARED: PreparedPosition = { source: new Map(), consumed: new Map(), m
 const ENTRIES_AT_ONCE = 50_000;
 
 export class MovedPosition {
-  /** What is acknowledged now, in the partitions that have the subscription. */
+  /** The present acknowledgements in the partitions that have the subscription. */
   readonly source: ByPartition;
   readonly destination: ByPartition;
   private readonly known: PreparedPosition;
@@ -187,7 +187,7 @@ export class MovedPosition {
     return [...this.destination.keys()].reduce((sum, partition) => sum + countEntries(this.openIn(partition).runs), 0);
   }
 
-  /** What the destination has yet to acknowledge in a partition. */
+  /** The acknowledgements that the destination lacks in a partition. */
   *acknowledgements(partition: number): Generator<Acknowledgement, void, undefined> {
     const { upTo, runs } = this.openIn(partition);
     let next = { ...(upTo && { upTo }), entries: [...(this.parts.get(partition) ?? [])] };

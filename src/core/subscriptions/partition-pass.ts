@@ -10,7 +10,7 @@ import { type Arrivals, hasArrived } from './arrivals.js';
 import type { JudgedEntry, MovedPosition } from './moved-position.js';
 import { countEntries, runsIn } from './position-ranges.js';
 
-/** What the passes so far have learned about a partition. */
+/** The results of the earlier passes for a partition. */
 export interface PartitionSurvey {
   /** The entries from `first` to `seen` were counted. */
   readonly first?: SourcePosition | undefined;

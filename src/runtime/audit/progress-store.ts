@@ -1,9 +1,9 @@
-/** Keeps progress that only saves work. If it cannot be read or written, the operator is told, and the work goes on. */
+/** Keeps progress that only saves work. If it cannot be read or written, that is reported, and the work goes on. */
 import { messageOf } from '../../core/errors.js';
 import type { AuditStore } from '../../ports/index.js';
 import { type Form, oneOf, record } from './forms.js';
 
-/** A version starts anew if it finds another format. */
+/** A version starts again if it finds another format. */
 const FORMAT = 1;
 
 export class ProgressStore<T> {

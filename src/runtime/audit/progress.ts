@@ -28,7 +28,7 @@ export class Progress {
     this.report(this.describe(await this.totalBytes));
   };
 
-  /** NaN if a topic does not tell. */
+  /** NaN if a topic does not report it. */
   private async size(): Promise<number> {
     const sizes = await Promise.all(this.topics.map((topic) => topic.storedBytes?.().catch(() => undefined)));
     return sizes.reduce((sum: number, size) => sum + (size ?? Number.NaN), 0);

@@ -38,7 +38,7 @@ export async function cutOver(ports: CutoverPorts, options: CutoverOptions): Pro
   return result;
 }
 
-/** Like `cutOver`, for all members or none. `GroupFailure.causeOf` tells what a rejection means for one topic. */
+/** Like `cutOver`, for all members or none. `GroupFailure.causeOf` returns the error of one topic. */
 export function cutOverGroup(members: readonly GroupMember[], options: GroupOptions): Promise<readonly MemberResult[]> {
   const { clock = systemClock, signal: given, isDryRun = false } = options;
   return withSignals(given === undefined ? [] : [given], async (signal) => {

@@ -1,4 +1,4 @@
-/** What a cut-over stores while the applications run, and its form as JSON. */
+/** The progress that a cut-over stores while the applications run, and its form as JSON. */
 import type { PartitionSurvey, PreparedPosition } from '../../core/subscriptions/index.js';
 import { CHECKPOINT, type Checkpoint } from '../audit/checkpoint.js';
 import { type Form, integer, list, map, optional, pair, position, record, text } from '../audit/forms.js';

@@ -30,7 +30,7 @@ export class DivisionThreads {
     private readonly most = Math.min(MAX_THREADS, availableParallelism()),
   ) {}
 
-  /** Undefined if a bundler has left the file of the threads behind. */
+  /** Undefined if a bundler has omitted the file of the threads. */
   static open(onFailure: (error: unknown) => void): DivisionThreads | undefined {
     const [name, base] = ['./division-worker.js', import.meta.url];
     const file = URL.canParse(name, base) ? new URL(name, base) : undefined;

@@ -1,4 +1,4 @@
-/** Tells a supervisor whether a replicator has anything left to do, so that its topic can sleep. */
+/** Finds out whether a replicator has anything left to do, so that its topic can sleep. */
 import type { RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from './ownership.js';
 import { hasOpenReports } from './reports.js';

@@ -163,7 +163,7 @@ export class BacklogWatch {
     await this.peek();
   }
 
-  /** True if the source reports no backlog to a question that is asked now. */
+  /** True if the source reports no backlog to a new request. */
   async isEmptyNow(): Promise<boolean> {
     const { query } = this;
     await this.refresh();

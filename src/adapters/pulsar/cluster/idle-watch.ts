@@ -1,5 +1,5 @@
 /**
- * Watches a sleeping topic with one reader at the end of each active segment. The broker gives it the next entry, and tells it when
+ * Watches a sleeping topic with one reader at the end of each active segment. The broker gives it the next entry, and reports when
  * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
  */
 import type { Segment } from '../../../core/layout/index.js';

@@ -2,7 +2,7 @@
 
 import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
-import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { orUndefined, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/index.js';
 import { checkClusters } from '../check/index.js';
 import type { PulsarConnection } from '../connection/index.js';
@@ -77,6 +77,9 @@ function clusterOf(clusters: Clusters, name: string): OperatedCluster {
   return cluster;
 }
 
+/** Longer than the time that a topic gets to wake. */
+const SELECTS_MS = 12_000;
+
 function storedDirection(clusters: Clusters, subscriptionPrefix: string, direction: NamedDirection): StoredDirection {
   const { topic, from, to, as } = direction;
   const records = new DirectionRecords({ topic, from, to, as, subscriptionPrefix, clusters });
@@ -114,7 +117,10 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
     reset: (start) => records.reset(start),
     async untilLeft() {
       const processes = async () => {
-        if (clusters.has(to)) return (await state().membersOf(store)).join(', ');
+        if (clusters.has(to)) {
+          const awake = await state().membersOf(store);
+          return (awake.length > 0 || as !== undefined ? awake : await sleepersOf(state(), direction)).join(', ');
+        }
         // The list of processes is lost with the destination, and a move may still be in their settings.
         return as !== undefined && (await records.hasConsumers()) ? 'a process' : '';
       };
@@ -125,6 +131,18 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
     },
     remove: () => records.remove(),
   };
+}
+
+/** Returns the other processes that select a direction while it sleeps. A host that does not answer is left out. */
+async function sleepersOf(state: StateTopic, { topic, from }: NamedDirection): Promise<readonly string[]> {
+  const others = state.dividers().filter((process) => process !== state.process);
+  const answers = others.map(async (process) => {
+    const answer = await orUndefined(() =>
+      state.ask({ selects: { process, topic, from } }, AbortSignal.timeout(SELECTS_MS)),
+    );
+    return (answer as { readonly isSelected?: boolean } | undefined)?.isSelected ? process : [];
+  });
+  return (await Promise.all(answers)).flat();
 }
 
 /** If the topic `maySleep`, each process that divides topics can wake it at any time. */

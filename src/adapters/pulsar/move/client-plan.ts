@@ -6,7 +6,7 @@ import type { InventoryItem } from '../../../core/inventory/index.js';
 import type { InventoryKind } from '../../../core/selection/index.js';
 
 export type ConnectedClient = {
-  /** As the client has told the broker, such as `Pulsar-Java-v4.0.8`. */
+  /** As the client has reported it to the broker, such as `Pulsar-Java-v4.0.8`. */
   readonly version: string;
   readonly host: string;
   readonly partition: number;

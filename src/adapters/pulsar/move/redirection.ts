@@ -117,7 +117,7 @@ export class PulsarRedirection implements Redirection {
 
   /**
    * A broker of 4.0.8 blocks one of its threads for each partition that it redirects, until another of them has run. If all are
-   * blocked, it answers nobody for 30 seconds, again and again.
+   * blocked, it answers nobody for 30 seconds at a time.
    */
   private async checkThreads(): Promise<void> {
     const counts = await onAll(this.members, async ({ records }) => (await records.begun())?.source.partitions || 1);

@@ -74,7 +74,7 @@ export class Presence {
     [this.notice, this.near] = [own, own.nearCluster ?? null];
     if (isNews) this.start();
     if (!log.isFollowing) return undefined;
-    // A process that is behind with the state topic lacks its own heartbeats too, and must not take the others for dead.
+    // A process that lags in reading the state topic lacks its own heartbeats too, and must not take the others for dead.
     const nowMs = fold.members.get(process)?.heardMs ?? clock.now();
     const others = new Map<string, ProcessNotice>();
     for (const [name, member] of fold.members) {

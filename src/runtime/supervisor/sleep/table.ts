@@ -238,7 +238,7 @@ export class TopicTable implements AwakeHost {
     const [known, row] = [this.awake.get(name), this.rows.get(name)];
     if (known !== undefined || row === undefined || this.stopping.has(name) || this.context.stopping.aborted)
       return known;
-    // Closing the watches tells the adapter that the topic was idle until now.
+    // Closing the watches reports to the adapter that the topic was idle until now.
     if (row.share?.provenAtMs !== undefined) this.watches.closeAll(row);
     this.checks.delete(row);
     const awake = new AwakeTopic(row, this.owner.create(name, row.plan.settings), this);
