@@ -7,7 +7,7 @@ import { type AckPosition, type AckType, type Consumer, reasonOf } from '../prot
 const ACK_ENTRIES = 1_000;
 /** By default, a broker stores the position of a subscription at most once a second. It stores a later change up to 60 s later. */
 const STORE_INTERVAL_MS = 1_200;
-export const NEVER = sharedAbortController().signal;
+export const NEVER: AbortSignal = sharedAbortController().signal;
 
 /** Brokers refuse an `upTo` that is acknowledged already. `place` names the segment in errors. */
 export async function acknowledgeOn(
