@@ -162,6 +162,7 @@ export type {
   TopicLookUps,
   TopicName,
   VerifyMarks,
+  WatchIdle,
   WatermarkResult,
 } from './ports/index.js';
 export {
