@@ -166,7 +166,9 @@ it('a cut-over changes nothing if the source would refuse its fence, and works w
 
 it('a cut-over of a pattern names the topics whose moves are refused, and fences no other', async () => {
   const [source, destination] = await applications();
-  await Promise.all([filled(source, 'orders'), filled(source, 'taken'), filled(destination, 'taken')]);
+  await Promise.all([filled(source, 'orders'), filled(source, 'taken')]);
+  // Two topics with the same name and creation time count as one.
+  await filled(destination, 'taken');
   await source.create('a-partition-x');
   const isthmus = await startMoves(source, destination, { '*': {}, 'a-partition-x': { partitions: 2, hash: 'java' } });
   await isthmus.until('two moves are refused', (now) => causes(now, 'moveRefused').split('\n').length === 2);

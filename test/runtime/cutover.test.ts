@@ -113,3 +113,16 @@ describe('a cut-over that leaves behind what can lose a message', () => {
     expect(entered.map(([name]) => name)).toEqual(stages);
   });
 });
+
+it('a subscription that is created under the fence stops the cut-over', async () => {
+  let isFenced = false;
+  const { error, entered } = await cut(await copied(5), undefined, {
+    subscriptions: async () => (isFenced ? [{ name: 'late', consumers: 0, backlog: 5 }] : []),
+    async whyUnfenced() {
+      isFenced = true;
+      return undefined;
+    },
+  });
+  expect(error).toContain('the subscription late was created during the cut-over');
+  expect(entered.map(([stage]) => stage)).not.toContain('done');
+});

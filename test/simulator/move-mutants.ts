@@ -124,13 +124,6 @@ const OF_CUTOVERS: readonly Change[] = [
     breaks: ['cutover', 'group'],
   },
   {
-    what: 'a subscription that is created meanwhile is left behind',
-    file: CUTOVER,
-    from: 'if (late !== undefined)',
-    to: 'if (false)',
-    breaks: ['consumers'],
-  },
-  {
     what: 'a repeat hides the new messages of the destination from an undo',
     file: CUTOVER,
     from: '{ ...record.marks, source: member.marks.source }',

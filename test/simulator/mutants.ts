@@ -835,4 +835,11 @@ export const ALL_MUTANTS = [
   ...AUDIT_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
+  {
+    what: 'cut-over: a subscription that is created meanwhile is left behind',
+    file: 'runtime/cutover/cutover.ts',
+    from: 'if (late !== undefined)',
+    to: 'if (false)',
+    test: 'runtime/cutover.test.ts',
+  },
 ];

@@ -95,16 +95,17 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: '!this.ownership.isDoubted?.(id) && ',
     to: '',
   }),
-  withRestores('readBack', {
-    what: 'restore: an entry at a position that was deleted is not noticed',
-    file: 'core/replication/cursor/evidence.ts',
-    from: '{ position, checksum: 0 }',
-    to: '{ position }',
-  }),
 ];
 
 /** The simulator does not find these. */
 export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'restore: an entry at a position that was deleted is not noticed',
+    file: 'core/replication/cursor/evidence.ts',
+    from: '{ position, checksum: 0 }',
+    to: '{ position }',
+    test: 'runtime/deleted-evidence.test.ts',
+  },
   {
     what: 'restore: the lost copies of a pruned parent segment are not reported',
     file: CHECK,

@@ -40,3 +40,9 @@ it.each([
 ])('statistics with %j are refused', (changed, rule) => {
   expect(() => parseCursors({ ...STATISTICS, ...changed })).toThrow(rule);
 });
+
+it('a subscription at the start of a deleted ledger has nothing left in it', () => {
+  const cursors = { app: { markDeletePosition: '5:-1', individuallyDeletedMessages: '[]' } };
+  const { acknowledged } = parseCursors({ ledgers: [{ ledgerId: 9, entries: 0 }], lastConfirmedEntry: '9:0', cursors });
+  expect(acknowledged.get('app')).toEqual([[undefined, { ledgerId: 8n, entryId: 2n ** 63n - 1n }]]);
+});

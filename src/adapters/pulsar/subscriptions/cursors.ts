@@ -17,9 +17,13 @@ export function parseCursors(value: unknown): PartitionCursors {
     const entryId = ledgerId === last.ledgerId ? last.entryId : BigInt(checkInteger('entries', ledger.entries) - 1);
     return { ledgerId, entryId };
   });
+  // A new subscription of an emptied topic stands at the start of a deleted ledger, whose entries it never gets.
+  const deleted = rangeOf(undefined, { ledgerId: ends[0]?.ledgerId ?? 0n, entryId: -1n });
   return {
     ledgers: ends.filter(({ ledgerId, entryId }) => entryId >= 0n && ledgerId <= last.ledgerId),
-    acknowledged: new Map(Object.entries(objectOf(cursors)).map(([name, one]) => [decoded(name), rangesIn(one)])),
+    acknowledged: new Map(
+      Object.entries(objectOf(cursors)).map(([name, one]) => [decoded(name), unionOf(deleted, rangesIn(one))]),
+    ),
   };
 }
 
