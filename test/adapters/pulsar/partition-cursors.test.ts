@@ -27,7 +27,7 @@ it('the statistics give the ends of the ledgers, and the acknowledged ranges by 
     ledgers: [at('3:9'), at('9:4')],
     acknowledged: new Map([
       ['a b/c+', ranges],
-      ['fresh', []],
+      ['fresh', [[undefined, at(`2:${2n ** 63n - 1n}`)]]],
     ]),
   });
 });
