@@ -30,7 +30,7 @@ export async function stormRows(): Promise<Row[]> {
     const source = new MemoryTopic({ cluster: 'a', layout: coarse });
     const batch = asIs(batchEntry(messages, 200, 'lz4', codecs));
     for (let i = 0; i < BATCHES; i++) source.append(0, batch);
-    const slowPath = new SharedLimit({ bytesPerSecond: 16 * 1024 * 1024, slots: 8 });
+    const slowPath = new SharedLimit({ bytesPerSecond: 16 * 1024 * 1024, slots: 1 });
     const storm = Array.from({ length: TOPICS }, () =>
       replicator(source, new MemoryTopic({ cluster: 'b', layout: fine }), slowPath),
     );

@@ -25,7 +25,7 @@ const WAYS = { verbatim: { partitions: 3 }, rebatched: { partitions: 5, hash: 'j
 type Way = keyof typeof WAYS;
 
 /** The default limit on re-batching would decide the result. */
-const NO_BUDGET = { budget: { bytesPerSecond: '100GB' } };
+const NO_BUDGET = { budget: { bytesPerSecond: '100GB', slots: 8 } };
 
 if (!(Number.isSafeInteger(MESSAGES) && MESSAGES >= 10_000)) {
   throw new Error(`the number of messages is ${process.argv[2]}: it must be a whole number of at least 10,000`);

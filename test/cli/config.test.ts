@@ -42,7 +42,7 @@ it('a configuration file needs only clusters and topics, and by default topics a
   expect(config).toMatchObject({
     stateNamespace: 'public/isthmus',
     subscriptionPrefix: 'isthmus',
-    budget: { bytesPerSecond: 16 * 1024 * 1024, slots: 8 },
+    budget: { bytesPerSecond: 16 * 1024 * 1024, slots: 1 },
     http: { host: '127.0.0.1', port: 8085 },
   });
   expect(config.clusters.get('east')).toEqual({

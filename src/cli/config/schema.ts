@@ -242,8 +242,8 @@ const HTTP_OR_FLAG = z.union([
 
 const BUDGET = group({
   bytesPerSecond: withDefault(one(BYTES), '16MiB', { about: 'The bytes that are re-batched in each second' }),
-  slots: withDefault(one(count()), 8, {
-    about: 'The segments that are re-batched at the same time, on up to eight cores',
+  slots: withDefault(one(count()), 1, {
+    about: 'The segments that are re-batched at the same time. Raise it to use more cores, up to eight',
   }),
 });
 
