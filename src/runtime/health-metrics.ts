@@ -40,13 +40,16 @@ type Attributes = Record<string, string | number>;
 /** If topics can sleep, only so many get series of their own. */
 const MAX_TOPICS = 500;
 
-/** Chooses the topics that get series: those with problems, then the late ones, then the other awake ones. */
+/** Chooses the topics that get series: those with problems, then the late ones, the other awake ones, and the rest. */
 export function topicsWithSeries(health: Health | undefined): (topic: string | undefined) => boolean {
   if (health?.totals === undefined) return () => true;
   const { problems, lags } = health;
   const places = [...problems.map(({ place }) => place), ...lags.filter(({ state }) => state !== 'upToDate'), ...lags];
   const chosen = new Set([...new Set(places.flatMap(({ topic }) => topic ?? []))].slice(0, MAX_TOPICS));
-  return (topic) => topic === undefined || chosen.has(topic);
+  return (topic) => {
+    if (topic !== undefined && chosen.size < MAX_TOPICS) chosen.add(topic);
+    return topic === undefined || chosen.has(topic);
+  };
 }
 
 export function observeHealth(
