@@ -58,7 +58,9 @@ export async function askConsumer(client: PulsarClient, options: Parameters<Puls
   const result = await client.subscribe(options, { onEntry: () => undefined, onClosed: () => undefined });
   if (result.type !== 'subscribed') return result;
   const answer = await result.consumer.lastMessageId();
-  await result.consumer.close();
+  // Only a durable subscription has a next consumer, for which this one must be gone.
+  const closed = result.consumer.close();
+  if (options.durable) await closed;
   return answer;
 }
 

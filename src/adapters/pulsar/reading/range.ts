@@ -58,7 +58,8 @@ export async function* readBack(
       isComplete = ended || isPast(at);
     }
   } finally {
-    await feed.close();
+    // Sending waits for the end of a read-back, so it must not cost another round trip.
+    void feed.close();
   }
 }
 
