@@ -2,8 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { isCaughtUp, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
-import { rest } from '../../scripts/real-brokers/rest.js';
+import { expectOk, rest } from '../../scripts/real-brokers/rest.js';
 import { installRelease } from '../../scripts/releases.js';
+import { PulsarAdmin } from '../../src/adapters/pulsar/index.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { type Application, ensureNamespace, numbered, numbersOf, outcomeOf } from './judge/index.js';
 import { cutOverAll, expectCall, producersOn, settingsOf, startMoves, untilFenced, useJudge } from './move-stage.js';
@@ -166,9 +167,7 @@ it('a cut-over changes nothing if the source would refuse its fence, and works w
 
 it('a cut-over of a pattern names the topics whose moves are refused, and fences no other', async () => {
   const [source, destination] = await applications();
-  await Promise.all([filled(source, 'orders'), filled(source, 'taken')]);
-  // Two topics with the same name and creation time count as one.
-  await filled(destination, 'taken');
+  await Promise.all([filled(source, 'orders'), filled(source, 'taken'), filled(destination, 'taken')]);
   await source.create('a-partition-x');
   const isthmus = await startMoves(source, destination, { '*': {}, 'a-partition-x': { partitions: 2, hash: 'java' } });
   await isthmus.until('two moves are refused', (now) => causes(now, 'moveRefused').split('\n').length === 2);
@@ -179,6 +178,22 @@ it('a cut-over of a pattern names the topics whose moves are refused, and fences
   expect(await send(source, 'orders')).toBe('ok');
   expect(output).toMatch(/taken: no move of it has begun: .*has messages already/);
   expect(output).toMatch(/a-partition-x: no move of it has begun: .*take its name for that of a partition/);
+});
+
+it('tells a topic from its namesake by the broker, and refuses to move it onto itself', async () => {
+  const [source, destination] = await applications();
+  await Promise.all([source.create('orders', 2), destination.create('orders', 2)]);
+  const owners = [way.from, way.to].map(async ({ adminUrl }) => {
+    const admin = new PulsarAdmin({ urls: [adminUrl] });
+    return expectOk(await admin.identity(`persistent://${source.nameOf('orders')}`)).replace(/ \d+$/, '');
+  });
+  expect(new Set(await Promise.all(owners)).size).toBe(2);
+
+  const clusters = [way.from, { ...way.from, name: way.to.name }];
+  const isthmus = await ReplicatorProcess.start({ ...settingsOf(source, destination), clusters });
+  onTestFinished(async () => void (await isthmus.stop()));
+
+  await isthmus.until('the move is refused', (now) => causes(now, 'moveRefused').includes('are one cluster'));
 });
 
 it('the program continues a move that release 851e82d6 has begun, and holds and lifts a fence that it has set', async () => {

@@ -113,7 +113,7 @@ export class PulsarAdmin {
    * topic, and the id and creation time of the topic's first segment.
    */
   async identity(topic: string): AdminReply<string> {
-    return this.readTopic(topic, '/stats', identityOf);
+    return isClassic(topic) ? this.classic.identity(topic) : this.readTopic(topic, '/stats', identityOf);
   }
 
   /** Returns the ids of the active segments that accept no messages because their Pulsar topic is terminated. */

@@ -71,6 +71,18 @@ export class ClassicAdmin {
     return isMissing ? { type: 'ok', value: 0 } : created;
   }
 
+  /** Names the broker too, because another cluster may have created a topic of this name in the same millisecond. */
+  async identity(topic: string): Reply<string> {
+    const layout = await this.layout(topic);
+    if (layout.type !== 'ok') return layout;
+    const [first] = layout.value.active;
+    if (first === undefined || first.createdAtMs === 0) return { type: 'ok', value: topic };
+    return this.requests.read(
+      `${persistentPath(first.legacyTopicName ?? topic)}/stats?subscriptionBacklogSize=false&excludeConsumers=true`,
+      (value) => `${String(objectOf(value).ownerBroker)} ${topic} ${first.createdAtMs}`,
+    );
+  }
+
   async statistics(topic: string): Reply<ClassicStatistics> {
     if (this.large.has(topic)) return this.ofEachPartition(topic);
     const all = await this.requests.read(

@@ -3,7 +3,7 @@ import { needsHash } from '../../../core/routing/index.js';
 import { type Move, namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { isClassic, nameObstacle } from '../admin/index.js';
-import type { PulsarConnection } from '../connection/index.js';
+import { checkDistinct, type PulsarConnection } from '../connection/index.js';
 import { directionNames, required } from '../topic/index.js';
 import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
 import { nameFault, sourceFaults } from './source-faults.js';
@@ -94,8 +94,8 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   const source =
     (await only(from, move.topic)) ?? refuse(`the source does not exist on ${from.name}`, 'correct its name');
   const destination = await only(to, move.as);
-  const births = [source, destination].map((one) => `${one?.topic} ${one?.layout.active[0]?.createdAtMs}`);
-  if (births[0] === births[1] && source.layout.active[0]?.createdAtMs !== 0) {
+  const mayBeSame = source.topic === destination?.topic && source.layout.active[0]?.createdAtMs !== 0;
+  if (mayBeSame && (await checkDistinct(source.topic, from, to)).length > 0) {
     refuse(
       `${from.name} and ${to.name} are one cluster, so the topic would be moved onto itself`,
       'correct their URLs, or set as',

@@ -95,21 +95,20 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       if (backlog === undefined) throw new Error(`the statistics of ${topic} do not contain segment ${segmentId}`);
       return backlog;
     },
+    async identity() {
+      const result = await admin.identity(topic);
+      return result.type === 'notFound' ? undefined : required(result, `the identity of ${topic}`);
+    },
   };
   return { ...common, ...(isClassic(topic) ? classicRequests : scalableRequests)(admin, topic) };
 }
 
 /** The requests that differ between classic and scalable topics. */
-type KindRequests = Omit<TopicRequests, 'whileIdle' | 'hasSubscription' | 'backlog'>;
+type KindRequests = Omit<TopicRequests, 'whileIdle' | 'hasSubscription' | 'backlog' | 'identity'>;
 
 function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
   const partitions = async () => required(await admin.layout(topic), `the partitions of ${topic}`).active;
   return {
-    async identity() {
-      const layout = await admin.layout(topic);
-      if (layout.type === 'notFound') return undefined;
-      return `${topic} ${required(layout, `the identity of ${topic}`).active[0]?.createdAtMs}`;
-    },
     async ensureSubscription(name) {
       const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
       if (known !== undefined && known.uncovered.length + known.unavailable.length === 0) return;
@@ -132,10 +131,6 @@ function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
 
 function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
   return {
-    async identity() {
-      const result = await admin.identity(topic);
-      return result.type === 'notFound' ? undefined : required(result, `the identity of ${topic}`);
-    },
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreSegments(admin, topic), `the segments of ${topic}`);
