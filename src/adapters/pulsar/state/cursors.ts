@@ -6,9 +6,10 @@
  */
 import { formatCursor, isEarlierRecord, resetSessionOf } from '../../../core/replication/index.js';
 import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../ports/index.js';
-import type { OpenBundle, StateFold, StoreFold } from './fold.js';
+import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { bundleKey, cursorKey, formatBundle } from './records.js';
+import { keptCopy, type OpenBundle, type StoreFold } from './store-fold.js';
 
 /** A multi-segment cursor update that is unfinished after this time is presumed abandoned, and another process completes it. */
 const BUNDLE_MS = 30_000;
@@ -44,7 +45,7 @@ export class StateCursors implements CursorStore {
     const [segmentId, record] = only;
     if (another !== undefined || record === undefined) return this.writeWhole(changes);
     // Serialise the cursor now, because the caller may mutate it before the asynchronous write runs.
-    return this.writeSingle(segmentId, { ...record }, formatCursor(record));
+    return this.writeSingle(segmentId, keptCopy(record), formatCursor(record));
   }
 
   private get present(): StoreFold {

@@ -5,14 +5,12 @@
  * later version, affects only the topic and remote in its key.
  */
 import { IsthmusError } from '../../../core/errors.js';
-import { formatCursor, parseCursor } from '../../../core/replication/index.js';
+import { parseCursor } from '../../../core/replication/index.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { Clock, CursorRecord, CursorWrite } from '../../../ports/index.js';
+import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateCalls } from './calls.js';
 import type { LogFollower } from './log.js';
 import {
-  type Bundle,
-  cursorKey,
   cursorStoreOf,
   type Heartbeat,
   parseBundle,
@@ -24,17 +22,8 @@ import {
   parseValue,
   type RecordKey,
   type StoreName,
-  type SubscriptionRecord,
 } from './records.js';
-
-/** A record that updates the cursors of several segments atomically. It is deleted once each cursor has its own record. */
-export interface OpenBundle {
-  readonly key: string;
-  readonly process: string;
-  readonly seenMs: number;
-  /** The cursor records that this multi-segment update has not written yet. An undefined value deletes the record. */
-  readonly rest: Map<string, object | undefined>;
-}
+import { StoreFold, withEntry } from './store-fold.js';
 
 /** A record of the state topic that this process cannot read. */
 export interface UnreadableRecord {
@@ -47,134 +36,6 @@ export interface UnreadableRecord {
 const WRITTEN: CursorWrite = { type: 'written' };
 /** The longest interval between heartbeats that a process can have, in milliseconds. */
 const LONGEST_HEARTBEAT_MS = 60_000;
-
-/** A process keeps the stores of all topics, and most have only cursors. So they share these, and copy a collection to change it. */
-const [NO_ENTRIES, NO_PAUSES]: [ReadonlyMap<string, never>, ReadonlySet<never>] = [new Map<string, never>(), new Set()];
-
-function withEntry<Value>(
-  map: ReadonlyMap<string, Value>,
-  key: string,
-  value: Value | undefined,
-): ReadonlyMap<string, Value> {
-  if (value !== undefined) return new Map(map).set(key, value);
-  if (!map.has(key)) return map;
-  return map.size === 1 ? NO_ENTRIES : new Map([...map].filter(([other]) => other !== key));
-}
-
-export class StoreFold {
-  /** The cursors of each segment, by session. An unreadable cursor is an error; its key still has the session that fences. */
-  private readonly sessions = new Map<number, Map<number, CursorRecord | IsthmusError>>();
-  /** Why records cannot be read that may change the cursor of any segment, by key. */
-  blockers: ReadonlyMap<string, IsthmusError> = NO_ENTRIES;
-  bundles: ReadonlyMap<string, OpenBundle> = NO_ENTRIES;
-  /** The ids of the segments that operators have paused. If they have paused the whole topic, the set contains `undefined`. */
-  paused: ReadonlySet<number | undefined> = NO_PAUSES;
-  private progress: Map<string, SubscriptionRecord> | undefined;
-  /** The progress of the continuous audit, which the audit itself parses. */
-  audit: unknown;
-  /** The records of a move, by their kind. */
-  move: ReadonlyMap<string, unknown> = NO_ENTRIES;
-
-  constructor(private readonly store: string) {}
-
-  /** Each subscription's progress on another cluster. The map is replaced on every deletion, so callers can detect deletions. */
-  get subscriptions(): Map<string, SubscriptionRecord> {
-    this.progress ??= new Map();
-    return this.progress;
-  }
-
-  get hasCursors(): boolean {
-    return this.sessions.size > 0;
-  }
-
-  get isEmpty(): boolean {
-    return [this.sessions, this.blockers, this.bundles, this.paused, this.progress ?? NO_ENTRIES, this.move].every(
-      ({ size }) => size === 0,
-    );
-  }
-
-  /**
-   * Returns the current cursor of each segment: of its stored cursors, the one with the highest session number. Throws if one
-   * cannot be read, because an older cursor would send messages again.
-   */
-  records(): Map<number, CursorRecord> {
-    for (const error of this.blockers.values()) throw error;
-    const records = new Map<number, CursorRecord>();
-    for (const [segmentId, sessions] of this.sessions) {
-      const record = sessions.get(Math.max(...sessions.keys()));
-      if (record instanceof IsthmusError) throw record;
-      if (record !== undefined) records.set(segmentId, record);
-    }
-    return records;
-  }
-
-  /** Returns the keys of all records of a segment, in ascending order of their session numbers. */
-  keysOf(segmentId: number): string[] {
-    const sessions = [...(this.sessions.get(segmentId)?.keys() ?? [])].sort((a, b) => a - b);
-    return sessions.map((session) => cursorKey(this.store, segmentId, session));
-  }
-
-  put(segmentId: number, record: CursorRecord): CursorWrite {
-    this.writtenOut(cursorKey(this.store, segmentId, record.session));
-    const verdict = this.judge(new Map([[segmentId, record]]));
-    // Keep the cursors of superseded sessions too. Otherwise, the in-memory state would depend on the order of deletions.
-    this.set(segmentId, record.session, record);
-    return verdict;
-  }
-
-  putUnreadable(segmentId: number, session: number, error: IsthmusError): void {
-    this.writtenOut(cursorKey(this.store, segmentId, session));
-    this.set(segmentId, session, error);
-  }
-
-  removeSubscription(subscription: string): void {
-    this.progress = new Map(this.progress);
-    this.subscriptions.delete(subscription);
-  }
-
-  remove(segmentId: number, session: number): void {
-    this.writtenOut(cursorKey(this.store, segmentId, session));
-    const sessions = this.sessions.get(segmentId);
-    sessions?.delete(session);
-    if (sessions?.size === 0) this.sessions.delete(segmentId);
-  }
-
-  /** Updates the cursors of several segments atomically: if one update is refused, none is applied. */
-  putBundle(bundle: Omit<OpenBundle, 'rest'>, { puts, removed }: Bundle): CursorWrite {
-    const verdict = this.judge(puts);
-    const rest = new Map<string, object | undefined>();
-    this.bundles = withEntry(this.bundles, bundle.key, { ...bundle, rest });
-    if (verdict.type === 'fenced') return verdict;
-    for (const segmentId of removed) {
-      for (const key of this.keysOf(segmentId)) rest.set(key, undefined);
-      this.sessions.delete(segmentId);
-    }
-    for (const [segmentId, record] of puts) {
-      rest.set(cursorKey(this.store, segmentId, record.session), formatCursor(record));
-      this.set(segmentId, record.session, record);
-    }
-    return verdict;
-  }
-
-  /** Fences old processes: refuses a cursor write if any affected segment has a cursor with a higher session number. */
-  private judge(puts: ReadonlyMap<number, CursorRecord>): CursorWrite {
-    let latest = -1;
-    for (const [segmentId, { session }] of puts) {
-      for (const other of this.sessions.get(segmentId)?.keys() ?? [])
-        if (other > session) latest = Math.max(latest, other);
-    }
-    return latest < 0 ? { type: 'written' } : { type: 'fenced', session: latest };
-  }
-
-  private set(segmentId: number, session: number, record: CursorRecord | IsthmusError): void {
-    getOrCreate(this.sessions, segmentId, () => new Map()).set(session, record);
-  }
-
-  /** Removes a cursor record from the remaining writes of every unfinished multi-segment update. */
-  private writtenOut(key: string): void {
-    for (const { rest } of this.bundles.values()) rest.delete(key);
-  }
-}
 
 export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls'> {
   /** Stays the same object for as long as the heartbeats of the process are equal. */
