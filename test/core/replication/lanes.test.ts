@@ -213,3 +213,45 @@ describe('checkpoints in the cursor', () => {
     expect(stage.lines.filter((line) => line.includes('checkpoint 0:40 in 2'))).toEqual([]);
   });
 });
+
+describe('the first lane that opens drops the checkpoints of unused segments, which the pin may have reached', () => {
+  const inSecond = (entryId: number) => ({ ...there(entryId), ledgerId: 1n });
+
+  /** The lane to remote segment 1 is still opening. A record with its checkpoint at 50 is being written. */
+  async function afterDrop() {
+    const layout = createLayout({ segments: 2, buckets: 1, nowMs: START_MS });
+    const stage = new SegmentStage({ layout, remote: { dedup: 'readBack' }, options: { restMs: 60_000 } });
+    stage.search = { readBack: 'nothing' };
+    const process = stage.process('one');
+    await process.start();
+    for (const kind of ['opens', 'writes', 'sends'] as const) stage.held.add(kind);
+    stage.source.append(encodeEntry('entry', ['2.7', 'c.7'], stage.nowMs));
+    await stage.sourceChanged();
+    await process.tell({ type: 'end', segmentId: 1, at: inSecond(50) });
+    await process.opened(0);
+    return { stage, process };
+  }
+
+  it('a lane whose barrier is older continues from the dropped checkpoint', async () => {
+    const { stage, process } = await afterDrop();
+    await process.opened(1);
+    await process.letGo('writes');
+    expect(stage.record?.checkpoints.get(1)).toEqual(inSecond(50));
+  });
+
+  it('a lane that has to open again continues from its new barrier, because the remote may have gone back in time', async () => {
+    const { stage, process } = await afterDrop();
+    await process.opened(1, unavailable);
+    await process.letGo('writes');
+    await stage.advance(5_000);
+    await process.opened(1);
+    expect(stage.record?.checkpoints.get(1)).toEqual(inSecond(0));
+  });
+
+  it('an older end that arrives late does not become the checkpoint', async () => {
+    const { stage, process } = await afterDrop();
+    await process.tell({ type: 'end', segmentId: 1, at: inSecond(49) });
+    await process.letGo('writes');
+    expect([...(stage.record?.checkpoints.keys() ?? [])]).toEqual([0]);
+  });
+});

@@ -10,6 +10,8 @@ export class LaneCheckpoint {
   lastSent: SourcePosition | undefined;
   /** In the lane's state `naming`: the checkpoint that has to be stored. */
   awaited: SourcePosition | undefined;
+  /** A checkpoint that was dropped while the lane opened. It can lie after the lane's barrier, and the pin may have reached it. */
+  dropped: SourcePosition | undefined;
   /**
    * The places in the remote segment after the checkpoint, in the order of that segment. Every copy of an unsettled entry that
    * lies before the last of them is one of them.
@@ -22,6 +24,7 @@ export class LaneCheckpoint {
   /** Call this when a producer opens. The search finds the copies after the checkpoint again. */
   beginSearch(): void {
     this.lastSent = undefined;
+    this.dropped = undefined;
     this.candidates = new Fifo();
   }
 

@@ -201,7 +201,8 @@ export class ReadBack implements RemoteCopies {
     const { table, state } = this;
     const lane = this.lanes.bySegment.get(segmentId);
     if (table.isUnused(segmentId)) {
-      table.advance(segmentId, end);
+      // The answer can be older than a checkpoint that was dropped meanwhile.
+      if (hasReached(end, this.latest.get(segmentId))) table.advance(segmentId, end);
       return state.cursor.writeSoon();
     }
     if (isSearched) {
@@ -334,9 +335,11 @@ export class ReadBack implements RemoteCopies {
   private use(lane: Lane): void {
     const { isClear } = this;
     if (!this.table.markUsed(lane.segmentId)) return;
-    const followed = this.table.get(lane.segmentId);
+    const followed = later(this.table.get(lane.segmentId), this.of(lane).dropped);
     if (followed !== undefined) this.of(lane).advanceTo(followed);
-    if (isClear) this.table.dropUnused();
+    if (!isClear) return;
+    for (const [segmentId, own] of this.ofLanes) own.dropped = later(own.dropped, this.table.get(segmentId));
+    this.table.dropUnused();
   }
 
   private isInRange(segmentId: number): boolean {
