@@ -189,11 +189,12 @@ it('tells a topic from its namesake by the broker, and refuses to move it onto i
   });
   expect(new Set(await Promise.all(owners)).size).toBe(2);
 
-  const clusters = [way.from, { ...way.from, name: way.to.name }];
-  const isthmus = await ReplicatorProcess.start({ ...settingsOf(source, destination), clusters });
-  onTestFinished(async () => void (await isthmus.stop()));
+  const alias = (url: string) => url.replace('127.0.0.1', 'localhost');
+  const { serviceUrl, adminUrl } = way.from;
+  const clusters = [way.from, { name: way.to.name, serviceUrl: alias(serviceUrl), adminUrl: alias(adminUrl) }];
+  const { code, output } = await ReplicatorProcess.run({ ...settingsOf(source, destination), clusters }, 'check');
 
-  await isthmus.until('the move is refused', (now) => causes(now, 'moveRefused').includes('are one cluster'));
+  expect([code, output]).toEqual([1, expect.stringContaining('the topic would be moved onto itself')]);
 });
 
 it('the program continues a move that release 851e82d6 has begun, and holds and lifts a fence that it has set', async () => {

@@ -11,6 +11,7 @@ import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
 import { type Application, type Client, Judge, numbered, numbersOf, outcomeOf } from './judge/index.js';
 import { cutOverAll, expectCall, settingsOf, startMoves, untilFenced } from './move-stage.js';
+import { waitFor } from './scenario.js';
 
 // The first run downloads the jars of each release.
 vi.setConfig({ testTimeout: 600_000 });
@@ -129,10 +130,17 @@ it('a source with partitions on two brokers is moved, and is fenced again when o
   await expectUnnoticed(
     { client: 'java', from, bundles: 8 },
     async (source, destination) => {
-      const owners = partitions.map((name) => rest(from, 'GET', `/lookup/v2/topic/persistent/${source.nameOf(name)}`));
-      expect(new Set((await Promise.all(owners)).map((owner) => (owner as { brokerUrl: string }).brokerUrl)).size).toBe(
-        2,
-      );
+      const lookUp = (name = '', part = '') => `/lookup/v2/topic/persistent/${source.nameOf(name)}${part}`;
+      const ownerOf = async (name?: string) =>
+        ((await rest(from, 'GET', lookUp(name))) as { brokerId: string }).brokerId;
+      const bundle = await (await fetch(`${from.adminUrl}${lookUp(partitions[0], '/bundle')}`)).text();
+      // The load balancer may give all bundles to one broker, so one bundle changes its broker until both have some.
+      await waitFor('both brokers own partitions', async () => {
+        const owner = await ownerOf(partitions[0]);
+        const other = ((await rest(from, 'GET', `brokers/${from.name}`)) as string[]).find((id) => id !== owner);
+        await rest(from, 'PUT', `namespaces/${source.place.namespace}/${bundle}/unload?destinationBroker=${other}`);
+        return new Set(await Promise.all(partitions.map(ownerOf))).size === 2;
+      });
       await cutOverAll(await startMoves(source, destination), 3);
       await from.brokers[0]?.stop();
       for (const name of partitions) await untilFenced(source, name);
