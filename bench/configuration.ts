@@ -1,6 +1,6 @@
 /** Shows that the time to read a configuration grows in proportion to its size. */
 import { ConfigError, parseConfig } from '../src/cli/config/index.js';
-import { atMost, type Candidate, measure, type Row } from './harness.js';
+import { type Candidate, measure, type Row, rowOf } from './harness.js';
 
 const HEAD = `x-usual: &usual { subscriptions: [billing] }
 clusters:
@@ -31,17 +31,17 @@ function reading(text: string, isValid = true): Candidate {
   };
 }
 
-async function compared(what: string, against: string, candidates: readonly Candidate[], goal: number): Promise<Row> {
+async function compared(what: string, against: string, candidates: readonly Candidate[]): Promise<Row> {
   const [own, other] = await measure(candidates, { rounds: 5 });
-  return atMost(what, against, own?.medianNs ?? 0, other?.medianNs ?? 0, goal);
+  return rowOf(what, against, own?.medianNs ?? 0, other?.medianNs ?? 0);
 }
 
 export async function configurationRows(): Promise<Row[]> {
   const rows: Row[] = [];
   for (const [name, line] of Object.entries(FORMS)) {
     const of = (length: number) => reading(HEAD + Array.from({ length }, (_, i) => line(i)).join(''));
-    rows.push(await compared(`read 10,000 ${name}`, '1,000 of them', [of(10_000), of(1_000)], 15));
+    rows.push(await compared(`read 10,000 ${name}`, '1,000 of them', [of(10_000), of(1_000)]));
   }
   const log = (lines: number) => reading('{"time":1,"message":"the program has started ..."}\n'.repeat(lines), false);
-  return [...rows, await compared('refuse a log of 5 MB', 'one of 50 KB', [log(100_000), log(1_000)], 2)];
+  return [...rows, await compared('refuse a log of 5 MB', 'one of 50 KB', [log(100_000), log(1_000)])];
 }

@@ -4,7 +4,7 @@
  */
 import { createLayout } from 'isthmus';
 import { equalWidthSplits, nextShape, type PeerState, type Shape, shapeOf } from 'isthmus/core';
-import { atMost, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 
 const FEW = 64;
 const MANY = 4096;
@@ -61,9 +61,7 @@ export async function convergenceRows(): Promise<Row[]> {
     ]);
     const [small = 0, large = 0] = timings.map(({ medianNs }) => medianNs);
     const growth = MANY / FEW;
-    rows.push(
-      atMost(`nextShape, ${MANY} cells, ${count} peers`, `${growth} x that of ${FEW}`, large, growth * small, 1.2),
-    );
+    rows.push(rowOf(`nextShape, ${MANY} cells, ${count} peers`, `${growth} x that of ${FEW}`, large, growth * small));
   }
   return rows;
 }

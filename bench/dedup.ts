@@ -3,7 +3,7 @@
  * 10,000 keys.
  */
 import { DedupWindow } from 'isthmus/core';
-import { atMost, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 
 const PRODUCERS = 10_000;
 
@@ -41,5 +41,5 @@ export async function dedupRows(): Promise<Row[]> {
     },
   ]);
   if (offer === undefined || plain === undefined) throw new Error('nothing was measured');
-  return [atMost('dedup offer, 10,000 producers', 'Map get and set', offer.medianNs, plain.medianNs, 3)];
+  return [rowOf('dedup offer, 10,000 producers', 'Map get and set', offer.medianNs, plain.medianNs)];
 }

@@ -1,6 +1,6 @@
 /**
  * The benchmark harness. To tolerate background load, it alternates between the compared operations, gives each about the same
- * time per round, and reports the ratio of their median times. A missed performance goal does not fail the run.
+ * time per round, and reports the ratio of their median times.
  */
 
 /**
@@ -72,34 +72,21 @@ export interface Row {
   readonly ns: number;
   /** The benchmark result of the baseline that isthmus is compared with. */
   readonly otherNs: number;
-  readonly ratio: number;
-  readonly goal: string;
-  readonly met: boolean;
 }
 
-/** Builds a result row whose target is met if isthmus is at least `goal` times as fast as the baseline. */
-export function fasterThan(measure: string, against: string, ns: number, otherNs: number, goal: number): Row {
-  const ratio = otherNs / ns;
-  return { measure, against, ns, otherNs, ratio, goal: `${goal}x faster`, met: ratio >= goal };
-}
-
-/** Builds a result row whose target is met if isthmus takes at most `goal` times as long as the baseline. */
-export function atMost(measure: string, against: string, ns: number, otherNs: number, goal: number): Row {
-  const ratio = ns / otherNs;
-  return { measure, against, ns, otherNs, ratio, goal: `at most ${goal}x`, met: ratio <= goal };
+export function rowOf(measure: string, against: string, ns: number, otherNs: number): Row {
+  return { measure, against, ns, otherNs };
 }
 
 export function printRows(rows: readonly Row[]): void {
   const lines = [
-    ['measure', 'isthmus', 'against', '', 'ratio', 'goal', ''],
-    ...rows.map(({ measure, against, unit, ns, otherNs, ratio, goal, met }) => [
+    ['measure', 'isthmus', 'against', '', 'isthmus / other'],
+    ...rows.map(({ measure, against, unit, ns, otherNs }) => [
       measure,
       amount(ns, unit),
       against,
       amount(otherNs, unit),
-      ratio.toFixed(2),
-      goal,
-      met ? 'met' : 'not met',
+      otherNs === 0 ? '' : (ns / otherNs).toFixed(2),
     ]),
   ];
   const widths = lines[0]?.map((_, i) => Math.max(...lines.map((line) => line[i]?.length ?? 0))) ?? [];

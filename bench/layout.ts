@@ -5,7 +5,7 @@
 
 import { createLayout, type Layout } from 'isthmus';
 import { applyShape, equalWidthSplits, joinShapes, type Shape, shapeOf } from 'isthmus/core';
-import { atMost, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 
 const FEW = 64;
 const MANY = 4096;
@@ -43,8 +43,8 @@ export async function layoutRows(): Promise<Row[]> {
     const growth = joinedMany.cells.length / joinedFew.cells.length;
     const against = (what: string) => `${growth.toFixed(0)} x ${what} of ${joinedFew.cells.length}`;
     const cells = `${joinedMany.cells.length} cells, ${peers} peers`;
-    rows.push(atMost(`join, ${cells}`, against('join'), joinMany, growth * joinFew, 1.2));
-    rows.push(atMost(`applyShape, ${cells}`, against('applyShape'), foldMany, growth * foldFew, 1.2));
+    rows.push(rowOf(`join, ${cells}`, against('join'), joinMany, growth * joinFew));
+    rows.push(rowOf(`applyShape, ${cells}`, against('applyShape'), foldMany, growth * foldFew));
   }
   return rows;
 }

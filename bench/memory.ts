@@ -40,7 +40,6 @@ export async function memoryRows(): Promise<Row[]> {
   // Measure memory growth only in the second half of the run, because caches and the heap still warm up in the first half.
   const [, , , , early = 0] = after;
   const late = Math.max(...after.slice(5));
-  const ratio = late / early;
   return [
     {
       measure: 'resident set, highest of the last 5 GiB of a replay of 10',
@@ -48,9 +47,6 @@ export async function memoryRows(): Promise<Row[]> {
       unit: 'bytes',
       ns: late,
       otherNs: early,
-      ratio,
-      goal: 'at most 1.1x',
-      met: ratio <= 1.1,
     },
   ];
 }

@@ -7,7 +7,7 @@ import pg from 'pg';
 import { findPostgres, NOT_INSTALLED, startPostgres } from '../scripts/postgres/server.js';
 import { isLeaseKey } from '../src/adapters/storage/format.js';
 import { storagePair } from '../test/support/storage-pair.js';
-import { atMost, type Row } from './harness.js';
+import { type Row, rowOf } from './harness.js';
 
 const [FEW, MANY] = [100, 1_000];
 const MESSAGES = 20;
@@ -32,33 +32,21 @@ export async function postgresTopicRows(): Promise<Row[]> {
     await admin.end();
     const [few, many] = [await manyTopics(server.url, FEW), await manyTopics(server.url, MANY)];
     const [small, large] = [await backlog(server.url, BACKLOG), await backlog(server.url, 10 * BACKLOG)];
-    const counted = (measure: string, key: keyof typeof few, goal: number): Row => ({
-      ...atMost(`PostgreSQL, ${MANY} topics, ${measure}`, `${FEW} topics`, many[key], few[key], goal),
+    const counted = (measure: string, key: keyof typeof few): Row => ({
+      ...rowOf(`PostgreSQL, ${MANY} topics, ${measure}`, `${FEW} topics`, many[key], few[key]),
       unit: 'count',
-    });
-    const none = (measure: string, key: keyof typeof few): Row => ({
-      ...counted(measure, key, 0),
-      ratio: 0,
-      goal: 'none',
-      met: many[key] === 0,
     });
     const topics = `PostgreSQL, ${MANY} topics`;
     return [
-      atMost(`${topics}, start and replicate`, `${FEW} topics`, many.arrivalNs, few.arrivalNs, 12),
-      none('incomplete topics', 'incomplete'),
-      none('lost leases', 'lostLeases'),
-      none('failures', 'failures'),
-      counted('requests per minute at rest', 'requests', 2),
-      counted('storage calls per minute at rest', 'calls', 2),
-      counted('CPU ms per minute at rest', 'cpuMs', 10),
-      { ...counted('memory', 'memory', 10), unit: 'bytes' },
-      atMost(
-        `PostgreSQL, replicate, consume and prune ${10 * BACKLOG} entries`,
-        `${BACKLOG} entries`,
-        large,
-        small,
-        12,
-      ),
+      rowOf(`${topics}, start and replicate`, `${FEW} topics`, many.arrivalNs, few.arrivalNs),
+      counted('incomplete topics', 'incomplete'),
+      counted('lost leases', 'lostLeases'),
+      counted('failures', 'failures'),
+      counted('requests per minute at rest', 'requests'),
+      counted('storage calls per minute at rest', 'calls'),
+      counted('CPU ms per minute at rest', 'cpuMs'),
+      { ...counted('memory', 'memory'), unit: 'bytes' },
+      rowOf(`PostgreSQL, replicate, consume and prune ${10 * BACKLOG} entries`, `${BACKLOG} entries`, large, small),
     ];
   } finally {
     await server.stop();

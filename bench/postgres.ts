@@ -59,8 +59,7 @@ async function rowsOf(batch: number, east: Broker, west: Broker, client: pg.Clie
   return (['produce', 'replicate'] as const).map((what) => {
     const [ns, otherNs] = [median(times[what].slice(1)), median(times.plain.slice(1))];
     const measure = `PostgreSQL, ${what}, 1 KiB message, ${batch} per entry`;
-    const ratio = otherNs / ns;
-    return { measure, against: 'plain batched inserts', ns, otherNs, ratio, goal: 'half its rate', met: ratio >= 0.5 };
+    return { measure, against: 'plain batched inserts', ns, otherNs };
   });
 }
 

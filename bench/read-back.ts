@@ -5,7 +5,7 @@
 import { createLayout, createReplicator, defaultCodecs, type EntrySource, type RemoteTopic } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { singleEntry } from './entries.js';
-import { atMost, type Row } from './harness.js';
+import { type Row, rowOf } from './harness.js';
 
 const ENTRIES = 60_000;
 const layout = createLayout({ segments: 1, buckets: 1, nowMs: 0 });
@@ -15,7 +15,7 @@ export async function readBackRows(): Promise<Row[]> {
   const few = await longestTurnNs(ENTRIES);
   const many = await longestTurnNs(10 * ENTRIES);
   const measure = `longest turn of the event loop while ${10 * ENTRIES} copies are read back`;
-  return [atMost(measure, `${ENTRIES} copies`, many, few, 2)];
+  return [rowOf(measure, `${ENTRIES} copies`, many, few)];
 }
 
 async function longestTurnNs(entries: number): Promise<number> {

@@ -8,11 +8,10 @@ import { join } from 'node:path';
 import { createLayout, defaultCodecs, hashKey } from 'isthmus';
 import { parseEntry, type RemoteLayout, readBatch, rebatch } from 'isthmus/core';
 import { batchEntry } from './entries.js';
-import { atMost, fasterThan, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 import type { JavaPeer } from './java-peer.js';
 
 const CODECS = ['none', 'lz4', 'snappy', 'zstd', 'zlib'] as const;
-const JAVA_GOALS = { none: 2, lz4: 2, snappy: 2, zstd: 4, zlib: 3 };
 const BUCKETS = 8;
 
 const layout = createLayout({ segments: 1, buckets: BUCKETS, nowMs: 0 });
@@ -79,11 +78,11 @@ export async function rebatchRows(peer: JavaPeer | undefined): Promise<Row[]> {
       const name = `re-batch, ${compression}`;
       rows.push(
         codec === undefined
-          ? atMost(name, '3 memcpy and the key hashes', own.medianNs, 3 * floor.medianNs + hashing.medianNs, 1)
-          : atMost(name, `${codec.provider} alone, ${BUCKETS} pieces`, own.medianNs, floor.medianNs, 1.5),
+          ? rowOf(name, '3 memcpy and the key hashes', own.medianNs, 3 * floor.medianNs + hashing.medianNs)
+          : rowOf(name, `${codec.provider} alone, ${BUCKETS} pieces`, own.medianNs, floor.medianNs),
       );
       if (java !== undefined) {
-        rows.push(fasterThan(name, 'Pulsar in Java', own.medianNs, java.medianNs, JAVA_GOALS[compression]));
+        rows.push(rowOf(name, 'Pulsar in Java', own.medianNs, java.medianNs));
       }
     }
     return rows;

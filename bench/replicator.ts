@@ -28,15 +28,11 @@ export async function replicatorRows(): Promise<Row[]> {
       { name: 'send', run: (n) => repeat(n, () => sendAll(source, entries)) },
     ]);
     if (whole === undefined || loop === undefined) throw new Error('nothing was measured');
-    const ratio = loop.medianNs / whole.medianNs;
     rows.push({
       measure: `end to end, verbatim, ${bytes / 1024} KiB, one entry`,
       against: 'a loop that only sends',
       ns: whole.medianNs / entries,
       otherNs: loop.medianNs / entries,
-      ratio,
-      goal: 'half its rate',
-      met: ratio >= 0.5,
     });
   }
   return rows;

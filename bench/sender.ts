@@ -6,7 +6,7 @@
 import { cutChunk } from '../src/https-sender/machine/chunk.js';
 import { sendItem } from '../src/https-sender/machine/encode.js';
 import type { SourceRecord } from '../src/https-sender/machine/index.js';
-import { atMost, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 
 const RECORDS = 100_000;
 const LIMITS = { maxMessages: 1_000, maxBytes: 983_040 };
@@ -42,12 +42,11 @@ export async function senderRows(): Promise<Row[]> {
   ]);
   if (cut === undefined || stringify === undefined) throw new Error('nothing was measured');
   return [
-    atMost(
+    rowOf(
       'sender: 100,000 records of 256 B encoded and cut',
       'JSON.stringify of the same batch',
       cut.medianNs,
       stringify.medianNs,
-      1.5,
     ),
   ];
 }

@@ -4,7 +4,7 @@ import { createLayout, createReplicator, defaultCodecs, type EntrySource, type R
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { DivisionThreads } from '../src/runtime/division/threads.js';
 import { batchEntry, singleEntry } from './entries.js';
-import { atMost, type Row } from './harness.js';
+import { type Row, rowOf } from './harness.js';
 
 const TOPICS = 200;
 const BATCHES = 50;
@@ -38,7 +38,7 @@ export async function stormRows(): Promise<Row[]> {
     const during = await latencyNs();
     await Promise.all(storm.map((one) => one.stop()));
     const measure = `99th percentile of the latency while ${TOPICS} other topics divide batches of ${messages} messages`;
-    rows.push(atMost(measure, 'without these topics', during, alone, 2));
+    rows.push(rowOf(measure, 'without these topics', during, alone));
   }
   threads?.close();
   return rows;

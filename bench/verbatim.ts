@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { createLayout } from 'isthmus';
 import { choosePath, parseEntry, type RemoteLayout, restamp } from 'isthmus/core';
 import { singleEntry } from './entries.js';
-import { atMost, fasterThan, measure, type Row } from './harness.js';
+import { measure, type Row, rowOf } from './harness.js';
 import type { JavaPeer } from './java-peer.js';
 import { protobufForward } from './protobuf-peer.js';
 
 const SIZES = [
-  { name: '1 KiB', bytes: 1024, protobufGoal: 10, javaGoal: 1.5 },
-  { name: '64 KiB', bytes: 64 * 1024, protobufGoal: 40, javaGoal: 5 },
-  { name: '1 MiB', bytes: 1024 * 1024, protobufGoal: 400, javaGoal: 60 },
+  { name: '1 KiB', bytes: 1024 },
+  { name: '64 KiB', bytes: 64 * 1024 },
+  { name: '1 MiB', bytes: 1024 * 1024 },
 ];
 
 const layout = createLayout({ segments: 4, buckets: 4, nowMs: 0 });
@@ -38,7 +38,7 @@ export async function verbatimRows(peer: JavaPeer | undefined): Promise<Row[]> {
   const rows: Row[] = [];
   const own: number[] = [];
   try {
-    for (const { name, bytes, protobufGoal, javaGoal } of SIZES) {
+    for (const { name, bytes } of SIZES) {
       const entry = singleEntry(bytes);
       const file = join(folder, `${bytes}.bin`);
       writeFileSync(file, entry);
@@ -56,18 +56,15 @@ export async function verbatimRows(peer: JavaPeer | undefined): Promise<Row[]> {
       if (isthmus === undefined || protobuf === undefined) throw new Error('nothing was measured');
       own.push(isthmus.medianNs);
       const measureName = `verbatim, ${name}`;
-      rows.push(
-        fasterThan(measureName, 'protobuf-es and a full CRC', isthmus.medianNs, protobuf.medianNs, protobufGoal),
-      );
-      if (java !== undefined)
-        rows.push(fasterThan(measureName, 'Pulsar in Java', isthmus.medianNs, java.medianNs, javaGoal));
+      rows.push(rowOf(measureName, 'protobuf-es and a full CRC', isthmus.medianNs, protobuf.medianNs));
+      if (java !== undefined) rows.push(rowOf(measureName, 'Pulsar in Java', isthmus.medianNs, java.medianNs));
     }
     const sizes = SIZES.map(({ bytes }) => singleEntry(bytes));
     const [small, , large] = await measure(
       sizes.map((entry, i) => ({ name: SIZES[i]?.name ?? '', run: (n: number) => forward(entry, n) })),
     );
     if (small !== undefined && large !== undefined) {
-      rows.push(atMost('verbatim, 1 MiB', 'verbatim, 1 KiB', large.medianNs, small.medianNs, 1.1));
+      rows.push(rowOf('verbatim, 1 MiB', 'verbatim, 1 KiB', large.medianNs, small.medianNs));
     }
     return rows;
   } finally {
