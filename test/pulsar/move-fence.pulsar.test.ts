@@ -180,7 +180,7 @@ it('a cut-over of a pattern names the topics whose moves are refused, and fences
   expect(output).toMatch(/a-partition-x: no move of it has begun: .*take its name for that of a partition/);
 });
 
-it('tells a topic from its namesake by the broker, and refuses to move it onto itself', async () => {
+it('topics with the same name differ by their brokers, and check refuses to move a topic onto itself', async () => {
   const [source, destination] = await applications();
   await Promise.all([source.create('orders', 2), destination.create('orders', 2)]);
   const owners = [way.from, way.to].map(async ({ adminUrl }) => {

@@ -212,6 +212,28 @@ it.each([
   expect([failure, counts.has(witness)]).toEqual([undefined, true]);
 });
 
+it(
+  'lanes rest and open together while applications keep writing to their remote segments',
+  async () => {
+    const happenings = Array.from({ length: 200 }, (_, pick) => ({
+      ...(pick % 20 === 0 ? ({ type: 'wideBatch', at: 0 } as const) : ({ type: 'single', at: 1 } as const)),
+      ...{ pick, afterMs: 40 },
+    }));
+    let pinMoves = 0;
+    for (let seed = 1; seed <= 150; seed++) {
+      const { counts } = await runSimulation({
+        ...{ seed, segments: [1, 3], buckets: [1, 1], hosts: [], classic: -1, processes: 1, happenings },
+        ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 300, delayMs: 40, ttlMs: 0 },
+        remotes: 'readBack',
+        directions: 'first',
+      });
+      pinMoves += counts.get('pinMoved') ?? 0;
+    }
+    expect(pinMoves).toBeGreaterThan(500);
+  },
+  TIMEOUT_MS,
+);
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,
@@ -248,28 +270,6 @@ describe('simulated moves', () => {
     });
     expect(counts.get('evicted')).toBe(2);
   });
-
-  it(
-    'lanes rest and open together while applications keep writing to their remote segments',
-    async () => {
-      const happenings = Array.from({ length: 200 }, (_, pick) => ({
-        ...(pick % 20 === 0 ? ({ type: 'wideBatch', at: 0 } as const) : ({ type: 'single', at: 1 } as const)),
-        ...{ pick, afterMs: 40 },
-      }));
-      let pinMoves = 0;
-      for (let seed = 1; seed <= 150; seed++) {
-        const { counts } = await runSimulation({
-          ...{ seed, segments: [1, 3], buckets: [1, 1], hosts: [], classic: -1, processes: 1, happenings },
-          ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 300, delayMs: 40, ttlMs: 0 },
-          remotes: 'readBack',
-          directions: 'first',
-        });
-        pinMoves += counts.get('pinMoved') ?? 0;
-      }
-      expect(pinMoves).toBeGreaterThan(500);
-    },
-    TIMEOUT_MS,
-  );
 
   // The numbers for java and murmur3 come from the classes of Pulsar 4.0.8, those for go from a model of that client.
   it.each([

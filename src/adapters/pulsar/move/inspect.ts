@@ -94,7 +94,8 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   const source =
     (await only(from, move.topic)) ?? refuse(`the source does not exist on ${from.name}`, 'correct its name');
   const destination = await only(to, move.as);
-  const mayBeSame = source.topic === destination?.topic && source.layout.active[0]?.createdAtMs !== 0;
+  const [createdAtMs, otherAtMs] = [source, destination].map((one) => one?.layout.active[0]?.createdAtMs);
+  const mayBeSame = source.topic === destination?.topic && createdAtMs === otherAtMs && createdAtMs !== 0;
   if (mayBeSame && (await checkDistinct(source.topic, from, to)).length > 0) {
     refuse(
       `${from.name} and ${to.name} are one cluster, so the topic would be moved onto itself`,

@@ -145,9 +145,12 @@ export class StoreFold {
     const { cursors } = this;
     const record = value instanceof IsthmusError ? value : keptCopy(value);
     const known = cursors[this.indexOf(segmentId, session)];
+    if (known !== undefined) {
+      known.record = record;
+      return;
+    }
     const place = cursors.findLastIndex((one) => one.session <= session) + 1;
-    if (known !== undefined) known.record = record;
-    else this.cursors = cursors.toSpliced(place, 0, { segmentId, session, record });
+    this.cursors = cursors.toSpliced(place, 0, { segmentId, session, record });
   }
 
   private indexOf(segmentId: number, session: number): number {
