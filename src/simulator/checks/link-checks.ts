@@ -234,7 +234,9 @@ export class LinkChecks implements DirectionChecks {
     const [message] = entry.messages;
     if (entry.chunk === undefined || message === undefined) return owed;
     const isCut = message.place < 0 && link.source.logs.get(entry.segmentId)?.sealed === true;
-    const ageMs = link.clock.nowMs - (message.entries[0] as SourceEntry).publishedAtMs;
+    // Only a producer that is slow or dead is a reason to give a message up.
+    const endMs = message.place < 0 ? link.clock.nowMs : (message.entries.at(-1) as SourceEntry).publishedAtMs;
+    const ageMs = endMs - (message.entries[0] as SourceEntry).publishedAtMs;
     const aheadMs = incidents.clocks.map((clock) => clock.aheadMs);
     const setForwardMs = Math.max(...aheadMs) - Math.min(...aheadMs);
     const isOld = ageMs + setForwardMs >= chunkExpiryMs;

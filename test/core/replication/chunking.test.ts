@@ -12,6 +12,8 @@ const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt
  * A test harness for `Chunking` that records its calls to the rest of the replicator. Entries are written as text: `m 1/2` is the
  * first of two chunks of message `m`, and `-` is an ordinary entry.
  */
+const WAITING = { isPlanned: true, awaitsEntries: true };
+
 class Stage {
   readonly window = new EntryWindow();
   readonly told: string[] = [];
@@ -118,10 +120,10 @@ describe('chunked messages (R6 chunks)', () => {
     const first = stage.add('m 1/2');
     first.sends = [{} as LaneSend];
     stage.nowMs += 1_000;
-    expect([stage.chunking.due(), stage.news]).toEqual([stage.nowMs + 1_000, []]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([undefined, []]);
     first.sends = [];
     stage.nowMs += 1_000;
-    expect([stage.chunking.due(), stage.news]).toEqual([undefined, ['gave up m from 0']]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([undefined, ['gave up m from 0']]);
   });
 
   it('when a chunk is skipped, the replicator no longer waits for the other chunks of its message', () => {
@@ -178,21 +180,44 @@ describe('limits for incomplete messages (R6 chunks)', () => {
     stage.add('m 1/2');
     stage.nowMs = 400;
     stage.add('n 1/2');
-    expect(stage.chunking.due()).toBe(1_000);
+    expect(stage.chunking.due(WAITING)).toBe(1_000);
     stage.nowMs = 999;
-    expect([stage.chunking.due(), stage.news]).toEqual([1_000, []]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([1_000, []]);
     stage.nowMs = 1_000;
-    expect([stage.chunking.due(), stage.news]).toEqual([1_400, ['gave up m from 0']]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([1_400, ['gave up m from 0']]);
     stage.nowMs = 1_400;
-    expect([stage.chunking.due(), stage.news]).toEqual([undefined, ['gave up n from 1']]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([undefined, ['gave up n from 1']]);
+  });
+
+  it.each(['isPlanned', 'awaitsEntries'])(
+    'the time does not count while %s is false, and begins again after a failed read',
+    (name) => {
+      const stage = new Stage();
+      stage.add('m 1/2');
+      stage.nowMs = 400;
+      expect(stage.chunking.due({ ...WAITING, [name]: false })).toBeUndefined();
+      stage.nowMs = 9_000;
+      expect([stage.chunking.due(WAITING), stage.news]).toEqual([9_600, []]);
+      stage.chunking.waitAgain();
+      expect(stage.chunking.due(WAITING)).toBe(10_000);
+    },
+  );
+
+  it('a complete message is never given up, and a recent one not together with an old one', () => {
+    const stage = new Stage({ chunkExpiryMs: 1_000, maxSpanEntries: 3 });
+    stage.store(stage.add('dead 1/2'), stage.add('-'), stage.add('m 1/2'));
+    stage.chunking.due(WAITING);
+    stage.add('m 2/2');
+    stage.nowMs = 9_000;
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([undefined, ['gave up dead from 0', 'settled 0']]);
   });
 
   it('the replicator stops waiting for missing chunks when it reaches its read-ahead limit, so that replication does not stall', () => {
     const stage = new Stage({ chunkExpiryMs: 1_000, maxSpanEntries: 3 });
     const record = stage.add('m 1/2');
     for (let i = 0; i < 2; i++) stage.add('-');
-    expect([stage.chunking.due(), stage.news]).toEqual([1_000, []]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([1_000, []]);
     stage.store(record);
-    expect([stage.chunking.due(), stage.news]).toEqual([undefined, ['gave up m from 0', 'settled 0']]);
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([undefined, ['gave up m from 0', 'settled 0']]);
   });
 });

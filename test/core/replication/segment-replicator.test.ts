@@ -397,6 +397,18 @@ describe('entries that expire or are given up', () => {
     expect(sends(await stage.told(() => process.letGo('sends')))).toEqual(['send 7:2 (2.8) to 0 after 7:1: stored']);
   });
 
+  it('the replicator does not give a chunked message up while its other chunks wait behind a held entry (R6 chunks)', async () => {
+    const { stage, process } = stageOf({ range: WHOLE, options: { chunkExpiryMs: 1_000 } });
+    await process.start();
+    await append(stage, entry('chunk', 'm', '1/2', '2.7'), entry('encrypted', '2.7', '9.1'));
+    await append(stage, entry('chunk', 'm', '2/2', '2.7'));
+    await stage.advance(5_000);
+    expect(stage.record?.settled).toBeUndefined();
+    await process.tell({ type: 'skip', position: at(1) });
+    await stage.advance(5_000);
+    expect([process.counters.chunksGivenUp, stage.record?.settled]).toEqual([0, at(2)]);
+  });
+
   it('an entry that cannot be sent is skipped when it exceeds the TTL (R5 held entries, B23 wrong expiry)', async () => {
     const { stage, process } = stageOf({ options: { ttlMs: 60_000 }, range: WHOLE });
     await process.start();

@@ -14,8 +14,9 @@ export class Chunking {
   private readonly messages = new Map<string, ChunkedMessage>();
   /** The messages that an earlier release has begun to copy with their own uuid. Their other chunks must keep it too. */
   private readonly keptUuids = new Set<string>();
-  /** When the wait for the missing chunks of a message has begun again. */
-  private readonly renewedAtMs = new WeakMap<ChunkedMessage, number>();
+  /** The time in which the replicator could not take new chunks, and the start of such a time if it still lasts. */
+  private blockedMs = 0;
+  private blockedSinceMs: number | undefined;
 
   constructor(
     private readonly state: Pick<
@@ -39,7 +40,7 @@ export class Chunking {
       message = {
         uuid,
         numChunks,
-        openedAtMs: this.state.nowMs,
+        openedAtMs: this.waitedMs,
         first: record.position,
         before: this.state.before(record),
         records: [],
@@ -127,26 +128,41 @@ export class Chunking {
 
   /**
    * Stops waiting for a message's missing chunks if the wait has timed out or the read-ahead buffer is full. Returns the time of
-   * the next timeout.
+   * the next timeout. Only the time counts in which the replicator waits for new entries: during an outage or a pause, the source
+   * may have the chunks, and a seal would cut a message that was given up.
    */
-  due(): number | undefined {
+  due({
+    isPlanned,
+    awaitsEntries,
+  }: {
+    readonly isPlanned: boolean;
+    readonly awaitsEntries: boolean;
+  }): number | undefined {
     const { chunkExpiryMs, maxSpanEntries } = this.state.options;
     const { nowMs, window } = this.state;
-    let next: number | undefined;
-    for (const message of this.messages.values()) {
-      const expiresAtMs = () => (this.renewedAtMs.get(message) ?? message.openedAtMs) + chunkExpiryMs;
-      // As long as chunks wait for the remote or for their turn, the source is not the cause of the delay.
-      if (expiresAtMs() <= nowMs && message.records.some(({ sends }) => sends.length > 0))
-        this.renewedAtMs.set(message, nowMs);
-      const isFar = window.size >= maxSpanEntries && message.stored.size > 0;
-      if (expiresAtMs() <= nowMs || isFar) {
-        this.giveUp(message);
-        continue;
-      }
-      next = Math.min(next ?? expiresAtMs(), expiresAtMs());
-      if (!this.renewedAtMs.has(message)) break;
+    const { waitedMs } = this;
+    this.blockedMs = nowMs - waitedMs;
+    this.blockedSinceMs = isPlanned && awaitsEntries ? undefined : nowMs;
+    for (const message of isPlanned ? this.messages.values() : []) {
+      const { records, numChunks, openedAtMs, stored } = message;
+      if (records.length === numChunks || records.some(({ sends }) => sends.length > 0)) continue;
+      const expiresAtMs = openedAtMs + chunkExpiryMs + this.blockedMs;
+      const isFar = window.end - (records[0]?.index ?? window.end) >= maxSpanEntries && stored.size > 0;
+      if (!isFar && !awaitsEntries) return undefined;
+      if (!isFar && expiresAtMs > nowMs) return expiresAtMs;
+      this.giveUp(message);
     }
-    return next;
+    return undefined;
+  }
+
+  /** Call this when a read has failed. The source may have had the missing chunks while that read was waiting. */
+  waitAgain(): void {
+    for (const message of this.messages.values()) message.openedAtMs = this.waitedMs;
+  }
+
+  /** A clock that stands still while the replicator is blocked. */
+  private get waitedMs(): number {
+    return (this.blockedSinceMs ?? this.state.nowMs) - this.blockedMs;
   }
 
   private giveUp(message: ChunkedMessage): void {

@@ -56,7 +56,8 @@ export interface LaneSend {
 export interface ChunkedMessage {
   readonly uuid: string;
   readonly numChunks: number;
-  readonly openedAtMs: number;
+  /** On the clock of `Chunking`, which counts only the waits for the source. */
+  openedAtMs: number;
   readonly first: SourcePosition;
   /** The position of the source entry before the first chunk; undefined if there is none. */
   readonly before: SourcePosition | undefined;

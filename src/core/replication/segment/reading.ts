@@ -48,6 +48,11 @@ export class Reading {
     return this.wanted !== undefined;
   }
 
+  /** True while a read of new entries is outstanding. */
+  get awaitsNew(): boolean {
+    return this.out !== undefined && this.out.from === undefined;
+  }
+
   want(index: number, after: SourcePosition | undefined): void {
     if (this.wanted?.index === index) return;
     this.wanted = { index, after };

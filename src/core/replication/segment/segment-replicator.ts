@@ -127,6 +127,7 @@ export class SegmentReplicator {
       case 'read':
         return this.takeRead(event);
       case 'readFailed':
+        this.chunking.waitAgain();
         return this.reading.failed(event.readId, event.reason, this.state.retryAt);
       case 'opened':
         return this.takeOpened(event);
@@ -338,7 +339,10 @@ export class SegmentReplicator {
     // Schedule a read retry only while reading is allowed. Otherwise, the overdue timer would fire in a busy loop.
     if (this.mayRead) next = earlier(next, this.reading.retryAtMs);
     next = earlier(next, this.planner.due());
-    if (!this.chunking.isEmpty) next = earlier(next, this.chunking.due());
+    if (!this.chunking.isEmpty) {
+      const awaitsEntries = this.mayRead && this.reading.awaitsNew;
+      next = earlier(next, this.chunking.due({ isPlanned: this.planner.isAtEnd, awaitsEntries }));
+    }
     if (this.state.held.size > 0) next = earlier(next, this.expiry.heldUntil());
     next = earlier(next, this.state.retryHeld());
     next = earlier(next, this.expiry.nextExpiryMs());
