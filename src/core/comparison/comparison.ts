@@ -265,11 +265,14 @@ export class Comparison {
     let left = missing;
     let sum = ledger.sums[index] as number;
     let isMoved = false;
+    // Consumers get a chunked message at its last chunk, so other messages may come between its chunks.
+    const { chunk } = entry.metadata;
+    const hasOrder = chunk === undefined || chunk.chunkId === chunk.numChunks - 1;
     eachComparedMessage(entry, this.options, (checksum, keyHash) => {
       left--;
       sum -= checksum;
       // If all messages of the source entry already have copies, this copy is a duplicate, and its order does not matter.
-      if (missing > 0 && this.order.isAfterLater(segment, ledger.segment, keyHash, order)) isMoved = true;
+      if (hasOrder && missing > 0 && this.order.isAfterLater(segment, ledger.segment, keyHash, order)) isMoved = true;
     });
     ledger.missing[index] = left;
     ledger.sums[index] = sum;

@@ -125,23 +125,21 @@ export class Stage {
   /** Returns the next write of a producer of the source. */
   private writing(): () => void {
     const { world } = this;
-    if (this.chunksLeft > 0 || (this.hasChunks && this.chance(0.3))) return this.chunking();
+    if (this.chunksLeft > 0 || (this.hasChunks && this.chance(0.3))) return () => this.writeChunk();
     const kind = this.oneOf(world.move?.isByNumber ? [...WRITES, 'encryptedBatch' as const] : WRITES);
     const pick = this.pick();
     return () => world.write(0, kind, pick);
   }
 
-  /** Returns the write of the next chunk. A producer that was stopped in the middle of a message does not continue it. */
-  private chunking(): () => void {
+  /** A producer that was stopped in the middle of a message does not continue it. */
+  private writeChunk(): void {
     const { world } = this;
-    const isNew = this.chunksLeft === 0 || world.clock.nowMs > this.chunksUntilMs;
-    if (isNew) this.chunksUntilMs = world.clock.nowMs + CHUNKS_MS;
-    this.chunksLeft = (isNew ? CHUNKS : this.chunksLeft) - 1;
-    const untilMs = this.chunksUntilMs;
-    return () => {
-      if (isNew) world.write(0, 'chunkDies', 0);
-      if (world.clock.nowMs <= untilMs) world.write(0, 'chunk', CHUNK_PICK);
-    };
+    if (this.chunksLeft === 0 || world.clock.nowMs > this.chunksUntilMs) {
+      [this.chunksLeft, this.chunksUntilMs] = [CHUNKS, world.clock.nowMs + CHUNKS_MS];
+      world.write(0, 'chunkDies', 0);
+    }
+    this.chunksLeft--;
+    world.write(0, 'chunk', CHUNK_PICK);
   }
 
   /** Lets the source delete the entries and the sealed segments that the move and all subscriptions have acknowledged. */

@@ -302,3 +302,21 @@ it('if chunks of a message are sent again because their segment was sealed, they
   for (const chunk of chunks) copy(segment, chunk, destination);
   expect(compare(world)).toMatchObject({ moved: [], differences: [] });
 });
+
+it.each([
+  [[0, 1, 2], 0],
+  [[0, 2, 1], 1],
+])(
+  'a chunked message in a sealed segment has its place at its last chunk: copies %j, %i out of order',
+  (order, moved) => {
+    const world = replicated([1, 1], []);
+    const { source, destination } = world;
+    const entries = [0, undefined, 1].map((chunkId) => {
+      const chunked = chunkId === undefined ? {} : { chunk: { uuid: 'large', numChunks: 2, totalSize: 12, chunkId } };
+      return source.append(0, single({ partitionKey: 'key', ...chunked }, { body: `part ${chunkId}` }).bytes);
+    });
+    for (const index of order) copy(source.layout.active[0] as Segment, entries[index] as StoredEntry, destination);
+    destination.split(0);
+    expect(compare(world).moved).toHaveLength(moved);
+  },
+);
