@@ -194,3 +194,25 @@ it('a refused entry is tried again, stays held in the status, counts once, and d
   await expectCopies();
   expect([held(), replicator.status().counters.held]).toEqual([undefined, { rejected: 1 }]);
 });
+
+it('the ends of the remote segments are asked side by side, so that they share writes of the cursor', async () => {
+  const layoutOf = (segments: number) => createLayout({ segments, buckets: 1, nowMs });
+  const [a, b] = [
+    new MemoryTopic({ cluster: 'a', layout: layoutOf(1) }),
+    new MemoryTopic({ cluster: 'b', layout: layoutOf(8) }),
+  ];
+  const real = b.remote('a', { dedup: 'readBack' });
+  const pin = real.pin as RemotePin;
+  let [asking, most] = [0, 0];
+  const end = async (segmentId: number) => {
+    most = Math.max(most, ++asking);
+    await new Promise(setImmediate);
+    asking--;
+    return pin.end(segmentId);
+  };
+  const ports = { source: a.source('b'), remote: { ...real, pin: { ...pin, end } }, cursors: a.cursors('b') };
+  const replicator = createReplicator(ports, { codecs, pinDelayMs: 1 });
+  running.push(replicator);
+  replicator.start();
+  await expect.poll(() => most, { timeout: 20_000 }).toBe(8);
+});

@@ -65,10 +65,13 @@ export class SegmentSearches {
 
   /**
    * Advances this source segment's checkpoints past entries that other producers wrote to the remote. Otherwise an idle source
-   * segment would hold back the pin, and the remote could not delete those entries.
+   * segment would hold back the pin, and the remote could not delete those entries. `endOf` must remember its answers.
    */
   async followEnds(record: CursorRecord | undefined, endOf: RemotePin['end']): Promise<void> {
-    for (const followed of this.owner.machine.followed()) {
+    // Ends that arrive together share a write of the cursor. Each write has all checkpoints, and every process reads it.
+    const all = this.owner.ending.aborted ? [] : this.owner.machine.followed();
+    await Promise.allSettled(all.map(({ segmentId }) => endOf(segmentId)));
+    for (const followed of all) {
       const { segmentId, mustSearch } = followed;
       const at = this.owner.ending.aborted ? undefined : await endOf(segmentId);
       if (at === undefined || hasReached(record?.checkpoints.get(segmentId), at)) continue;

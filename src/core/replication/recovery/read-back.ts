@@ -295,11 +295,12 @@ export class ReadBack implements RemoteCopies {
 
   /** An open lane locks out earlier processes, and has a checkpoint, without which the pin could not advance. */
   openAhead(): void {
+    const hasSealed = this.layout?.segments.size !== this.layout?.active.length;
     for (const segment of this.layout?.active ?? []) {
       if (!this.state.touchesSource(segment)) continue;
+      if (!this.table.isUnused(segment.segmentId)) this.lanes.open(segment);
       // Checking the gate searches the sealed segments to which an earlier process may have sent.
-      if (this.table.isUnused(segment.segmentId)) this.lanes.isGateOpen(segment);
-      else this.lanes.open(segment);
+      else if (hasSealed) this.lanes.isGateOpen(segment);
     }
   }
 
