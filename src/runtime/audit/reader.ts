@@ -140,8 +140,9 @@ export class TopicReader {
   private extend(segment: Segment, page: readonly StoredEntry[]): void {
     const known = this.extents.get(segment.segmentId);
     const [first, last] = [known?.first ?? page[0]?.position, page.at(-1)];
-    if (first && last && !isAtOrAfter(known?.last.position, last.position))
-      this.extents.set(segment.segmentId, { segment, first, last });
+    if (first === undefined || last === undefined || isAtOrAfter(known?.last.position, last.position)) return;
+    // The bytes of an entry keep the whole buffer of their connection alive.
+    this.extents.set(segment.segmentId, { segment, first, last: { ...last, bytes: new Uint8Array(last.bytes) } });
   }
 
   private async loadLayout(): Promise<Layout> {

@@ -75,11 +75,13 @@ function send(
       if (one?.aborted) abort();
       else one?.addEventListener('abort', abort, { once: true });
     }
-    request.on('close', () => {
+    const end = () => {
       clearTimeout(connectTimer);
       for (const one of [limit, signal]) one?.removeEventListener('abort', abort);
-    });
+    };
+    request.on('close', end);
     request.on('error', (error: NodeJS.ErrnoException) => {
+      end();
       if (limit.aborted || signal?.aborted) reject(error);
       // The server has closed this keep-alive connection, usually before the request arrived. A call with `isOnce` uses a new one.
       else if (request.reusedSocket && error.code === 'ECONNRESET') resolve(send(options, url, call, attempt, headers));

@@ -6,7 +6,7 @@
 import { backoffMs } from '../../../core/backoff.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
-import { Notifier, orAborted, Sequence, withSignals } from '../../../platform/index.js';
+import { Notifier, orAborted, Sequence, sharedAbortController, withSignals } from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
 import {
   type Closed,
@@ -29,6 +29,8 @@ export interface FeedOptions {
   readonly readerName: string;
   /** Maximum number of prefetched bytes. */
   readonly bufferBytes: number;
+  /** The share of them that the reader may ask for now; default 1. */
+  readonly bufferShare?: () => number;
   /** True if the layout shows the segment as sealed. Only then is its last position final. */
   isSealed(): Promise<boolean>;
   /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
@@ -82,14 +84,14 @@ export class Feed {
   private readonly fullAt = new WeakSet<SourcePosition>();
   private readonly changed = new Notifier();
   private readonly reads = new Sequence();
-  private readonly closing = new AbortController();
+  private readonly closing = sharedAbortController();
 
   constructor(
     private readonly options: FeedOptions,
     private readonly guard?: FeedGuard,
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
-    this.buffer = new Prefetch(options.bufferBytes);
+    this.buffer = new Prefetch(options.bufferBytes, options.bufferShare);
     this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
 

@@ -17,7 +17,11 @@ export class Prefetch {
   /** Estimated number of messages that fit into the buffer, as a moving average over recent entries. */
   private messagesPerBuffer = FIRST_PERMITS;
 
-  constructor(private readonly maxBytes: number) {}
+  constructor(
+    private readonly maxBytes: number,
+    /** The share of the buffer that permits may fill now. */
+    private readonly share = () => 1,
+  ) {}
 
   get isEmpty(): boolean {
     return this.entries.length === 0;
@@ -39,7 +43,7 @@ export class Prefetch {
     const { length } = entry.bytes;
     const messages = countMessages(entry.bytes);
     this.permits -= messages;
-    this.messagesPerBuffer = this.messagesPerBuffer * Math.max(0, 1 - length / this.maxBytes) + messages;
+    this.messagesPerBuffer = this.messagesPerBuffer * Math.max(0, 1 - length / this.usableBytes) + messages;
     if (isWanted) {
       this.entries.push(entry);
       this.bytes += length;
@@ -57,14 +61,18 @@ export class Prefetch {
 
   /** Returns the number of permits to give to the broker now: as many as fit, judged by the size of recent messages. */
   grant(): number {
-    const fitting = Math.floor(this.messagesPerBuffer * (1 - this.bytes / this.maxBytes));
+    const fitting = Math.floor(this.messagesPerBuffer * (1 - this.bytes / this.usableBytes));
     const wanted = Math.max(this.isEmpty ? 1 : 0, Math.min(MAX_PERMITS, fitting));
     // Grant flow permits only when half of them are used up, to send fewer FLOW commands.
     if (this.permits > wanted / 2 || wanted <= this.permits) return 0;
     // A full buffer empties entry by entry. Wait for more space, because the broker reads from its storage once for each FLOW.
-    if (this.bytes > this.maxBytes * REFILL_BELOW) return 0;
+    if (this.bytes > this.usableBytes * REFILL_BELOW) return 0;
     const more = wanted - this.permits;
     this.permits = wanted;
     return more;
+  }
+
+  private get usableBytes(): number {
+    return this.maxBytes * this.share();
   }
 }

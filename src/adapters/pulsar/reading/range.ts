@@ -35,6 +35,9 @@ type Range = Parameters<RemoteTopic['readBack']>[1];
 /** Prefetch limits of a read-back. */
 const BUFFER_BYTES = 8 * 1024 * 1024;
 const READ_ENTRIES = 1_000;
+/** The read-backs of a client share this many buffers, and each gets at least a fixed share of one. */
+const SHARED = { buffers: 3, leastShare: 1 / 64 };
+const RUNNING = new WeakMap<PulsarClient, { count: number }>();
 
 /** Yields the entries of a remote segment in the position range `(after, through]`. Throws if it cannot read them all. */
 export async function* readBack(
@@ -45,9 +48,13 @@ export async function* readBack(
   signal.throwIfAborted();
   const isPast = (at: SourcePosition | undefined) => through !== 'end' && !isAfter(through, at);
   if (isPast(after)) return;
+  const running = RUNNING.get(place.client) ?? { count: 0 };
+  RUNNING.set(place.client, running);
+  const bufferShare = () => Math.max(SHARED.leastShare, Math.min(1, SHARED.buffers / running.count));
   // The caller asks for the end only of a segment that the layout shows as sealed.
-  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, isSealed: async () => through === 'end' });
+  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, bufferShare, isSealed: async () => through === 'end' });
   const limits = { maxEntries: READ_ENTRIES, maxBytes: BUFFER_BYTES, signal };
+  running.count++;
   try {
     for (let at = after, isComplete = false; !isComplete; ) {
       const reading = feed.read(at, through === 'end' ? limits : { ...limits, through });
@@ -58,6 +65,7 @@ export async function* readBack(
       isComplete = ended || isPast(at);
     }
   } finally {
+    running.count--;
     // Sending waits for the end of a read-back, so it must not cost another round trip.
     void feed.close();
   }
