@@ -65,6 +65,17 @@ it('verify finds equal brokers equal, finds a destroyed copy, and repairs it onc
   expect((await drain(await copy.subscribe('s'))).filter((number) => number !== 99)).toEqual(upTo(30));
 });
 
+it('verify reads each broker once for both directions', async () => {
+  const { storages, source, supervisor } = await pair({}, [1, 1]);
+  for (const first of [0, 10, 20]) await source.producer('app').send(numbered(first, 10, 1));
+  await supervisor.untilReplicated('orders');
+  await supervisor.topic('orders')?.direction('west', 'east')?.halt(60_000);
+  const spies = storages.map((storage) => vi.spyOn(storage, 'read'));
+  expect(await supervisor.verify('orders')).toMatchObject([{ result: 'equal' }, { result: 'equal' }]);
+  for (const { mock } of spies)
+    expect(mock.calls.filter(([log, from]) => log === 'topic/orders/segments/0' && from === 0)).toHaveLength(1);
+});
+
 it('the audit runs on brokers, and its progress is removed when the replication ends', async () => {
   const { storages, source, supervisor } = await pair({
     audit: true,

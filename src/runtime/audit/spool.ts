@@ -1,6 +1,6 @@
 /**
- * Reads a topic once on each cluster, for all its directions. The entries wait in a temporary file. Newer entries, those that do not
- * fit, and all other questions go to the cluster.
+ * Reads a topic once on each cluster, for all its directions. The first entries wait in memory, and the others in a temporary
+ * file. Newer entries, those that do not fit, and all other questions go to the cluster.
  */
 import { deserialize, serialize } from 'node:v8';
 import { isAtOrAfter, markOf, type SegmentPlace } from '../../core/comparison/index.js';
@@ -14,13 +14,14 @@ import { TopicReader } from './reader.js';
 import type { VerifyOptions } from './verify.js';
 
 const MAX_BYTES = 16 * 2 ** 30;
+const MEMORY_BYTES = 8 * 2 ** 20;
 const BLOCK_BYTES = 256 * 1_024;
 
 type Options = Pick<VerifyOptions, 'clock' | 'signal' | 'pace' | 'onStep' | 'onProgress' | 'onNote'>;
 
 /** The entries of a segment from its start up to `through`. */
 interface Kept {
-  readonly blocks: (ScratchBlock & { readonly last: SourcePosition })[];
+  readonly blocks: { readonly stored: Buffer | ScratchBlock; readonly last: SourcePosition }[];
   through: SegmentPlace;
 }
 
@@ -39,7 +40,10 @@ export class Spool {
   private file: Promise<ScratchFile> | undefined;
   private isFull = false;
 
-  constructor(private readonly maxBytes = MAX_BYTES) {}
+  constructor(
+    private readonly maxBytes = MAX_BYTES,
+    private freeMemory = MEMORY_BYTES,
+  ) {}
 
   /** Reads the clusters of a direction that are new, and returns ports that use what was read. */
   async around(ports: AuditPorts, options: Options): Promise<AuditPorts> {
@@ -76,6 +80,11 @@ export class Spool {
     return this.file;
   }
 
+  private async keep(block: Buffer): Promise<Buffer | ScratchBlock> {
+    this.freeMemory -= block.length;
+    return this.freeMemory >= 0 ? block : (await this.opened()).append(block);
+  }
+
   private async fill(reader: TopicReader, segment: Segment, end: SegmentPlace, { onNote }: Options): Promise<Kept> {
     const kept: Kept = { blocks: [], through: undefined };
     const page: StoredEntry[] = [];
@@ -84,7 +93,7 @@ export class Spool {
       const last = page.at(-1)?.position;
       if (last === undefined || this.isFull) return !this.isFull;
       try {
-        kept.blocks.push({ ...(await (await this.opened()).append(serialize(page.splice(0)))), last });
+        kept.blocks.push({ stored: await this.keep(serialize(page.splice(0))), last });
         [kept.through, size] = [last, 0];
       } catch (error) {
         if (!this.isFull)
@@ -119,11 +128,13 @@ export class Spool {
 
   private async *read(topic: AuditedTopic, ...[segment, { after, through }, signal]: Parameters<AuditedTopic['read']>) {
     const kept = this.kept.get(keyOf(topic, segment));
-    for (const block of kept?.blocks ?? []) {
-      if (isAtOrAfter(after, block.last)) continue;
-      const page: readonly StoredEntry[] = deserialize(await (await this.opened()).read(block));
+    for (const { stored, last } of kept?.blocks ?? []) {
+      if (isAtOrAfter(after, last)) continue;
+      const page: readonly StoredEntry[] = deserialize(
+        Buffer.isBuffer(stored) ? stored : await (await this.opened()).read(stored),
+      );
       yield page.filter(({ position }) => !isAtOrAfter(after, position) && isAtOrAfter(through, position));
-      if (isAtOrAfter(block.last, through)) return;
+      if (isAtOrAfter(last, through)) return;
     }
     const rest = isAtOrAfter(after, kept?.through) ? after : kept?.through;
     if (rest !== 'end' && !isAtOrAfter(rest, through)) yield* topic.read(segment, { after: rest, through }, signal);

@@ -3,6 +3,7 @@ import { IsthmusError, show } from '../../core/errors.js';
 import { followsPolicies, moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
 import { after, pollUntil, withSignals } from '../../platform/index.js';
 import type { NamedDirection, Operations, SupervisedCluster } from '../../ports/index.js';
+import { withSpool } from '../audit/index.js';
 import { check, endTopic, operationsOnPorts, resetDirection, verifyStored } from '../operations/index.js';
 import { acceptLosses } from '../replicator/reports.js';
 import type { Context } from './context.js';
@@ -123,17 +124,20 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
     verify: (topic, options = {}) =>
       operate(options, async (operations, signal) => {
         const { repair = false, sinceMs, onEvent } = options;
-        const results = [];
-        for (const direction of await readable(operations, topic, options)) {
-          const { from, to } = direction;
-          const selection = await withPolicies(followsPolicies(topics.selection) ? operations.clusters : [from]);
-          const { result } = await verifyStored(operations, selection, direction, {
-            ...{ repair, sinceMs, clock, signal, codecs: await context.codecs() },
-            onEvent: (event) => onEvent?.({ ...event, from, to }),
-          });
-          results.push({ from, to, ...result });
-        }
-        return results;
+        const directions = await readable(operations, topic, options);
+        return withSpool(directions, async (spool) => {
+          const results = [];
+          for (const direction of directions) {
+            const { from, to } = direction;
+            const selection = await withPolicies(followsPolicies(topics.selection) ? operations.clusters : [from]);
+            const { result } = await verifyStored(operations, selection, direction, {
+              ...{ repair, sinceMs, clock, signal, spool, codecs: await context.codecs() },
+              onEvent: (event) => onEvent?.({ ...event, from, to }),
+            });
+            results.push({ from, to, ...result });
+          }
+          return results;
+        });
       }),
 
     acceptLosses: (topic, options = {}) =>

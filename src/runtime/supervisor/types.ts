@@ -260,6 +260,7 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
    * Compares the messages that a topic has with their copies, one direction after another, while applications and replicators
    * continue. With `repair`, it sends missing and changed messages again; they arrive after later messages of their keys. Needs the
    * ports `audit` and `repair`. Rejects if a cluster cannot be read. Like `reset`, `end` and `check`, it needs no `start`.
+   * For several directions, it reads each cluster once, and keeps what exceeds 8 MiB in an encrypted temporary file.
    *
    * @example
    * ```ts

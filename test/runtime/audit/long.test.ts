@@ -124,13 +124,14 @@ describe('an interrupted verification', () => {
 });
 
 it.each([
-  ['reads each cluster once', undefined, 50, 0],
-  ['that is full says so, and lets each comparison read the cluster', 100, 200, 1],
-])('a spool %s', async (_, maxBytes, entries, noted) => {
+  ['reads each cluster once', [undefined, 0], 50, 0],
+  ['needs no file for a small topic', [0, undefined], 50, 0],
+  ['that is full says so, and lets each comparison read the cluster', [100, 0], 200, 1],
+])('a spool %s', async (_, [maxBytes, memory], entries, noted) => {
   const stage = await copied(50);
   const { source, destination } = stage.ports();
   const ports = { ...stage.ports(), source: counted(source), destination: counted(destination) };
-  const [spool, notes] = [new Spool(maxBytes), [] as string[]];
+  const [spool, notes] = [new Spool(maxBytes, memory), [] as string[]];
   const options = {
     clock: stage.clock,
     signal,
