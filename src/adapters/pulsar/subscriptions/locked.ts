@@ -13,6 +13,7 @@ import { acknowledgeOn, NEVER } from './acknowledge.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
 import { checkTransactions } from './transactions.js';
+import { hasWithheld } from './withheld.js';
 
 type Visit = (segmentId: number, entry: DeliveredEntry) => void;
 
@@ -138,6 +139,8 @@ class Locked implements LockedSubscription {
             // A count is not trusted alone: the broker must also have delivered its last entry, or have fallen silent.
             if (isAfter(lastIds.get(segmentId), segment.last) && !isSilent) continue;
             if (count < segment.backlog) await this.checkNothingDropped(segmentId, segment);
+            if (segment.isBitmapUnproven && count < (left ?? Number.POSITIVE_INFINITY))
+              await this.checkNothingWithheld(segmentId, segment);
           }
           segment.visit = undefined;
           open.delete(segmentId);
@@ -159,6 +162,15 @@ class Locked implements LockedSubscription {
   private async checkNothingDropped(segmentId: number, { first }: LockedSegment): Promise<void> {
     if (first === undefined || isAfter(first, await this.markDelete(segmentId))) return;
     throw new Error(`${this.place(segmentId)}: messages have expired while the backlog was read`);
+  }
+
+  /** New entries may have made up the count for those that an open transaction has acknowledged. */
+  private async checkNothingWithheld(
+    segmentId: number,
+    { topic, delivered: count, last }: LockedSegment,
+  ): Promise<void> {
+    if (last !== undefined && (await hasWithheld(this.options, { segmentId, topic, count, last })))
+      throw new Error(`${this.place(segmentId)} does not deliver its whole backlog. A transaction may be open`);
   }
 
   /** Connects an exclusive consumer to each segment that has the subscription, and forgets deleted segments. */
