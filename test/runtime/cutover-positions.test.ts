@@ -1,99 +1,16 @@
 /** How much a cut-over reads for its subscriptions, and when it trusts its preparation. The simulator checks it under faults. */
 import fc from 'fast-check';
-import { parseEntry, type SourcePosition } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
-import { entryKey, parseSourcePosition } from '../../src/core/entry/index.js';
+import { entryKey } from '../../src/core/entry/index.js';
 import { rangeAt, runsIn, unionOf, withoutRanges } from '../../src/core/subscriptions/position-ranges.js';
+import { SourceCursor } from '../../src/core/subscriptions/source-cursor.js';
+import { Stretches } from '../../src/core/subscriptions/stretches.js';
 import { sharedAbortController } from '../../src/platform/index.js';
-import type { CutoverPorts, TopicPositions } from '../../src/ports/index.js';
-import { CutoverRun } from '../../src/runtime/cutover/run.js';
-import { moveSubscriptions, prepareSubscriptions } from '../../src/runtime/cutover/subscriptions.js';
+import type { CutoverRun } from '../../src/runtime/cutover/run.js';
 import { cases } from '../support/cases.js';
-import { codecs } from '../support/codecs.js';
-import { counted, jsonStore, Stage, type Stored } from './audit/stage.js';
+import type { Stored } from './audit/stage.js';
 
-/** A move from a to b. A subscription is the set of the entries that it has acknowledged. */
-class Move extends Stage {
-  readonly acknowledged = { a: new Map<string, Set<string>>(), b: new Map<string, Set<string>>() };
-  readonly sent: SourcePosition[] = [];
-  readonly preparation = jsonStore();
-  onRead: ((count: number) => unknown) | undefined;
-  readonly destination = counted(this.ports().destination, (count) => this.onRead?.(count));
-
-  async send(count: number): Promise<this> {
-    if (this.replicator === undefined) this.start();
-    const { active } = this.a.layout;
-    for (let i = 0; i < count; i++) {
-      this.sent.push(this.write([i, i + 1], active[i % active.length]));
-      if (i % 10 === 0) await this.advance(50);
-    }
-    await this.advance();
-    return this;
-  }
-
-  consume(name: string, isDone: (index: number) => boolean): void {
-    this.acknowledged.a.set(name, new Set(this.sent.filter((_, index) => isDone(index)).map(entryKey)));
-    if (!this.acknowledged.b.has(name)) this.acknowledged.b.set(name, new Set());
-  }
-
-  async prepare(options: Partial<CutoverRun['options']> = {}): Promise<CutoverRun> {
-    const ports = {
-      source: { cluster: 'a', layout: async () => this.a.layout, ends: async () => new Map() },
-      destination: { cluster: 'b', cursorsFrom: this.ports().cursors.load },
-      compared: { ...this.ports(), destination: this.destination },
-      subscriptions: async () => Array.from(this.acknowledged.a.keys(), (name) => ({ name })),
-      preparation: this.preparation,
-      positions: { source: this.positions('a'), destination: this.positions('b'), create: async () => undefined },
-    } as unknown as CutoverPorts;
-    const { signal } = sharedAbortController();
-    const run = new CutoverRun(ports, { clock: this.clock, signal, codecs, sliceEntries: 10_000, ...options });
-    await this.finish(run.prepare().then(() => prepareSubscriptions(run)));
-    return run;
-  }
-
-  /** Checks that each copy is acknowledged if and only if its original is. Returns the number of entries that were read. */
-  async cut(run: CutoverRun): Promise<number> {
-    this.destination.entries = 0;
-    const { moved } = await this.finish(moveSubscriptions(run, await run.ports.subscriptions()));
-    const originalOf = ({ bytes }: Stored) =>
-      entryKey(parseSourcePosition(parseEntry(bytes).metadata.sourcePosition ?? ''));
-    for (const { name, transfer } of moved) {
-      const done = this.acknowledged.a.get(name) ?? new Set();
-      const expected = this.copies().flatMap((copy) => (done.has(originalOf(copy)) ? entryKey(copy.position) : []));
-      expect([...(this.acknowledged.b.get(name) ?? [])].sort()).toEqual(expected.sort());
-      expect(transfer?.remaining).toBe(2 * (this.sent.length - done.size));
-    }
-    return this.destination.entries;
-  }
-
-  private positions(side: 'a' | 'b'): TopicPositions {
-    const positionsIn = (id: number) => this[side].entries(id).map(({ position }) => position);
-    const cursorsOf = (all: readonly SourcePosition[]) => {
-      const rangesOf = (done: Set<string>) =>
-        unionOf(
-          [],
-          all.flatMap((at, i) => (done.has(entryKey(at)) ? [[all[i - 1], at] as const] : [])),
-        );
-      return {
-        ledgers: all.slice(-1),
-        acknowledged: new Map(Array.from(this.acknowledged[side], ([name, done]) => [name, rangesOf(done)])),
-      };
-    };
-    return {
-      cursors: async () =>
-        new Map(Array.from(this[side].layout.segments.keys(), (id) => [id, cursorsOf(positionsIn(id))])),
-      hold: async (name) => ({
-        readBatches: async () => undefined,
-        close: async () => undefined,
-        acknowledge: async (id, { upTo, entries }) => {
-          const prefix = positionsIn(id).filter(({ entryId }) => entryId <= (upTo?.entryId ?? -1n));
-          for (const at of [...prefix, ...entries.map(({ position }) => position)])
-            this.acknowledged[side].get(name)?.add(entryKey(at));
-        },
-      }),
-    };
-  }
-}
+import { Move } from './moved-subscriptions.js';
 
 describe('the stop of a cut-over', () => {
   it.each([
@@ -125,11 +42,13 @@ describe('the stop of a cut-over', () => {
     const property = fc.asyncProperty(
       fc.tuple(segments, segments),
       fc.array(consumed, { minLength: 2, maxLength: 3 }),
-      async (segments, states) => {
-        const move = new Move({ segments });
+      fc.constantFrom('', 'a', 'b', 'ab'),
+      fc.constantFrom(2_000, 30_000),
+      async (segments, states, scalable, sliceEntries) => {
+        const move = new Move({ segments }).withScalable(scalable);
         let run: CutoverRun | undefined;
         for (const [upTo, flipped] of states) {
-          run = await move.prepare({ sliceEntries: 2_000 });
+          run = await move.prepare({ sliceEntries });
           await move.send(15);
           move.consume('app', (i) => i < upTo !== flipped.includes(i));
         }
@@ -139,14 +58,35 @@ describe('the stop of a cut-over', () => {
     await fc.assert(property, { numRuns: cases(200) });
   });
 
-  it('refuses a subscription that has acknowledged an open message on the destination', async () => {
-    const move = await new Move().send(100);
-    move.consume('app', (i) => i < 10);
+  it('reads little for a subscription that is new, or was moved back', async () => {
+    const move = await new Move({ segments: [2, 3] }).send(2_000);
+    move.consume('back', () => true);
     const run = await move.prepare();
-    move.acknowledged.b.get('app')?.add(entryKey((move.copies()[80] as Stored).position));
-    await expect(move.cut(run)).rejects.toThrow('app would not get 2 of its messages');
-    expect(move.acknowledged.b.get('app')?.size).toBe(1);
+    move.consume('back', (i) => i < 1_000);
+    move.consume('new', (i) => i < 1_900);
+    expect(await move.cut(run)).toBeLessThan(100);
   });
+
+  it('does not read again where the copies of a lagging and a current partition are mixed', async () => {
+    const move = await new Move({ segments: [2, 1] }).send(2_000);
+    move.consume('app', (i) => i % 2 === 0);
+    const run = await move.prepare({ sliceEntries: 100_000 });
+    await move.send(10);
+    move.consume('app', (i) => i % 2 === 0);
+    expect(await move.cut(run)).toBeLessThan(30);
+  });
+
+  it.each(['', 'b'])(
+    'refuses a subscription that has acknowledged an open message on the destination (scalable: %s)',
+    async (scalable) => {
+      const move = await new Move().withScalable(scalable).send(100);
+      move.consume('app', (i) => i < 10);
+      const run = await move.prepare();
+      move.acknowledged.b.get('app')?.add(entryKey((move.copies()[80] as Stored).position));
+      await expect(move.cut(run)).rejects.toThrow('app would not get 2 of its messages');
+      expect(move.acknowledged.b.get('app')?.size).toBe(1);
+    },
+  );
 
   it('refuses a destination that has deleted its messages since the preparation', async () => {
     const move = await new Move().send(10);
@@ -156,6 +96,91 @@ describe('the stop of a cut-over', () => {
     await expect(move.cut(run)).rejects.toThrow('has deleted messages since they were compared');
     await expect(move.prepare()).rejects.toThrow('20 messages not compared (deleted)');
   });
+});
+
+describe('the stop of a cut-over with a scalable topic', () => {
+  it('reads no more with ten times the backlog', async () => {
+    const readWith = async (history: number) => {
+      const move = await new Move({ segments: [1, 2] }).withScalable('ab').send(history);
+      const consume = (more: number) => {
+        move.consume('idle', () => false);
+        move.consume('lagging', (i) => i < history / 2 + more && i !== history / 2 + more - 3);
+        move.consume('current', (i) => i !== history + more - 20);
+      };
+      consume(0);
+      const run = await move.prepare({ sliceEntries: 50_000 });
+      expect(move.delivered).toBe(0);
+      await move.send(10);
+      consume(10);
+      return move.cut(run);
+    };
+    expect(await readWith(11_000)).toBeLessThanOrEqual(1.2 * (await readWith(1_100)));
+  });
+
+  it('acknowledges nothing on a guess, and reads only the stretch of an old gap', async () => {
+    const move = await new Move({ segments: [2, 1] }).withScalable('a').send(3_000);
+    move.consume('gap', (i) => i !== 3);
+    move.consume('half', (i) => i % 2 === 0 && i !== 4);
+    await move.prepare();
+    expect([...move.acknowledged.b.values()].map(({ size }) => size)).toEqual([0, 0]);
+    move.acknowledged.a.delete('half');
+    expect(await move.cut(await move.prepare())).toBeLessThan(150);
+  });
+
+  it('finds a far acknowledgement under the fence, which a new entry has hidden in the count', async () => {
+    const move = await new Move().withScalable('a').send(1_000);
+    move.consume('app', (i) => i === 900);
+    const run = await move.prepare();
+    move.onCount = () => move.sent.push(move.write([1, 2]));
+    await move.cut(run);
+  });
+
+  it.each([5, 99])('does not take entry %i for consumed while a transaction withholds it', async (index) => {
+    const move = await new Move().withScalable('a').send(100);
+    move.consume('app', (i) => i === 50);
+    move.withheld = new Set(move.sent.slice(index, index + 1).map(entryKey));
+    await expect(move.cut(await move.prepare())).rejects.toThrow('A transaction may be open');
+    expect(move.acknowledged.b.get('app')?.size).toBe(0);
+    move.withheld.clear();
+    await move.cut(await move.prepare());
+  });
+
+  it('does not let new entries make up for one that a transaction withholds', async () => {
+    const move = await new Move().withScalable('a').send(101);
+    move.consume('app', (i) => i === 50);
+    move.withheld = new Set(move.sent.slice(0, 1).map(entryKey));
+    const run = await move.prepare();
+    move.onCount = () => move.sent.push(move.write([1, 2]));
+    await expect(move.cut(run)).rejects.toThrow('A transaction may be open');
+    expect(move.acknowledged.b.get('app')?.size).toBe(0);
+  });
+});
+
+it.each([
+  ['all', true],
+  ['none', false],
+] as const)('with the rule %s, the entries of a deleted segment count as consumed: %s', (rule, expected) => {
+  const position = { ledgerId: 1n, entryId: 5n };
+  const cursor = new SourceCursor(new Map([[1, { ledgers: [], acknowledged: new Map() }]]), new Map(), rule);
+  const originals = new Map([[0, [position, position] as const]]);
+  expect(cursor.isConsumed({ position, partition: undefined })).toBe(expected);
+  expect(cursor.covers({ through: position, entries: 1, messages: 1, unproven: 0, originals })).toBe(expected);
+  expect(cursor.includes(new Map([[0, [[undefined, position]]]]))).toBe(expected);
+});
+
+it('the stretches of a partition stay within their limit, and have all entries and originals', () => {
+  const at = (entryId: number) => ({ ledgerId: 1n, entryId: BigInt(entryId) });
+  const stretches = new Stretches([], { entries: 10, bounds: 400 });
+  for (let i = 0; i < 100_000; i++) stretches.add(at(i), 3, { partition: i % 2, position: at(i >> 1) });
+  expect(stretches.all.length).toBeLessThanOrEqual(101);
+  let first = 0;
+  for (const { through, entries, messages, originals } of stretches.all) {
+    expect([through, messages]).toEqual([at(first + entries - 1), 3 * entries]);
+    expect(originals.get(1)).toEqual([at(first / 2), at((first + entries) / 2 - 1)]);
+    expect(entries).toBeLessThanOrEqual(Math.max(10, 0.15 * (100_000 - first)));
+    first += entries;
+  }
+  expect(first).toBe(100_000);
 });
 
 describe('the preparation of a cut-over', () => {

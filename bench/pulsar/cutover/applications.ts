@@ -26,14 +26,10 @@ export class Applications {
 
   constructor(
     private readonly broker: Broker,
-    topic: string,
-    partitions: number,
+    partitions: readonly { readonly topic: string; readonly key: string }[],
     private readonly subscriptions: number,
   ) {
-    this.writers = Array.from(
-      { length: partitions },
-      (_, i) => new Writer(`persistent://${topic}-partition-${i}`, BATCH),
-    );
+    this.writers = partitions.map(({ topic, key }) => new Writer(topic, BATCH, key));
   }
 
   /** Resolves when each partition has this many entries. */

@@ -10,13 +10,19 @@ import { measureVerify } from './verify.js';
 const { values } = parseArgs({
   options: {
     partitions: { type: 'string', default: '128' },
+    'from-segments': { type: 'string' },
+    'to-segments': { type: 'string' },
     subscriptions: { type: 'string', default: '100' },
     entries: { type: 'string', multiple: true, default: ['100', '1750'] },
     'keep-clients': { type: 'boolean', default: false },
     verify: { type: 'boolean', default: false },
   },
 });
+const segments = (name: 'from-segments' | 'to-segments') =>
+  values[name] === undefined ? undefined : count(name, values[name]);
 const options = {
+  fromSegments: segments('from-segments'),
+  toSegments: segments('to-segments'),
   partitions: count('partitions', values.partitions),
   subscriptions: count('subscriptions', values.subscriptions),
   histories: values.entries.map((entries) => count('entries', entries)),

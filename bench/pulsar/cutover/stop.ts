@@ -1,6 +1,6 @@
 /** Measures how long a cut-over lets applications stand still. Each further round undoes it, and lengthens the history. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PulsarAdmin } from 'isthmus/adapters/pulsar';
+import { PulsarAdmin, segmentTopic } from 'isthmus/adapters/pulsar';
 import type { Broker } from '../../../scripts/real-brokers/brokers.js';
 import { ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
 import { expectOk, rest } from '../../../scripts/real-brokers/rest.js';
@@ -8,28 +8,32 @@ import { cpuSeconds } from '../cpu.js';
 import type { Closers } from '../testbed.js';
 import { Applications, BATCH } from './applications.js';
 import { Stage, say, seconds } from './stage.js';
+import { keyIn } from './writer.js';
 
 const TOPIC = 'public/default/wide';
 
 export interface StopOptions {
   readonly partitions: number;
+  /** If given, that topic is scalable. */
+  readonly fromSegments: number | undefined;
+  readonly toSegments: number | undefined;
   readonly subscriptions: number;
   /** The entries of a partition in each round. */
   readonly histories: readonly number[];
   readonly keepsClients: boolean;
 }
 
-export async function measureStops(
-  { partitions, subscriptions, histories, keepsClients }: StopOptions,
-  closers: Closers,
-) {
-  const stage = await Stage.start({ old: 4, new: 5 }, closers);
+export async function measureStops(options: StopOptions, closers: Closers) {
+  const { fromSegments, toSegments, subscriptions, histories, keepsClients } = options;
+  const partitions = fromSegments ?? options.partitions;
+  const stage = await Stage.start({ old: fromSegments === undefined ? 4 : 5, new: 5 }, closers);
   const [old, next] = stage.brokers as [Broker, Broker];
-  await rest(old, 'PUT', `persistent/${TOPIC}/partitions`, partitions);
-  const applications = new Applications(old, TOPIC, partitions, subscriptions);
+  const applications = new Applications(old, await createSource(old, options), subscriptions);
   closers.push(() => applications.stop());
   // The consumers never connect to the destination, so its message ids cannot confuse them.
-  const more = { moves: { [TOPIC]: { from: old.name, to: next.name, accept: ['messageIds', 'acknowledgements'] } } };
+  const accept = ['messageIds', 'acknowledgements'];
+  const shape = toSegments === undefined ? { partitions: options.partitions, hash: 'java' } : { segments: toSegments };
+  const more = { moves: { [TOPIC]: { from: old.name, to: next.name, accept, ...shape } } };
   const isthmus = await ReplicatorProcess.start({ clusters: stage.brokers, more, routes: stage.routes });
   closers.push(async () => void (await isthmus.stop()));
   await isthmus.until(
@@ -69,27 +73,42 @@ export async function measureStops(
       `RESULT ${entries * partitions * BATCH} messages: the applications stood still for ${seconds(end.atMs - stop.atMs)}; ${cost}`,
     );
     say(`RESULT CPU seconds of the source, the destination and the running isthmus during the stop: ${used}`);
-    await checkBacklogs(old, next);
+    checkBacklogs(await backlogsOn(old, fromSegments), await backlogsOn(next, toSegments));
   }
 }
 
-/** The backlogs on the destination also count the barriers of the move. The idle subscription shows how many those are. */
-async function checkBacklogs(...brokers: readonly Broker[]): Promise<void> {
-  const reads = brokers.map(({ adminUrl }) =>
-    new PulsarAdmin({ urls: [adminUrl] }).subscriptions(`persistent://${TOPIC}`),
-  );
-  const [before, after] = (await Promise.all(reads)).map((read) => expectOk(read));
-  const extraOf = (name: string, partition: number) =>
-    Number(after?.get(name)?.backlogs.get(partition)) - Number(before?.get(name)?.backlogs.get(partition));
-  let [checked, longer] = [0, 0];
-  for (const [name, { backlogs }] of [...(before ?? [])].filter(([name]) => /^s\d+$/.test(name))) {
-    for (const partition of backlogs.keys()) {
-      const extra = extraOf(name, partition);
-      if (!(extra >= 0 && extra <= extraOf('s0', partition)))
-        throw new Error(`the backlog of ${name} on partition ${partition} differs by ${extra} entries`);
-      checked++;
-      if (extra > 0) longer++;
-    }
+/** Each partition has one key, so every batch has one copy. */
+async function createSource(broker: Broker, { partitions, fromSegments, subscriptions }: StopOptions) {
+  if (fromSegments === undefined) {
+    await rest(broker, 'PUT', `persistent/${TOPIC}/partitions`, partitions);
+    return Array.from({ length: partitions }, (_, i) => ({
+      topic: `persistent://${TOPIC}-partition-${i}`,
+      key: `k${i}`,
+    }));
   }
-  say(`RESULT ${checked} backlogs checked; ${longer} of them are longer, by at most the barriers of their partition`);
+  const admin = new PulsarAdmin({ urls: [broker.adminUrl] });
+  expectOk(await admin.createScalable(TOPIC, fromSegments));
+  for (let i = 0; i < subscriptions; i++) expectOk(await admin.putSubscription(TOPIC, `s${i}`, 'STREAM'));
+  const { active } = expectOk(await admin.scalableLayout(TOPIC));
+  return active.map((segment) => ({ topic: segmentTopic(TOPIC, segment), key: keyIn(segment.range) }));
+}
+
+async function backlogsOn({ adminUrl }: Broker, segments: number | undefined): Promise<ReadonlyMap<string, number>> {
+  const all = await new PulsarAdmin({ urls: [adminUrl] }).subscriptions(
+    segments === undefined ? `persistent://${TOPIC}` : TOPIC,
+  );
+  const own = [...expectOk(all)].filter(([name]) => /^s\d+$/.test(name));
+  return new Map(own.map(([name, { backlogs }]) => [name, [...backlogs.values()].reduce((sum, one) => sum + one, 0)]));
+}
+
+/** The backlogs on the destination also count the barriers of the move. The idle subscription shows how many those are. */
+function checkBacklogs(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): void {
+  const extraOf = (name: string) => Number(after.get(name)) - Number(before.get(name));
+  const names = [...before.keys()];
+  const wrong = names.find((name) => !(extraOf(name) >= 0 && extraOf(name) <= extraOf('s0')));
+  if (wrong !== undefined) throw new Error(`the backlog of ${wrong} differs by ${extraOf(wrong)} entries`);
+  const longer = names.filter((name) => extraOf(name) > 0).length;
+  say(
+    `RESULT ${names.length} backlogs checked; ${longer} of them are longer, by at most the ${extraOf('s0')} barriers`,
+  );
 }

@@ -3,10 +3,9 @@ import { createPulsarClient, PulsarAdmin, segmentTopic } from 'isthmus/adapters/
 import type { Broker } from '../../../scripts/real-brokers/brokers.js';
 import { isCaughtUp, ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
 import { expectOk, subscribeCheck } from '../../../scripts/real-brokers/rest.js';
-import { contains, type HashRange, hashKey } from '../../../src/core/ring/index.js';
 import type { Closers } from '../testbed.js';
 import { Stage, say } from './stage.js';
-import { Writer } from './writer.js';
+import { keyIn, Writer } from './writer.js';
 
 const TOPIC = 'public/default/compared';
 /** Two segments become twelve, before isthmus converges the layouts. Each cluster writes this many single messages before each split, and after the last one. */
@@ -27,10 +26,6 @@ export async function measureVerify(closers: Closers): Promise<void> {
       `RESULT verify: ${cost}; ${(((await stage.network.carriedBytes()) - before) / 1e6).toFixed(0)} MB crossed the link`,
     );
   }
-}
-
-function keyIn(range: HashRange): string {
-  for (let i = 0; ; i++) if (contains(range, hashKey(`k${i}`) >>> 16)) return `k${i}`;
 }
 
 async function fill(broker: Broker): Promise<void> {

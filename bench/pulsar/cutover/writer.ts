@@ -3,9 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeEntry } from 'isthmus';
 import type { Producer, PulsarClient } from 'isthmus/adapters/pulsar';
 import type { SourcePosition } from 'isthmus/core';
+import { contains, type HashRange, hashKey } from '../../../src/core/ring/index.js';
 
 const PAYLOAD = Buffer.alloc(100, 'x');
 const IN_FLIGHT = 50;
+
+export function keyIn(range: HashRange): string {
+  for (let i = 0; ; i++) if (contains(range, hashKey(`k${i}`) >>> 16)) return `k${i}`;
+}
 
 export class Writer {
   readonly positions: SourcePosition[] = [];

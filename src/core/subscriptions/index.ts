@@ -9,7 +9,8 @@
  * 2. The subscription on the source has acknowledged everything that the source stored of the message.
  *    - Planned switch (unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
- *    - Cut-over of a move (moved-position.ts): the cursor of the subscription lists the original as acknowledged.
+ *    - Cut-over of a move (moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
+ *      broker leaves it out of the locked backlog (backlog-search.ts).
  *    - Failover (standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.
  *
@@ -25,12 +26,15 @@
  */
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
+export * from './backlog-search.js';
 export * from './cuts.js';
 export * from './moved-position.js';
 export * from './partition-pass.js';
 export * from './plan.js';
-export { type PositionRanges, unionOf } from './position-ranges.js';
+export { countEntries, openRuns, type PositionRanges, rangeOfEntry, unionOf } from './position-ranges.js';
 export * from './segment-progress.js';
+export * from './source-cursor.js';
 export * from './standby-position.js';
 export * from './standby-tracker.js';
+export type { Stretch } from './stretches.js';
 export * from './unacknowledged.js';

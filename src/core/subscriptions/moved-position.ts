@@ -3,7 +3,8 @@
  * judges only the copies that earlier ones have not found consumed.
  *
  * Invariant: each copy in `consumed` has an original that is in `source`, or that the source has deleted. So `consumed` may be
- * acknowledged as long as the subscription on the source has acknowledged all of `source`. After a seek, it starts empty.
+ * acknowledged as long as the subscription on the source has acknowledged all of `source`. After a seek or a wrong guess,
+ * it starts again with the stretches that are wholly consumed.
  */
 import type { SourcePosition } from '../entry/index.js';
 import { hasReached, type StoredEntry } from '../replication/index.js';
@@ -11,34 +12,26 @@ import { countUnacknowledged, type DeliveredEntry } from './ack-set.js';
 import {
   appendRange,
   countEntries,
+  laterOf,
   type PositionRanges,
   prefixOf,
   rangeAt,
+  rangeOfEntry,
+  rangeOfRun,
   runsIn,
   unionOf,
   withoutRanges,
 } from './position-ranges.js';
 import type { Acknowledgement } from './segment-progress.js';
+import {
+  acknowledgedBy,
+  type ByPartition,
+  type Original,
+  type PartitionCursors,
+  type SourceCursor,
+} from './source-cursor.js';
+import type { Bounds, Stretch } from './stretches.js';
 import type { Unacknowledged } from './unacknowledged.js';
-
-/** The ledgers of a partition, and the acknowledgements of its subscriptions. */
-export interface PartitionCursors {
-  /** The last position of each ledger that has entries and is not deleted, in ascending order. Entry ids count from 0. */
-  readonly ledgers: readonly SourcePosition[];
-  /** The wholly acknowledged entries of each durable subscription, as ascending ranges without overlaps. */
-  readonly acknowledged: ReadonlyMap<
-    string,
-    readonly (readonly [after: SourcePosition | undefined, through: SourcePosition])[]
-  >;
-}
-
-export interface MoveCursors {
-  /** Taken before those of the source, so that the source knows the ledger of every copy, unless it has deleted it. */
-  readonly destination: ReadonlyMap<number, PartitionCursors>;
-  readonly source: ReadonlyMap<number, PartitionCursors>;
-}
-
-type ByPartition = ReadonlyMap<number, PositionRanges>;
 
 export interface PreparedPosition {
   readonly source: ByPartition;
@@ -54,21 +47,21 @@ export interface JudgedEntry extends StoredEntry {
   /** Consumers get no entry between this position and the entry. */
   readonly before: SourcePosition | undefined;
   readonly messages: number;
-  /** Undefined unless the source has certainly stored the entry. It has no partition if its ledger is deleted. */
-  readonly original: { readonly position: SourcePosition; readonly partition: number | undefined } | undefined;
+  /** Undefined unless the source has certainly stored the entry. */
+  readonly original: Original | undefined;
 }
 
+type Surveys = ReadonlyMap<number, { readonly stretches: readonly Stretch[] }>;
+
 const NONE: PositionRanges = [];
-const UNPREPARED: PreparedPosition = { source: new Map(), consumed: new Map(), messages: 0, entries: 0 };
+const START: SourcePosition = { ledgerId: 0n, entryId: 0n };
 /** Limits the memory for single acknowledgements. */
 const ENTRIES_AT_ONCE = 50_000;
 
 export class MovedPosition {
   /** The present acknowledgements in the partitions that have the subscription. */
-  readonly source: ByPartition;
   readonly destination: ByPartition;
   private readonly known: PreparedPosition;
-  private readonly deletedUpTo: SourcePosition | undefined;
   private readonly found = new Map<number, PositionRanges[number][]>();
   /** By source partition: the batches that are partly acknowledged. */
   private readonly batches = new Map<number, PositionRanges[number][]>();
@@ -78,57 +71,58 @@ export class MovedPosition {
 
   constructor(
     readonly name: string,
-    private readonly cursors: MoveCursors,
+    /** Taken after `partitions`, so that the source knows the ledger of every copy, unless it has deleted it. */
+    readonly source: SourceCursor,
+    private readonly partitions: ReadonlyMap<number, PartitionCursors>,
     /** Matches the messages of a partly acknowledged batch with those of its copies. */
     private readonly rests: Unacknowledged,
-    prepared = UNPREPARED,
+    { prepared, surveys }: { readonly prepared: PreparedPosition | undefined; readonly surveys: Surveys },
   ) {
-    this.source = rangesOf(cursors.source, name);
-    this.destination = rangesOf(cursors.destination, name);
-    const isStillAcknowledged = [...prepared.source].every(([partition, ranges]) => {
-      const takenBack = withoutRanges(ranges, this.source.get(partition) ?? NONE);
-      return runsIn(takenBack, cursors.source.get(partition)?.ledgers ?? []).length === 0;
-    });
-    const hasPartitions = [...prepared.consumed.keys()].every((partition) => this.destination.has(partition));
-    this.known = isStillAcknowledged && hasPartitions ? prepared : UNPREPARED;
-    this.deletedUpTo = Array.from(this.source.values(), prefixOf).reduce(laterOf, undefined);
-  }
-
-  /** For each source partition with a backlog: its last entry, and the highest acknowledged position. */
-  backlogs(): ReadonlyMap<number, { last: SourcePosition; acknowledged: SourcePosition | undefined }> {
-    const backlogs = [...this.source].flatMap(([partition, ranges]) => {
-      const ledgers = this.cursors.source.get(partition)?.ledgers ?? [];
-      const end = ledgers.at(-1);
-      const run = end && runsIn(withoutRanges([[undefined, end]], ranges), ledgers).at(-1);
-      if (run === undefined) return [];
-      return [
-        [partition, { last: { ledgerId: run.ledgerId, entryId: run.last }, acknowledged: ranges.at(-1)?.[1] }] as const,
-      ];
-    });
-    return new Map(backlogs);
+    this.destination = acknowledgedBy(partitions, name);
+    const isValid =
+      prepared !== undefined &&
+      source.includes(prepared.source) &&
+      [...prepared.consumed].every(([partition, { length }]) => length === 0 || this.destination.has(partition));
+    this.known = isValid ? prepared : this.consumedStretches(surveys);
   }
 
   /** Adds a partly acknowledged batch of the source, in stored order and before the first `add`. */
   addBatch(partition: number, batch: DeliveredEntry): void {
-    const { position } = batch;
     this.rests.add(batch);
-    appendRange(listIn(this.batches, partition), [{ ...position, entryId: position.entryId - 1n }, position]);
+    appendRange(listIn(this.batches, partition), rangeOfEntry(batch.position));
   }
 
   /** No message after this position of a source partition is acknowledged. */
   frontierOf(partition: number): SourcePosition | undefined {
-    return laterOf(this.source.get(partition)?.at(-1)?.[1], this.batches.get(partition)?.at(-1)?.[1]);
+    return laterOf(this.source.acknowledged.get(partition)?.at(-1)?.[1], this.batches.get(partition)?.at(-1)?.[1]);
   }
 
-  /** Returns how far a reader of the destination can skip from a position, because all entries are known to be consumed. */
-  knownUpTo(partition: number, at: SourcePosition | undefined): SourcePosition | undefined {
-    const ranges = this.known.consumed.get(partition) ?? NONE;
-    return at === undefined ? prefixOf(ranges) : (rangeAt(ranges, at)?.[1] ?? at);
-  }
-
-  isConsumed({ position, partition }: NonNullable<JudgedEntry['original']>): boolean {
-    if (partition === undefined) return hasReached(this.deletedUpTo, position);
-    return rangeAt(this.source.get(partition) ?? NONE, position) !== undefined;
+  /**
+   * Returns the entries of a partition that need not be read: those known to be consumed, and the stretches in which nothing was
+   * acknowledged since they were judged. `isJudged` is false if the latest pass has ended early.
+   */
+  settledIn(partition: number, stretches: readonly Stretch[], isJudged: boolean): PositionRanges {
+    const { known, source, batches } = this;
+    const consumed = known.consumed.get(partition);
+    const judged = isJudged && consumed !== undefined ? known.source : undefined;
+    const onlyThere = withoutRanges(this.destination.get(partition) ?? NONE, consumed ?? NONE);
+    const ahead = runsIn(onlyThere, this.partitions.get(partition)?.ledgers ?? []).map(rangeOfRun);
+    const changes = new Map<number, PositionRanges>();
+    const isChanged = ([from, bounds]: readonly [number | undefined, Bounds]) => {
+      if (from === undefined || !source.keeps(from, bounds)) return true;
+      const changed =
+        changes.get(from) ?? withoutRanges(source.acknowledged.get(from) ?? NONE, judged?.get(from) ?? NONE);
+      changes.set(from, changed);
+      return [changed, batches.get(from) ?? NONE].some((ranges) => rangeAt(ranges, ...bounds) !== undefined);
+    };
+    const prefix = prefixOf(consumed ?? NONE);
+    const unchanged: PositionRanges[number][] = [];
+    for (const [index, { through, originals }] of stretches.entries()) {
+      const after = stretches[index - 1]?.through;
+      if (hasReached(prefix, through) || rangeAt(ahead, after ?? START, through) !== undefined) continue;
+      if (![...originals].some(isChanged)) appendRange(unchanged, [after, through]);
+    }
+    return unionOf(consumed ?? NONE, unchanged);
   }
 
   /** Judges an entry of the destination. Add the entries of each partition in stored order. */
@@ -137,7 +131,7 @@ export class MovedPosition {
     const { counted } = this;
     if (rangeAt(this.known.consumed.get(partition) ?? NONE, position) !== undefined) return;
     const isAcknowledged = rangeAt(this.destination.get(partition) ?? NONE, position) !== undefined;
-    if (original !== undefined && this.isConsumed(original)) {
+    if (original !== undefined && this.source.isConsumed(original)) {
       appendRange(listIn(this.found, partition), [entry.before, position]);
       counted.messages += messages;
       if (!isAcknowledged) counted.entries++;
@@ -161,7 +155,8 @@ export class MovedPosition {
   }
 
   get prepared(): PreparedPosition {
-    const { known, counted, source } = this;
+    const { known, counted } = this;
+    const source = this.source.acknowledged;
     const consumed = new Map(
       Array.from(this.destination.keys(), (partition) => [partition, this.consumedIn(partition)]),
     );
@@ -201,32 +196,37 @@ export class MovedPosition {
     if (next.upTo !== undefined || next.entries.length > 0) yield next;
   }
 
+  private consumedStretches(surveys: Surveys): PreparedPosition {
+    const found = { source: new Map(), consumed: new Map<number, PositionRanges[number][]>(), messages: 0, entries: 0 };
+    for (const [partition, done] of this.destination) {
+      const stretches = surveys.get(partition)?.stretches ?? [];
+      const ranges = listIn(found.consumed, partition);
+      let entries = 0;
+      for (const [index, stretch] of stretches.entries()) {
+        if (!this.source.covers(stretch)) continue;
+        appendRange(ranges, [stretches[index - 1]?.through, stretch.through]);
+        found.messages += stretch.messages;
+        entries += stretch.entries;
+      }
+      const open = runsIn(withoutRanges(ranges, done), this.partitions.get(partition)?.ledgers ?? []);
+      found.entries += Math.min(entries, countEntries(open));
+    }
+    return found;
+  }
+
   private openIn(partition: number) {
     const [consumed, done] = [this.consumedIn(partition), this.destination.get(partition) ?? NONE];
     const prefix = prefixOf(consumed);
     const later = withoutRanges(prefix === undefined ? consumed : consumed.slice(1), done);
     return {
       upTo: hasReached(prefixOf(done), prefix) ? undefined : prefix,
-      runs: runsIn(later, this.cursors.destination.get(partition)?.ledgers ?? []),
+      runs: runsIn(later, this.partitions.get(partition)?.ledgers ?? []),
     };
   }
 
   private consumedIn(partition: number): PositionRanges {
     return unionOf(this.known.consumed.get(partition) ?? NONE, this.found.get(partition) ?? NONE);
   }
-}
-
-function rangesOf(partitions: ReadonlyMap<number, PartitionCursors>, name: string): ByPartition {
-  const found = new Map<number, PositionRanges>();
-  for (const [partition, { acknowledged }] of partitions) {
-    const ranges = acknowledged.get(name);
-    if (ranges !== undefined) found.set(partition, ranges);
-  }
-  return found;
-}
-
-function laterOf(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
-  return hasReached(a, b) ? a : b;
 }
 
 function listIn<T>(lists: Map<number, T[]>, partition: number): T[] {

@@ -8,7 +8,8 @@ import { type Entry, parseEntry, type SourcePosition } from '../entry/index.js';
 import { hasReached, originalPositionOf, type StoredEntry } from '../replication/index.js';
 import { type Arrivals, hasArrived } from './arrivals.js';
 import type { JudgedEntry, MovedPosition } from './moved-position.js';
-import { countEntries, runsIn } from './position-ranges.js';
+import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn } from './position-ranges.js';
+import { type Stretch, Stretches, type StretchLimits } from './stretches.js';
 
 /** The results of the earlier passes for a partition. */
 export interface PartitionSurvey {
@@ -22,6 +23,9 @@ export interface PartitionSurvey {
   readonly latest: ReadonlyMap<number, readonly [original: SourcePosition, at: SourcePosition]>;
   /** After this position, the copies of each source partition are known to be in the order of their originals. */
   readonly orderedAfter?: SourcePosition | undefined;
+  readonly stretches: readonly Stretch[];
+  /** How far the latest pass has come. */
+  readonly judged?: SourcePosition | undefined;
 }
 
 export interface PassOptions {
@@ -37,6 +41,7 @@ export interface PassOptions {
   readonly partitionOf: ReadonlyMap<bigint, number>;
   /** Fewer entries than these are read rather than skipped, because a new reader costs several round trips. */
   readonly minSkipped: number;
+  readonly stretchLimits: StretchLimits;
 }
 
 /** A pass looks for entries to skip this often during `minSkipped` entries. */
@@ -45,10 +50,11 @@ const LOOKS = 50;
 export class PartitionPass {
   readonly survey: { -readonly [Name in keyof PartitionSurvey]: PartitionSurvey[Name] };
   private readonly latest: Map<number, readonly [SourcePosition, SourcePosition]>;
-  private readonly positions: readonly MovedPosition[];
+  private readonly stretches: Stretches;
+  /** The subscriptions of this partition, each with the entries that it does not need. */
+  private readonly positions = new Map<MovedPosition, PositionRanges>();
   /** By source partition: the original of the last copy that this pass has read. */
   private readonly passed = new Map<number, SourcePosition>();
-  private at: SourcePosition | undefined;
   private sinceLook = 0;
 
   constructor(
@@ -56,14 +62,18 @@ export class PartitionPass {
     before: PartitionSurvey | undefined,
   ) {
     this.latest = new Map(before?.latest);
-    this.survey = { messages: 0, unproven: 0, ...before, latest: this.latest };
-    this.positions = options.positions.filter(({ destination }) => destination.has(options.partition));
+    this.stretches = new Stretches(before?.stretches ?? [], options.stretchLimits);
+    const stretches = this.stretches.all;
+    this.survey = { messages: 0, unproven: 0, ...before, latest: this.latest, stretches, judged: undefined };
+    const isJudged = hasReached(before?.judged, before?.seen);
+    for (const one of options.positions.filter(({ destination }) => destination.has(options.partition)))
+      this.positions.set(one, one.settledIn(options.partition, stretches, isJudged));
   }
 
   /** Skips what no subscription needs, and returns the position after which reading goes on. */
   skip(): SourcePosition | undefined {
-    this.at = this.neededAfter();
-    return this.at;
+    this.survey.judged = this.neededAfter();
+    return this.survey.judged;
   }
 
   /** Adds the next entry. Returns false if the reader should `skip`. */
@@ -73,9 +83,9 @@ export class PartitionPass {
     const { markerType, numMessagesInBatch: messages = 1 } = entry.metadata;
     if (markerType !== undefined) return true;
     const original = this.originalOf(entry);
-    const judged = { position, bytes, partition, messages, original, before: this.at };
-    for (const one of this.positions) one.add(judged);
-    this.at = position;
+    const judged = { position, bytes, partition, messages, original, before: this.survey.judged };
+    for (const one of this.positions.keys()) one.add(judged);
+    this.survey.judged = position;
     if (original?.partition !== undefined) this.passed.set(original.partition, original.position);
     if (!hasReached(this.survey.seen, position)) this.count(judged);
     else if (++this.sinceLook >= minSkipped / LOOKS) {
@@ -90,9 +100,10 @@ export class PartitionPass {
   end(): void {
     const { partition, ledgers } = this.options;
     const end = ledgers.at(-1);
-    if (end === undefined || hasReached(this.at, end)) return;
-    for (const one of this.positions) one.addEmpty(partition, this.at, end);
-    this.survey.seen = end;
+    if (end === undefined || hasReached(this.survey.judged, end)) return;
+    for (const one of this.positions.keys()) one.addEmpty(partition, this.survey.judged, end);
+    this.stretches.addEmpty(end);
+    [this.survey.seen, this.survey.judged] = [end, end];
   }
 
   private originalOf(entry: Entry): JudgedEntry['original'] {
@@ -109,6 +120,7 @@ export class PartitionPass {
     survey.first ??= position;
     survey.seen = position;
     survey.messages += messages;
+    this.stretches.add(position, messages, original);
     if (original === undefined) survey.unproven += messages;
     else if (original.partition !== undefined && hasReached(original.position, latest.get(original.partition)?.[0]))
       latest.set(original.partition, [original.position, position]);
@@ -116,9 +128,10 @@ export class PartitionPass {
   }
 
   private neededAfter(): SourcePosition | undefined {
-    let next = this.survey.seen;
-    for (const one of this.positions) {
-      const known = one.knownUpTo(this.options.partition, this.at);
+    const { judged: at, seen } = this.survey;
+    let next = seen;
+    for (const [one, settled] of this.positions) {
+      const known = at === undefined ? prefixOf(settled) : (rangeAt(settled, at)?.[1] ?? at);
       if (!hasReached(known, next) && !this.isSettledAfter(one, known)) next = known;
     }
     return next;

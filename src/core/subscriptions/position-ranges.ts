@@ -8,8 +8,8 @@ type Range = readonly [after: SourcePosition | undefined, through: SourcePositio
 /** Ascending, and without overlaps. */
 export type PositionRanges = readonly Range[];
 
-/** The range that has a position. */
-export function rangeAt(ranges: PositionRanges, position: SourcePosition): Range | undefined {
+/** The first range that has a position from `position` to `last`. */
+export function rangeAt(ranges: PositionRanges, position: SourcePosition, last = position): Range | undefined {
   let [low, high] = [0, ranges.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -17,7 +17,15 @@ export function rangeAt(ranges: PositionRanges, position: SourcePosition): Range
     else low = middle + 1;
   }
   const range = ranges[low];
-  return range === undefined || hasReached(range[0], position) ? undefined : range;
+  return range === undefined || hasReached(range[0], last) ? undefined : range;
+}
+
+export function laterOf(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
+  return hasReached(a, b) ? a : b;
+}
+
+export function rangeOfEntry(position: SourcePosition): Range {
+  return [{ ...position, entryId: position.entryId - 1n }, position];
 }
 
 /** The position up to which the ranges have no gap. */
@@ -81,4 +89,17 @@ export function runsIn(ranges: PositionRanges, ledgers: readonly SourcePosition[
 
 export function countEntries(runs: readonly EntryRun[]): number {
   return runs.reduce((sum, { first, last }) => sum + Number(last - first) + 1, 0);
+}
+
+/** The entries that exist outside of some ranges. */
+export function openRuns(acknowledged: PositionRanges, ledgers: readonly SourcePosition[]): readonly EntryRun[] {
+  const end = ledgers.at(-1);
+  return end === undefined ? [] : runsIn(withoutRanges([[undefined, end]], acknowledged), ledgers);
+}
+
+export function rangeOfRun({ ledgerId, first, last }: EntryRun): Range {
+  return [
+    { ledgerId, entryId: first - 1n },
+    { ledgerId, entryId: last },
+  ];
 }

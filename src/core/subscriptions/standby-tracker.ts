@@ -161,7 +161,7 @@ interface Segments {
  */
 export function mayHaveDeletedUnread(
   { nextSegmentId, segments, active }: Segments,
-  observed: ObservedSegments,
+  observed: ReadonlyMap<number, unknown>,
 ): boolean {
   return segments.size < nextSegmentId && active.some(({ segmentId }) => !observed.has(segmentId));
 }

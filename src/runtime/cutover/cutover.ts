@@ -93,8 +93,9 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
   try {
     if (redirection === undefined) {
       transfers = transferAll(group);
-      // Without prepared positions, the subscriptions take long, and many messages come meanwhile.
-      if (pending.some(({ ports }) => ports.positions === undefined)) await transfers.done;
+      // If a source does not show its cursors, the subscriptions can take long, and many messages come meanwhile.
+      if (pending.some(({ ports: { positions } }) => !(positions && 'cursors' in positions.source)))
+        await transfers.done;
       // Producers that wait at their address gain nothing from checks before the fence.
       const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
       await allEnded<unknown>([transfers.planned, ...early]);
@@ -109,7 +110,7 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     await drain(group, pending);
     // Consumers that still run get again what they acknowledge from here on, so this comes as late as possible.
     transfers ??= transferAll(group);
-    await transfers.done;
+    await transfers.confirm();
     await onAll(pending, async (one) => {
       const checks = [
         checkNoLateSubscription(one),

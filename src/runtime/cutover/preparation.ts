@@ -1,5 +1,5 @@
 /** The progress that a cut-over stores while the applications run, and its form as JSON. */
-import type { PartitionSurvey, PreparedPosition } from '../../core/subscriptions/index.js';
+import type { PartitionSurvey, PreparedPosition, Stretch } from '../../core/subscriptions/index.js';
 import { CHECKPOINT, type Checkpoint } from '../audit/checkpoint.js';
 import { type Form, integer, list, map, optional, pair, position, record, text } from '../audit/forms.js';
 
@@ -19,8 +19,9 @@ export interface Preparation {
 
 export const NO_POSITIONS: PreparedPositions = { surveys: new Map(), subscriptions: new Map(), readBytes: 0 };
 
-/** A range takes about 35 bytes, and a broker stores a record of at most 5 MiB by default. */
-const MAX_RANGES = 80_000;
+/** A range, or the bounds in a stretch, take about 35 bytes. A broker stores a record of at most 5 MiB by default. */
+const MAX_RANGES = 70_000;
+export const MAX_BOUNDS = 30_000;
 
 const start = optional(position);
 const ranges = map(integer, list(pair(start, position)));
@@ -44,9 +45,15 @@ const subscriptions: Form<PreparedPositions['subscriptions']> = {
   },
 };
 
+const stretch = record<Stretch>({
+  ...{ through: position, entries: integer, messages: integer, unproven: integer },
+  originals: map(optional(integer), pair(position, position)),
+});
+
 const survey = record<PartitionSurvey>({
-  ...{ first: start, seen: start, orderedAfter: start, messages: integer, unproven: integer },
+  ...{ first: start, seen: start, judged: start, orderedAfter: start, messages: integer, unproven: integer },
   latest: map(integer, pair(position, position)),
+  stretches: list(stretch),
 });
 
 export const PREPARATION = record<Preparation>({

@@ -2,16 +2,27 @@
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { type InventoryItem, whyStopped } from '../../core/inventory/index.js';
-import type { Clock, CursorRecord, CutoverPorts, VerifyMarks } from '../../ports/index.js';
+import type {
+  Clock,
+  CursorRecord,
+  CutoverPorts,
+  MovePositions,
+  TopicPositions,
+  VerifyMarks,
+} from '../../ports/index.js';
 import { type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from '../audit/checkpoint.js';
 import { ProgressStore } from '../audit/progress-store.js';
 import type { TopicReader } from '../audit/reader.js';
 import { type Start, verifyAfter } from '../audit/verify.js';
+import { CountedCursors } from './counted-cursors.js';
 import { NO_POSITIONS, PREPARATION, type PreparedPositions } from './preparation.js';
 import type { CutoverOptions } from './types.js';
 
 /** Another process takes a move over within this time. If it copies nothing for longer, it needs an operator. */
 const MAX_STALL_MS = 120_000;
+
+export type MoveCursors = Pick<MovePositions, 'create'> &
+  Record<'source' | 'destination', TopicPositions | CountedCursors>;
 
 export class CutoverRun {
   /** The number of messages that were compared so far. */
@@ -19,6 +30,8 @@ export class CutoverRun {
   readonly overridden: string[] = [];
   leftBehind: readonly InventoryItem[] | undefined;
   positions = NO_POSITIONS;
+  /** Undefined without the port `positions`. */
+  readonly cursors: MoveCursors | undefined;
   /** The end of the preparation's comparison. */
   private checkpoint: Checkpoint | undefined;
   private isStorable = true;
@@ -27,7 +40,16 @@ export class CutoverRun {
   constructor(
     readonly ports: CutoverPorts,
     readonly options: CutoverOptions & { readonly clock: Clock; readonly signal: AbortSignal },
-  ) {}
+  ) {
+    const { positions } = ports;
+    const on = (topic: MovePositions['source'], side: 'source' | 'destination') =>
+      'cursors' in topic ? topic : new CountedCursors(topic, side, options.signal);
+    this.cursors = positions && {
+      create: positions.create,
+      source: on(positions.source, 'source'),
+      destination: on(positions.destination, 'destination'),
+    };
+  }
 
   readonly report = (step: string): void => {
     if (step !== this.step) this.options.onStep?.(step);
@@ -38,7 +60,7 @@ export class CutoverRun {
   object(reason: string): void {
     if (this.options.isForced !== true)
       throw new IsthmusError('invalidOperation', `${reason}. To go on anyway, force the cut-over`);
-    this.overridden.push(reason);
+    if (!this.overridden.includes(reason)) this.overridden.push(reason);
   }
 
   /** Throws if something is left behind that can lose a message. Only accepting it by its kind overrides that. */

@@ -5,6 +5,7 @@ import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from 
 import { layoutOf, waitForArrivals } from '../subscriptions/arrival.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 import { type PlannedTransfer, planTransfer } from '../subscriptions/transfer.js';
+import { CountedCursors } from './counted-cursors.js';
 import { planPositions, preparePositions } from './positions.js';
 import type { CutoverRun } from './run.js';
 import type { CutoverResult } from './types.js';
@@ -17,13 +18,19 @@ const MAX_NAMED = 10;
 
 type Locks = Pick<LockedSubscription, 'close'>[];
 
+export interface Moved {
+  /** Call this when neither topic gets entries any more. It moves the subscriptions again if an acknowledgement was missed. */
+  confirm(): Promise<{ readonly moved: CutoverResult['subscriptions']; readonly isRepeated: boolean }>;
+  release(): Promise<void>;
+}
+
 /** Does all that can be done while the consumers run. Another call costs only what has changed. */
 export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
-  const { positions } = run.ports;
-  if (positions === undefined) return;
+  const { cursors } = run;
+  if (cursors === undefined) return;
   const attempt = async () => {
     const names = namesOf(run, await run.ports.subscriptions());
-    if (names.length > 0) await preparePositions(run, positions, names);
+    if (names.length > 0) await preparePositions(run, cursors, names);
   };
   // An attempt that has made progress does not count, because a preparation can take hours.
   for (let isDone = false; !isDone; ) {
@@ -38,17 +45,17 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
 
 /**
  * Moves subscriptions, and keeps their consumers locked out on both topics until `release`. If the consumers `areRunning`, the source
- * is not locked, and a partly acknowledged batch comes again as a whole. That needs the port `positions`.
+ * is not locked, and a partly acknowledged batch comes again as a whole. That needs a source that shows its cursors.
  */
 export async function moveSubscriptions(
   run: CutoverRun,
   subscriptions: readonly MovedSubscription[],
   { areRunning = false, onPlanned }: { readonly areRunning?: boolean; readonly onPlanned?: () => void } = {},
-): Promise<{ readonly moved: CutoverResult['subscriptions']; release(): Promise<void> }> {
+): Promise<Moved> {
   const locks: Locks = [];
   const release = async () => void (await Promise.all(locks.splice(0).map((locked) => locked.close())));
   const names = namesOf(run, subscriptions);
-  if (names.length === 0) return { moved: [], release };
+  if (names.length === 0) return { confirm: async () => ({ moved: [], isRepeated: false }), release };
   const attempt = async () => {
     await release();
     run.report(
@@ -67,8 +74,19 @@ export async function moveSubscriptions(
       transfer,
     }));
   };
+  const areConfirmed = async () => {
+    const counted = [run.cursors?.source, run.cursors?.destination].filter((one) => one instanceof CountedCursors);
+    return (await allEnded(counted.map((one) => one.areConfirmed(names)))).every(Boolean);
+  };
+  const retried = <T>(task: () => Promise<T>) => withAttempts(task, run.options, run.report);
   try {
-    return { moved: await withAttempts(attempt, run.options, run.report), release };
+    const first = await retried(attempt);
+    const confirm = async () => {
+      let moved = first;
+      while (!(await retried(areConfirmed))) moved = await retried(attempt);
+      return { moved, isRepeated: moved !== first };
+    };
+    return { confirm, release };
   } catch (error) {
     await release();
     throw error;
@@ -96,10 +114,10 @@ async function planAll(
   locks: Locks,
   areRunning: boolean,
 ): Promise<readonly PlannedTransfer[]> {
-  const { positions, destination } = run.ports;
-  if (positions === undefined) return each(names, AT_ONCE.reading, (name) => planFromBacklogs(run, name, locks));
-  await allEnded<unknown>([positions.create(names, () => undefined), arrived(run, destination.cluster, true)]);
-  return planPositions(run, positions, names, locks, areRunning);
+  const { cursors, ports } = run;
+  if (cursors === undefined) return each(names, AT_ONCE.reading, (name) => planFromBacklogs(run, name, locks));
+  await allEnded<unknown>([cursors.create(names, () => undefined), arrived(run, ports.destination.cluster, true)]);
+  return planPositions(run, cursors, names, locks, areRunning);
 }
 
 function arrived({ ports, options: { clock, signal }, report }: CutoverRun, cluster: string, trustsCursors = false) {
@@ -116,7 +134,7 @@ function arrived({ ports, options: { clock, signal }, report }: CutoverRun, clus
   return waitForArrivals(cluster, { topic, clock, signal, isMove: true, trustsCursors, onWaiting });
 }
 
-/** For topics that show what a subscription has acknowledged only by delivering the rest. */
+/** For a host whose ports have no `positions`. */
 async function planFromBacklogs(run: CutoverRun, name: string, locks: Locks): Promise<PlannedTransfer> {
   const { source, destination } = run.ports;
   const { signal, codecs } = run.options;

@@ -1,29 +1,31 @@
 /** Moves the subscriptions of all topics of a group, beside the other steps of the stop. */
 import { deferred } from '../../platform/index.js';
-import type { GroupRun } from './group-run.js';
+import { drain } from './drain.js';
+import type { GroupRun, MemberRun } from './group-run.js';
 import { onAll } from './members.js';
-import { moveSubscriptions } from './subscriptions.js';
+import { type Moved, moveSubscriptions } from './subscriptions.js';
 
 export interface Transfers {
   /** Resolves when nothing speaks against any subscription, and only acknowledgements are left to send. */
   readonly planned: Promise<unknown>;
   readonly done: Promise<unknown>;
+  /** Waits for the end, and notes the results in the members. Call it when the fences hold, and all messages are copied. */
+  confirm(): Promise<void>;
   /** Waits for the end, and lets consumers in again. */
   release(): Promise<void>;
 }
 
-export function transferAll({ pending, options }: GroupRun): Transfers {
+export function transferAll(group: GroupRun): Transfers {
+  const { pending, options } = group;
   const areRunning = options.redirection !== undefined;
-  const unlocks: (() => Promise<void>)[] = [];
+  const moved = new Map<MemberRun, Moved>();
   const [unplanned, allPlanned] = [new Set(pending), deferred<void>()];
   const done = onAll(pending, async (one) => {
     const onPlanned = () => {
       if (unplanned.delete(one) && unplanned.size === 0) allPlanned.resolve();
     };
     if (areRunning) one.subscriptions = await one.ports.subscriptions();
-    const transfer = await moveSubscriptions(one.run, one.subscriptions, { areRunning, onPlanned });
-    unlocks.push(() => transfer.release());
-    one.subscriptions = transfer.moved;
+    moved.set(one, await moveSubscriptions(one.run, one.subscriptions, { areRunning, onPlanned }));
     onPlanned();
   });
   const planned = Promise.race([allPlanned.promise, done]);
@@ -31,6 +33,16 @@ export function transferAll({ pending, options }: GroupRun): Transfers {
   return {
     planned,
     done,
-    release: () => ended.then(async () => void (await Promise.all(unlocks.map((unlock) => unlock())))),
+    async confirm() {
+      await done;
+      const repeated = await onAll(pending, async (one) => {
+        const confirmed = await moved.get(one)?.confirm();
+        one.subscriptions = confirmed?.moved ?? [];
+        return confirmed?.isRepeated;
+      });
+      // A fence may have given way in that time.
+      if (repeated.includes(true)) await drain(group, pending);
+    },
+    release: () => ended.then(async () => void (await Promise.all(Array.from(moved.values(), (one) => one.release())))),
   };
 }

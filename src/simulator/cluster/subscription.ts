@@ -65,6 +65,11 @@ export class Subscription implements LockedSubscription {
     this.bits.set(entry, (this.bits.get(entry) ?? ALL) & bits);
   }
 
+  /** The bit mask of the unacknowledged messages of an entry; undefined if none was acknowledged. */
+  maskOf(entry: StoredEntry): bigint | undefined {
+    return this.bits.get(entry);
+  }
+
   async close(): Promise<void> {}
 
   deliveries(): readonly Delivery[] {

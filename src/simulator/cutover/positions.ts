@@ -1,10 +1,11 @@
-/** The cursors of the subscriptions of a simulated move between classic topics, and the store of its preparation. */
+/** The cursors of the subscriptions of a simulated move, and the store of its preparation. */
 import { isLegacy } from '../../core/layout/index.js';
 import { type PartitionCursors, unionOf } from '../../core/subscriptions/index.js';
 import type { CutoverPorts, TopicPositions } from '../../ports/index.js';
 import type { Subscription } from '../cluster/subscription.js';
 import type { End } from './application.js';
 import type { Command } from './command.js';
+import { countedTopic, ledgersIn } from './counted.js';
 import type { Stage } from './stage.js';
 
 type Ports = Omit<CutoverPorts, 'enter'>;
@@ -13,17 +14,21 @@ type Ports = Omit<CutoverPorts, 'enter'>;
 const PREPARED = new WeakMap<Stage, string | undefined>();
 
 export function withPreparation(stage: Stage, command: Command, ports: Ports): Ports {
-  const isClassic = [stage.source, stage.destination].every(({ layout }) => layout.active.every(isLegacy));
+  const on = (end: End) => {
+    const shown = positionsOn(stage, command, ports, end);
+    return stage[end].layout.active.every(isLegacy) ? shown : countedTopic(stage, command, shown, end);
+  };
   const positions = {
-    source: positionsOn(stage, command, ports, 'source'),
-    destination: positionsOn(stage, command, ports, 'destination'),
+    source: on('source'),
+    destination: on('destination'),
     async create(names: readonly string[]) {
       for (const name of names) await ports.createSubscription(name);
     },
   };
   return {
     ...ports,
-    ...(isClassic && { positions }),
+    // The ports of a host can lack the positions.
+    ...(stage.chance(0.85) && { positions }),
     preparation: {
       load: () => command.ask('prepared', () => JSON.parse(PREPARED.get(stage) ?? 'null') ?? undefined),
       save: (progress) => command.change('prepare', () => void PREPARED.set(stage, JSON.stringify(progress))),
@@ -53,12 +58,11 @@ function positionsOn(stage: Stage, command: Command, ports: Ports, end: End): To
 
 function cursorsOf(stage: Stage, end: End): ReadonlyMap<number, PartitionCursors> {
   stage.world.count('cursorsRead');
-  const partitions = Array.from(stage[end].logs, ([partition, { entries, trimmed }]) => {
-    const ledgers = new Map(entries.slice(trimmed).map(({ position }) => [position.ledgerId, position]));
+  const partitions = Array.from(stage[end].logs, ([partition, log]) => {
     const acknowledged = stage.applications.flatMap(({ name, [end]: subscription }) =>
       subscription === undefined ? [] : [[name, rangesOf(subscription, partition)] as const],
     );
-    return [partition, { ledgers: [...ledgers.values()], acknowledged: new Map(acknowledged) }] as const;
+    return [partition, { ledgers: ledgersIn(log), acknowledged: new Map(acknowledged) }] as const;
   });
   return new Map(partitions);
 }

@@ -6,7 +6,7 @@ import { pollUntil, sharedAbortController, systemClock } from '../../../platform
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';
-import { ClassicPositions, pulsarSubscriptions } from '../subscriptions/index.js';
+import { ClassicPositions, pulsarSubscriptions, ScalablePositions } from '../subscriptions/index.js';
 import { directionNames, keeperOf, labelOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
 import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
@@ -87,10 +87,11 @@ function comparedPorts({ move, from, to, subscriptionPrefix }: MoveEnds, begun: 
 export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
   const inventory = new MoveInventory(ends);
   const ports = withInventory(messagePorts(ends, begun), inventory, begun);
-  // Brokers do not show the cursors of the segments of a scalable topic.
-  if (!isClassic(begun.source.topic) || !isClassic(begun.destination.topic)) return ports;
-  const positionsOn = (cluster: AuditedCluster, side: 'source' | 'destination') =>
-    new ClassicPositions({ ...clientsOf(cluster), cluster: ports[side].cluster, topic: begun[side].topic });
+  const positionsOn = (cluster: AuditedCluster, side: 'source' | 'destination') => {
+    const options = { ...clientsOf(cluster), cluster: ports[side].cluster, topic: begun[side].topic };
+    if (isClassic(options.topic)) return new ClassicPositions(options);
+    return new ScalablePositions({ ...options, readerName: verifierName(ends.subscriptionPrefix) });
+  };
   return {
     ...ports,
     positions: {
@@ -101,7 +102,7 @@ export function cutoverPorts(ends: MoveEnds, begun: Begun): CutoverPorts {
   };
 }
 
-function messagePorts(ends: MoveEnds, begun: Begun): CutoverPorts {
+function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createSubscription'> {
   const { move, from, to, subscriptionPrefix } = ends;
   const [source, destination] = [begun.source.topic, begun.destination.topic];
   const { origin, store } = directionNames(subscriptionPrefix, move);
@@ -136,11 +137,6 @@ function messagePorts(ends: MoveEnds, begun: Begun): CutoverPorts {
         consumers,
         backlog: [...backlogs.values()].reduce((sum, backlog) => sum + backlog, 0),
       })).sort((a, b) => a.name.localeCompare(b.name)),
-    async createSubscription(name) {
-      const known = required(await to.admin.subscriptions(destination), destination).get(name);
-      const { type } = known ?? (await ofApplications()).get(name) ?? {};
-      required(await to.admin.putSubscription(destination, name, type), `subscription ${name}`);
-    },
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, record),
     warnings: () => warningsOf(fenced, records),

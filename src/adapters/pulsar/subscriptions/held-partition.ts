@@ -1,19 +1,23 @@
-/** An exclusive consumer on one partition of an application's subscription. It takes messages only to find their bitmaps. */
+/** An exclusive consumer on one partition of an application's subscription. It takes messages only to find the acknowledgements. */
 import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
+import { BATCH_DISTANCE } from '../../../core/subscriptions/index.js';
 import { Notifier, systemClock } from '../../../platform/index.js';
 import type { DeliveredEntry } from '../../../ports/index.js';
 import { type Consumer, type ConsumerEvents, type ReceivedEntry, reasonOf } from '../protocol/index.js';
-import { isAfter } from '../reading/index.js';
+import { boundAt, isAfter } from '../reading/index.js';
 
-/** The search ends after this many messages and entries without any acknowledgement. A consumer prefetches 1,000 by default. */
-const DISTANCE = { messages: 1_000, entries: 10 };
 const POLL_MS = 500;
 /** A backlog can end with entries that are never delivered, such as markers and the messages of aborted transactions. */
 const SILENT_POLLS = 6;
+/** A long read asks for a quarter of what it has got so far, up to this many messages. */
+const MAX_PERMITS = 20_000;
 
 export class HeldPartition implements ConsumerEvents {
   consumer: Consumer | undefined;
   private received: ReceivedEntry[] | undefined;
+  private at: SourcePosition | undefined;
+  private permits = 0;
+  private messages = 0;
   private failure: string | undefined;
   private readonly changed = new Notifier();
 
@@ -29,41 +33,65 @@ export class HeldPartition implements ConsumerEvents {
     this.changed.wake();
   };
 
+  /** See `OpenBacklog.position`. */
+  async position(): Promise<SourcePosition | undefined> {
+    const answer = await this.consumer?.lastMessageId();
+    if (answer?.type === 'answered') return boundAt(answer.markDelete);
+    throw new Error(`${this.place}: ${answer === undefined ? 'it is not locked' : reasonOf(answer)}`);
+  }
+
+  /** See `OpenBacklog.next`. */
+  async next(signal: AbortSignal): Promise<readonly DeliveredEntry[]> {
+    this.received ??= [];
+    const { received } = this;
+    if (this.permits <= 0)
+      this.allow(
+        Math.max(BATCH_DISTANCE.messages, Math.min(MAX_PERMITS, Math.floor(this.messages / 4))) - this.permits,
+      );
+    if (received.length === 0) await this.changed.changedWithin(systemClock, POLL_MS, signal);
+    if (received.length === 0 && this.failure === undefined) {
+      // While a segment is being sealed, the broker can stop delivering until it gets new permits.
+      this.allow(1);
+      // The answer shows that the broker is not just slow.
+      await this.position();
+    }
+    if (this.failure !== undefined) throw new Error(`${this.place}: ${this.failure}`);
+    return received.splice(0).map(({ ledgerId, entryId, bytes, ackSet }) => {
+      const position = { ledgerId, entryId };
+      if (!isAfter(position, this.at))
+        throw new Error(`${this.place}: a transaction was aborted while the backlog was read`);
+      const count = countMessages(bytes);
+      [this.at, this.permits, this.messages] = [position, this.permits - count, this.messages + count];
+      return { position, bytes, ...(ackSet && { ackSet }) };
+    });
+  }
+
   /** See `HeldSubscription.readBatches`. */
   async readBatches(
     { last, acknowledged }: { readonly last: SourcePosition; readonly acknowledged: SourcePosition | undefined },
     visit: (batch: DeliveredEntry) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    let at: SourcePosition | undefined;
-    let [messages, entries, permits] = [0, 0, 0];
-    const isFar = () => messages >= DISTANCE.messages && entries >= DISTANCE.entries;
-    this.received = [];
+    let [messages, entries] = [0, 0];
+    const isFar = () => messages >= BATCH_DISTANCE.messages && entries >= BATCH_DISTANCE.entries;
     try {
-      for (let polls = 0; isAfter(last, at) && !isFar() && polls < SILENT_POLLS; polls++) {
-        if (permits <= 0) {
-          this.consumer?.flow(DISTANCE.messages - permits);
-          permits = DISTANCE.messages;
-        }
-        await this.changed.changedWithin(systemClock, POLL_MS, signal);
-        // The answer shows that the broker is not just slow.
-        const answer = this.received.length === 0 ? await this.consumer?.lastMessageId() : undefined;
-        if (answer !== undefined && answer.type !== 'answered') this.failure ??= reasonOf(answer);
-        if (this.failure !== undefined) throw new Error(`${this.place}: ${this.failure}`);
-        if (answer?.type === 'answered' && !isAfter(last, answer.markDelete)) return;
-        for (const { ledgerId, entryId, bytes, ackSet } of this.received.splice(0)) {
-          const position = { ledgerId, entryId };
-          if (!isAfter(position, at))
-            throw new Error(`${this.place}: a transaction was aborted while the backlog was read`);
-          const count = countMessages(bytes);
-          [at, polls, permits] = [position, 0, permits - count];
-          if (ackSet !== undefined) visit({ position, bytes, ackSet });
-          [messages, entries] =
-            ackSet === undefined && isAfter(at, acknowledged) ? [messages + count, entries + 1] : [0, 0];
+      for (let polls = 0; isAfter(last, this.at) && !isFar() && polls < SILENT_POLLS; polls++) {
+        const delivered = await this.next(signal);
+        if (delivered.length > 0) polls = 0;
+        else if (!isAfter(last, await this.position())) return;
+        for (const entry of delivered) {
+          if (entry.ackSet !== undefined) visit(entry);
+          const isPlain = entry.ackSet === undefined && isAfter(entry.position, acknowledged);
+          [messages, entries] = isPlain ? [messages + countMessages(entry.bytes), entries + 1] : [0, 0];
         }
       }
     } finally {
       this.received = undefined;
     }
+  }
+
+  private allow(messages: number): void {
+    this.consumer?.flow(messages);
+    this.permits += messages;
   }
 }

@@ -3,5 +3,6 @@ export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.
 export { lockSubscription } from './locked.js';
 export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
 export { ClassicPositions } from './positions.js';
+export { ScalablePositions } from './scalable-positions.js';
 export { endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 export { TopicCounter } from './topic-counter.js';

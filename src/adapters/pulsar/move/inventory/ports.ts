@@ -3,14 +3,15 @@ import type { CutoverPorts } from '../../../../ports/index.js';
 import type { Begun } from '../record.js';
 import type { MoveInventory } from './move-inventory.js';
 
-export function withInventory(ports: CutoverPorts, inventory: MoveInventory, begun: Begun): CutoverPorts {
+export function withInventory(
+  ports: Omit<CutoverPorts, 'createSubscription'>,
+  inventory: MoveInventory,
+  begun: Begun,
+): CutoverPorts {
   return {
     ...ports,
     leftBehind: (options) => inventory.leftBehind(begun, options),
-    createSubscription: (name) =>
-      begun.destination.partitions === undefined
-        ? ports.createSubscription(name)
-        : inventory.createSubscriptions(begun, [name]),
+    createSubscription: (name) => inventory.createSubscriptions(begun, [name]),
     async enter(record) {
       await ports.enter(record);
       if (record === undefined) await inventory.takeBackLast(begun);

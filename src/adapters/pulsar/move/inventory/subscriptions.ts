@@ -1,15 +1,55 @@
-/** Creates the subscriptions of a source on a classic destination, with their partitions and properties. */
+/** Creates the subscriptions of a source on the destination. On a classic one, they keep their partitions and properties. */
 import { allEnded } from '../../../../platform/index.js';
 import { persistentPath, plainName, subscriptionInPath } from '../../admin/index.js';
 import type { PulsarClient } from '../../protocol/index.js';
+import { lockSubscription } from '../../subscriptions/index.js';
 import { required, segmentTopic } from '../../topic/index.js';
 import { keepsPartitions } from './clients.js';
 import { type End, readClients } from './read.js';
 
-export async function createSubscriptions(
-  { source, destination, subscriptionPrefix }: { source: End; destination: End; subscriptionPrefix: string },
+interface Ends {
+  readonly source: End;
+  readonly destination: End;
+  readonly subscriptionPrefix: string;
+}
+
+type OnCreated = ((name: string) => void) | undefined;
+
+export function createSubscriptions(ends: Ends, names: readonly string[], onCreated?: OnCreated): Promise<void> {
+  return (ends.destination.partitions === undefined ? onSegments : onPartitions)(ends, names, onCreated);
+}
+
+async function onSegments(
+  { source, destination }: Ends,
   names: readonly string[],
-  onCreated?: (name: string) => void,
+  onCreated: OnCreated,
+): Promise<void> {
+  const { cluster, topic } = destination;
+  const { admin, client } = cluster;
+  const subscriptionsOf = async (end: End) =>
+    required(await end.cluster.admin.subscriptions(end.topic), `the subscriptions of ${end.topic}`);
+  const [layout, before] = await Promise.all([admin.layout(topic), subscriptionsOf(destination)]);
+  const segmentIds = [...required(layout, topic).segments.keys()];
+  const lackingIn = (known: typeof before) =>
+    names.filter((name) => segmentIds.some((id) => known.get(name)?.backlogs.has(id) !== true));
+  const lacking = lackingIn(before);
+  if (lacking.length === 0) return;
+  const wanted = await subscriptionsOf(source);
+  for (const name of lacking) {
+    const { type } = before.get(name) ?? wanted.get(name) ?? {};
+    required(await admin.putSubscription(topic, name, type), `subscription ${name}`);
+    onCreated?.(name);
+  }
+  for (const subscription of lackingIn(await subscriptionsOf(destination))) {
+    const locked = await lockSubscription({ admin, client, cluster: cluster.name, topic, subscription });
+    await locked.cover?.().finally(() => locked.close());
+  }
+}
+
+async function onPartitions(
+  { source, destination, subscriptionPrefix }: Ends,
+  names: readonly string[],
+  onCreated: OnCreated,
 ): Promise<void> {
   const { admin, client } = destination.cluster;
   const [layout, ...clients] = await Promise.all([
