@@ -100,20 +100,21 @@ it("Pulsar's replicator from another region stops the cut-over, and can go on se
   const appOn = (cluster: Cluster) => judge.application('java', { cluster, namespace: `${tenant}/shop` });
   // The replicator connects two brokers of one version.
   const [far, source, destination] = [appOn(region), appOn(to), appOn(from)];
-  await rest(region, 'PUT', `clusters/${to.name}`, { serviceUrl: to.adminUrl, brokerServiceUrl: to.serviceUrl });
+  // Other tests register this cluster under its own name.
+  await rest(region, 'PUT', `clusters/${tenant}`, { serviceUrl: to.adminUrl, brokerServiceUrl: to.serviceUrl });
   onTestFinished(async () => {
     await onNamespace(far, 'POST', 'replication', [region.name]);
-    await rest(region, 'DELETE', `clusters/${to.name}`);
+    await rest(region, 'DELETE', `clusters/${tenant}`);
   });
   for (const cluster of [from, to, region]) {
-    const allowedClusters = cluster === region ? [region.name, to.name] : [cluster.name];
+    const allowedClusters = cluster === region ? [region.name, tenant] : [cluster.name];
     await rest(cluster, 'PUT', `tenants/${tenant}`, { allowedClusters });
     await rest(cluster, 'PUT', `namespaces/${tenant}/shop`, { bundles: { numBundles: 1 } });
   }
   await Promise.all([source.create('orders', 0, ['app']), far.create('orders', 0, ['app'])]);
-  await onNamespace(far, 'POST', 'replication', [region.name, to.name]);
+  await onNamespace(far, 'POST', 'replication', [region.name, tenant]);
   // Pulsar's replicator copies only the messages that are sent after its start.
-  await expect.poll(() => far.admin('GET', 'orders', 'stats'), WAIT).toHaveProperty(['replication', to.name]);
+  await expect.poll(() => far.admin('GET', 'orders', 'stats'), WAIT).toHaveProperty(['replication', tenant]);
   await far.send('orders', numbered(0, 10));
   await expect.poll(() => source.admin('GET', 'orders', 'stats'), WAIT).toHaveProperty(['replication', region.name]);
 

@@ -1,9 +1,12 @@
 /** Clients that keep running while their topics move from Pulsar 4.0 to 5.0. It needs Go, beside Java and Python. */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
+import { installedIn } from '../../scripts/real-brokers/replicator.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
 import { ensureNamespace } from './judge/index.js';
 import { expectCall, settingsOf, startMoves, useJudge } from './move-stage.js';
@@ -22,18 +25,23 @@ async function open(count: number, ahead: Cluster, move: object = {}) {
   const source = judge.application('java', { cluster: way.from, namespace });
   const destination = judge.application('java', { cluster: way.to, namespace });
   for (const { place } of [source, destination]) await ensureNamespace(place);
-  await raiseLedgerIds(ahead);
   const topics = Array.from({ length: count }, (_, i) => `${namespace}/t${i}`);
   for (const [i, topic] of topics.entries())
     await (i % 3 === 1
       ? rest(way.from, 'PUT', `persistent/${topic}/partitions`, 2)
       : rest(way.from, 'PUT', `persistent/${topic}`));
+  // Other tests take ledger ids too, so the topics that are to be behind get theirs first.
+  if (ahead === way.to) await raiseLedgerIds(ahead);
   const isthmus = await startMoves(source, destination, { '*': move });
   await isthmus.until(
     'all moves run',
     (now) => now.topics.filter((one) => one.move?.stage === 'copying').length === count,
     LONG.timeout,
   );
+  if (ahead === way.from) {
+    await raiseLedgerIds(ahead);
+    await Promise.all(topics.map((topic) => rest(ahead, 'PUT', `persistent/${topic}/unload`)));
+  }
   const address = await openAddress(way.from, way.to);
   const configure = (changed: object) => isthmus.configure(settingsOf(source, destination, { '*': changed }).more);
   return {
@@ -97,6 +105,36 @@ it('running clients survive an address that stays open, and a program that fails
   expect(address.calls.map(({ to }) => to)).toEqual(['closed', 'source', 'closed', 'destination', 'destination']);
   await expectExact(application, 'after two failures', 2);
   await expectCall(isthmus, [...command, '--undo', '--force'], 1, 'Stop them before the undo');
+});
+
+it('an operator at a terminal switches the address by hand, after declining once and forgetting it once', async () => {
+  const { topics, isthmus, address } = await open(2, way.to);
+  const application = await RunningApplication.start('python', address.url, topics, ['Shared', 'Failover']);
+  const switchTo = (to: string) => promisify(execFile)(address.program, [to]);
+  const answering = async (answer: string, before?: () => Promise<unknown>) => {
+    await untilReceived(application, 20);
+    const program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const words = [process.execPath, program, 'cutover', '--all', '--keep-clients', '--config', isthmus.file];
+    const inTerminal = 'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))';
+    const child = spawn('python3', ['-c', inTerminal, ...words]);
+    onTestFinished(() => void child.kill());
+    let output = '';
+    child.stdout.on('data', (text) => (output += text));
+    await expect.poll(() => output, LONG).toContain('Is that done? [y/N]');
+    await before?.();
+    child.stdin.write(`${answer}\n`);
+    const [code] = await once(child, 'close');
+    expect(output.split('[y/N]')).toHaveLength(2);
+    return [code, output];
+  };
+  expect(await answering('n')).toEqual([1, expect.stringContaining('was not confirmed')]);
+  expect(await answering('y')).toEqual([1, expect.stringContaining('clients still reach the source')]);
+  expect(await answering('y', () => switchTo('closed'))).toEqual([
+    0,
+    expect.stringContaining('lead to the destination now'),
+  ]);
+  await switchTo('destination');
+  await expectExact(application, 'by hand', 2);
 });
 
 it('unloads of busy sources without retention leave no doubt that would stop a cut-over', async () => {
