@@ -88,6 +88,8 @@ const OF_CUTOVERS: Witnesses = {
   'group killed while committing': 1,
   'group killed while undoing': 1,
   groupPartlyDone: 1,
+  'backlog searched on the source': 10,
+  'backlog searched on the destination': 5,
   'address destination': 3,
   'address source': 1,
 };

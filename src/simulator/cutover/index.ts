@@ -66,6 +66,9 @@ async function interlude({ first, stages, world, address }: Group): Promise<void
 
 /** The call that stores a phase has the name of that phase. */
 function planFault({ first, stages }: Group, isUndo: boolean): PlannedFault {
+  // The undo of a group is rare, and has few calls.
+  if (isUndo && stages.length > 1 && first.chance(0.6))
+    return { type: 'kill', from: 'undoing', calls: stages.length + 1 };
   const type = first.oneOf(['failure', 'failure', 'outage', 'interrupt', 'kill', 'kill'] as const);
   if (first.chance(stages.length > 1 ? 0.7 : 0.2)) {
     const from = isUndo ? 'undoing' : first.oneOf(['preparing', 'stopping', 'committing', 'committing']);
@@ -155,7 +158,7 @@ function checkFailed(group: Group, { command, message }: Ending): void {
 async function undo(group: Group, fault: PlannedFault | undefined): Promise<void> {
   const { world, first, stages } = group;
   const before = stagesOf(group);
-  const [isDryRun, isForced] = [first.chance(0.15), first.chance(0.3)];
+  const [isDryRun, isForced] = [first.chance(0.15), first.chance(stages.length > 1 ? 0.8 : 0.3)];
   const mustRefuse = stages.some(
     (one) => one.fence.isTerminated || (one.isDone && one.isDestinationWritten && !isForced),
   );
