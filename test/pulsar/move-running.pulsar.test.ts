@@ -30,7 +30,7 @@ async function open(count: number, ahead: Cluster, move: object = {}) {
     await (i % 3 === 1
       ? rest(way.from, 'PUT', `persistent/${topic}/partitions`, 2)
       : rest(way.from, 'PUT', `persistent/${topic}`));
-  // Other tests take ledger ids too, so the topics that are to be behind get theirs first.
+  // Other tests take ledger ids too, so the topics that need the lower ones get theirs first.
   if (ahead === way.to) await raiseLedgerIds(ahead);
   const isthmus = await startMoves(source, destination, { '*': move });
   await isthmus.until(

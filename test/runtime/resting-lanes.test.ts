@@ -195,7 +195,7 @@ it('a refused entry is tried again, stays held in the status, counts once, and d
   expect([held(), replicator.status().counters.held]).toEqual([undefined, { rejected: 1 }]);
 });
 
-it('the ends of the remote segments are asked side by side, so that they share writes of the cursor', async () => {
+it('the ends of the remote segments are requested side by side, so that they share writes of the cursor', async () => {
   const layoutOf = (segments: number) => createLayout({ segments, buckets: 1, nowMs });
   const [a, b] = [
     new MemoryTopic({ cluster: 'a', layout: layoutOf(1) }),

@@ -1,4 +1,4 @@
-/** What one subscription has consumed on the source of a move. */
+/** The entries that one subscription has consumed on the source of a move. */
 import type { SourcePosition } from '../entry/index.js';
 import { hasReached } from '../replication/index.js';
 import {

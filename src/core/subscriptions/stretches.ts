@@ -26,7 +26,7 @@ export interface StretchLimits {
   readonly bounds: number;
 }
 
-/** What a stretch takes beside its bounds, counted in bounds. */
+/** The other fields of a stretch take as much space as this many bounds. */
 const OVERHEAD = 2;
 const MAX_STRETCHES = 256;
 

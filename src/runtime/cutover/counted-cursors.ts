@@ -33,7 +33,7 @@ export class CountedCursors {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** No evidence for an acknowledgement. Consumers leave gaps, so a guess stays up to `margin` entries behind the backlog. */
+  /** A guess proves no acknowledgement. Consumers leave gaps, so it adds up to `margin` entries to each backlog. */
   guess(names: readonly string[], margin: number): Promise<ReadonlyMap<number, PartitionCursors>> {
     return this.collect(names, async ({ ledgers, backlog }) =>
       allButLast(ledgers, backlog + Math.min(backlog, margin)),
@@ -140,7 +140,7 @@ export class CountedCursors {
 }
 
 interface Known {
-  /** What the latest search has found, and what was acknowledged through `hold` since. */
+  /** The result of the latest search, and the acknowledgements through `hold` since. */
   found: Found;
   /** How often the size of the backlog has contradicted that under the fence, and whether it has agreed the last time. */
   misses: number;

@@ -1,4 +1,4 @@
-/** One pass over the destination of a move, which brings the positions of all subscriptions up to date. */
+/** Reads the destination of a move once, and brings the positions of all subscriptions up to date. */
 import type { Segment } from '../../core/layout/index.js';
 import { type CursorRecord, hasReached } from '../../core/replication/index.js';
 import {

@@ -397,7 +397,7 @@ describe('entries that expire or are given up', () => {
     expect(sends(await stage.told(() => process.letGo('sends')))).toEqual(['send 7:2 (2.8) to 0 after 7:1: stored']);
   });
 
-  it('the replicator does not give a chunked message up while its other chunks wait behind a held entry (R6 chunks)', async () => {
+  it('the replicator does not give a chunked message up while its other chunks wait after a held entry (R6 chunks)', async () => {
     const { stage, process } = stageOf({ range: WHOLE, options: { chunkExpiryMs: 1_000 } });
     await process.start();
     await append(stage, entry('chunk', 'm', '1/2', '2.7'), entry('encrypted', '2.7', '9.1'));

@@ -7,6 +7,7 @@ import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
 import { durableOnly, isClassic, objectOf } from '../admin/index.js';
 import type { Consumer } from '../protocol/index.js';
+import { completeSubscriptions } from '../subscriptions/index.js';
 import type { SegmentTopics } from '../topic/index.js';
 import { required } from '../topic/index.js';
 import type { Fenced } from './fence-checks.js';
@@ -22,9 +23,7 @@ export async function applicationSubscriptions(
   topic: string,
   prefix: string,
 ): Promise<ReadonlyMap<string, TopicSubscription>> {
-  const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
-  const [unavailable] = [...all.values()].flatMap((one) => one.unavailable);
-  if (unavailable !== undefined) throw new Error(`the brokers do not report segment ${unavailable} of ${topic} now`);
+  const all = await completeSubscriptions(admin, topic);
   const foreign = new Map([...all].filter(([name]) => isApplicationSubscription(name, prefix)));
   if (isClassic(topic)) return foreign;
   return durableOnly(foreign, async (segmentId) =>

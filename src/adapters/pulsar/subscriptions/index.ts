@@ -4,5 +4,5 @@ export { lockSubscription } from './locked.js';
 export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
 export { ClassicPositions } from './positions.js';
 export { ScalablePositions } from './scalable-positions.js';
-export { endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
+export { completeSubscriptions, endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 export { TopicCounter } from './topic-counter.js';

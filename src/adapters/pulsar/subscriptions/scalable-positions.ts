@@ -4,10 +4,10 @@ import { allEnded } from '../../../platform/index.js';
 import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../ports/index.js';
 import { isClassic } from '../admin/index.js';
 import { isAfter } from '../reading/index.js';
-import { required } from '../topic/index.js';
 import { acknowledgeOn } from './acknowledge.js';
 import { ledgersOf } from './ledgers.js';
 import { PartitionLocks, type PositionOptions } from './partition-locks.js';
+import { completeSubscriptions } from './segments.js';
 import { checkTransactions } from './transactions.js';
 import { hasWithheld } from './withheld.js';
 
@@ -33,9 +33,7 @@ export class ScalablePositions implements CountedTopic {
 
   async backlogs(): Promise<Backlogs> {
     const { admin, topic } = this.options;
-    const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
-    const [unavailable] = [...all.values()].flatMap((one) => one.unavailable);
-    if (unavailable !== undefined) throw new Error(`the brokers do not report segment ${unavailable} of ${topic} now`);
+    const all = await completeSubscriptions(admin, topic);
     return new Map(Array.from(all, ([name, { backlogs }]) => [name, backlogs]));
   }
 

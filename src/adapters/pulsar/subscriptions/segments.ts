@@ -1,10 +1,10 @@
 /** The segments of a scalable topic: their names and their ends. */
 import type { SourcePosition } from '../../../core/entry/index.js';
-import type { PulsarAdmin } from '../admin/index.js';
+import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
 import { plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { boundAt, entryAt, lastEntryOf, lastPositionOf } from '../reading/index.js';
-import { segmentTopic } from '../topic/index.js';
+import { required, segmentTopic } from '../topic/index.js';
 
 /** Names a scalable topic, and the clients of its cluster. */
 export interface PulsarTopicOptions {
@@ -49,4 +49,15 @@ async function lastPositionsOf(
     }
   });
   return new Map((await Promise.all(reads)).flat());
+}
+
+/** Returns the subscriptions of a topic. Rejects if the statistics lack a segment. */
+export async function completeSubscriptions(
+  admin: PulsarAdmin,
+  topic: string,
+): Promise<ReadonlyMap<string, TopicSubscription>> {
+  const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
+  const [unavailable] = [...all.values()].flatMap((one) => one.unavailable);
+  if (unavailable !== undefined) throw new Error(`the brokers do not report segment ${unavailable} of ${topic} now`);
+  return all;
 }
