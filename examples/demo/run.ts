@@ -108,11 +108,12 @@ const acts: readonly (readonly [what: string, act: (what: string) => Promise<voi
   [
     'c raises the buckets of a segment',
     async (what) => {
-      (await controllerOf(c)).operate({
-        type: 'rebucket',
-        segmentId: (await c.topic.loadLayout()).active[1]?.segmentId ?? 0,
-        splits: equalWidthSplits(24),
-      });
+      const controller = await controllerOf(c);
+      const segment = (await c.topic.loadLayout()).active[1];
+      const splits = equalWidthSplits(24);
+      // A process that was killed during this step may have made the change, and a repeat would be refused.
+      if (!splits.every((split) => segment?.entryBucketSplits.includes(split)))
+        controller.operate({ type: 'rebucket', segmentId: segment?.segmentId ?? 0, splits });
       await write(0.7, 0.8, what);
       await meet(clusters);
       await drained(what);
