@@ -2,16 +2,17 @@
 import type { SimulateOptions } from 'isthmus/simulator';
 import { describe, expect, it } from 'vitest';
 import { clientHash } from '../../src/simulator/moves/client-hashes.js';
-import { cases } from '../support/cases.js';
 import { buildSimulator } from './mutated.js';
 
 // A bundle runs much faster than the same modules in the test runner.
 const { describeFailure, runSimulation, SIMULATION_FAULTS, simulate } = await buildSimulator();
 
 const TIMEOUT_MS = 400_000;
-const SEEDS = cases(100);
+const SEEDS = 100;
+/** Each change of the code gives the seeds other events, so a rare one may need further rounds of seeds. */
+const MAX_ROUNDS = 4;
 
-/** Coverage thresholds: for each kind of simulated event, the minimum number of occurrences in 100 simulations. */
+/** Coverage thresholds: for each kind of simulated event, the minimum number of occurrences. */
 type Witnesses = Readonly<Record<string, number>>;
 
 const ALWAYS: Witnesses = {
@@ -97,9 +98,20 @@ const OF_CUTOVERS: Witnesses = {
 /** Among all kinds of faults, these are too rare, so they have simulations of their own. */
 const OF_LEADERS: readonly (typeof SIMULATION_FAULTS)[number][] = ['leaderClock', 'leaderThrows'];
 
-function rareIn(counts: ReadonlyMap<string, number>, witnesses: Witnesses): string[] {
-  const rare = Object.entries(witnesses).filter(([what, least]) => (counts.get(what) ?? 0) < least);
-  return rare.map(([what, least]) => `${what}: ${counts.get(what) ?? 0} of ${least}`);
+/** Simulates until all witnesses have occurred. Returns the first broken invariant, or those that stay too rare. */
+async function problemsIn(options: SimulateOptions, witnesses: Witnesses, seeds = SEEDS): Promise<string[]> {
+  const missing = new Map(Object.entries(witnesses));
+  for (let round = 0; round < MAX_ROUNDS && missing.size > 0; round++) {
+    const { failure, counts, faults } = await simulate({ ...options, seeds, firstSeed: 1 + round * seeds });
+    if (failure !== undefined) return [describeFailure(failure)];
+    const seen = new Map([...counts, ...Array.from(faults.keys(), (fault) => [`fault ${fault}`, 1] as const)]);
+    for (const [what, count] of missing) {
+      const left = count - (seen.get(what) ?? 0);
+      if (left > 0) missing.set(what, left);
+      else missing.delete(what);
+    }
+  }
+  return Array.from(missing, ([what, left]) => `${what}: ${left} too few`);
 }
 
 async function failureIn(options: SimulateOptions): Promise<string> {
@@ -117,21 +129,26 @@ describe('simulated clusters', () => {
   it('clusters break no invariant in random simulations with all kinds of faults', {
     timeout: TIMEOUT_MS,
   }, async () => {
-    const { failure, counts, faults } = await simulate({ seeds: SEEDS, steps: 25 });
-    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-    // Fewer simulations need not contain the rare events.
-    if (SEEDS < 100) return;
-    expect(rareIn(counts, WITH_CONTROLLERS)).toEqual([]);
-    expect(SIMULATION_FAULTS.filter((fault) => !faults.has(fault) && !OF_LEADERS.includes(fault))).toEqual([]);
+    const faults = SIMULATION_FAULTS.filter((fault) => !OF_LEADERS.includes(fault));
+    const eachFault = Object.fromEntries(faults.map((fault) => [`fault ${fault}`, 1]));
+    expect(await problemsIn({ steps: 25 }, { ...WITH_CONTROLLERS, ...eachFault })).toEqual([]);
+  });
+
+  it('an event that never occurs is reported as too rare', async () => {
+    const witnesses = { delivered: 1, 'fault crash': 1, takeover: 2 };
+    const problems = await problemsIn({ steps: 10, faults: [] }, witnesses, 1);
+    expect(problems).toEqual(['fault crash: 1 too few', 'takeover: 2 too few']);
   });
 
   it('layout controllers break no invariant if their ports throw and their clocks jump', {
     timeout: TIMEOUT_MS,
   }, async () => {
-    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 25, faults: [...OF_LEADERS, 'elect'] });
-    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-    if (SEEDS < 100) return;
-    expect(rareIn(counts, { controllerPortThrew: 10, controllerClockSetBack: 2 })).toEqual([]);
+    expect(
+      await problemsIn(
+        { steps: 25, faults: [...OF_LEADERS, 'elect'] },
+        { controllerPortThrew: 10, controllerClockSetBack: 2 },
+      ),
+    ).toEqual([]);
   });
 
   it.each([
@@ -143,10 +160,9 @@ describe('simulated clusters', () => {
       timeout: TIMEOUT_MS,
     },
     async (_what, remotes, witnesses) => {
-      const { failure, counts } = await simulate({ seeds: SEEDS, steps: 25, hosts: 'none', remotes });
-      expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-      if (SEEDS < 100) return;
-      expect(rareIn(counts, { ...WITHOUT_CONTROLLERS, ...witnesses })).toEqual([]);
+      expect(await problemsIn({ steps: 25, hosts: 'none', remotes }, { ...WITHOUT_CONTROLLERS, ...witnesses })).toEqual(
+        [],
+      );
     },
   );
 
@@ -166,9 +182,7 @@ it.each(['window', 'readBack'] as const)(
   'clusters that are restored from backups lose no message in silence, with dedup by %s',
   { timeout: TIMEOUT_MS },
   async (remotes) => {
-    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 40, scenario: 'restore', remotes });
-    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-    if (SEEDS >= 100) expect(rareIn(counts, OF_RESTORES)).toEqual([]);
+    expect(await problemsIn({ steps: 40, scenario: 'restore', remotes }, OF_RESTORES)).toEqual([]);
   },
 );
 
@@ -240,17 +254,11 @@ describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,
   }, async () => {
-    const { failure, counts } = await simulate({ seeds: SEEDS, steps: 40, scenario: 'move' });
-    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-    if (SEEDS < 100) return;
-    expect(rareIn(counts, OF_MOVES)).toEqual([]);
+    expect(await problemsIn({ steps: 40, scenario: 'move' }, OF_MOVES)).toEqual([]);
   });
 
   it('cut-overs that fail, are repeated and are undone break no invariant', { timeout: TIMEOUT_MS }, async () => {
-    const { failure, counts } = await simulate({ seeds: cases(60), steps: 10, scenario: 'cutover' });
-    expect(failure === undefined ? 'none' : describeFailure(failure)).toBe('none');
-    if (SEEDS < 100) return;
-    expect(rareIn(counts, OF_CUTOVERS)).toEqual([]);
+    expect(await problemsIn({ steps: 10, scenario: 'cutover' }, OF_CUTOVERS, 60)).toEqual([]);
   });
 
   it('a loss report covers the entries that a process had read, and not sent before it died', async () => {

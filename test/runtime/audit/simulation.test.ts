@@ -1,9 +1,8 @@
 /** The continuous audit in simulated worlds. `ISTHMUS_AUDIT_SEEDS=1000 npx vitest run audit/simulation` runs more of them. */
 import { expect, it } from 'vitest';
-import { cases } from '../../support/cases.js';
 import { simulateAudit } from './simulation.js';
 
-const SEEDS = Number(process.env.ISTHMUS_AUDIT_SEEDS ?? cases(48));
+const SEEDS = Number(process.env.ISTHMUS_AUDIT_SEEDS ?? 48);
 
 it('the audit reports each damaged copy once and nothing else, while layouts change, entries are deleted and processes crash', {
   timeout: 3_600_000,
