@@ -7,6 +7,7 @@ import type { DedupSnapshot } from '../../core/dedup/index.js';
 import { checkVersion, messageOf, show } from '../../core/errors.js';
 import { preparedFolder, syncFolder } from '../../platform/index.js';
 import { refuse } from './checks.js';
+import { transact } from './transact.js';
 
 export interface TopicRow {
   readonly id: number;
@@ -102,8 +103,7 @@ export class Environment {
   async transaction(work: (tables: Tables) => void): Promise<void> {
     const { tables } = this;
     try {
-      // Use a child transaction: lmdb-js does not roll back a plain transaction when its callback throws.
-      await this.root.childTransaction(() => work(tables));
+      await transact(this.root, () => work(tables));
     } catch (error) {
       throw await withReason(error);
     }

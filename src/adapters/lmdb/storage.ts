@@ -5,6 +5,7 @@ import { preparedFolder, syncFolder } from '../../platform/index.js';
 import type { BrokerStorage, LogEntry, StorageChange } from '../../ports/index.js';
 import { refuse } from './checks.js';
 import { openRoot, withReason } from './environment.js';
+import { transact } from './transact.js';
 
 /** The storage of one cluster in a folder. */
 export interface LmdbStorage extends BrokerStorage {
@@ -71,8 +72,8 @@ export async function lmdbStorage(path: string): Promise<LmdbStorage> {
     },
     async update(keys, decide) {
       checkOpen();
-      // LMDB has one writer at a time, so all keys are locked. Only a child transaction is rolled back if a write throws.
-      const update = root.childTransaction(() => write(opened, decide(valuesOf(keys))));
+      // LMDB has one writer at a time, so all keys are locked.
+      const update = transact(root, () => write(opened, decide(valuesOf(keys))));
       updates.add(update);
       try {
         await update;
