@@ -9,7 +9,9 @@ import {
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, formatCursor, parseCursor, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
-import { type SourceLoss, withLoss } from '../../src/core/replication/index.js';
+import { type SourceLoss, sessionRecord, TOPIC_ID, withLoss } from '../../src/core/replication/index.js';
+import { systemClock } from '../../src/platform/index.js';
+import { closeVanished } from '../../src/runtime/replicator/losses.js';
 import { until } from '../support/until.js';
 
 function stage() {
@@ -65,6 +67,21 @@ describe('a segment that the source deletes before it is drained', () => {
       await next.stop();
     }
   });
+});
+
+it.each([
+  ['a later process has taken the topic over', false, [TOPIC_ID, 6], undefined],
+  ['a later process has removed the cursor', true, [1, 6], undefined],
+  ['no cursor was ever written', false, [1, 6], 'possible'],
+  ['the cursors have gone back in time', true, [TOPIC_ID, 5], 'possible'],
+] as const)('a deleted segment has no cursor, because %s', async (_, wasStored, [otherId, session], certainty) => {
+  const { a, cursors } = stage();
+  await cursors.write(new Map([[otherId, sessionRecord(session)]]));
+  const record = { ...sessionRecord(5), drained: false };
+  const own = { record, lastStored: wasStored ? record : undefined, lastRead: undefined, wasIdle: false };
+  const { loss } = await closeVanished({ source: a.source('b'), cursors, clock: systemClock }, 0, own);
+  const stored = (await cursors.load()).get(0)?.losses?.[0];
+  expect([loss?.certainty, stored?.certainty]).toEqual([certainty, certainty]);
 });
 
 describe('stored losses', () => {

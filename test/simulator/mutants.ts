@@ -291,7 +291,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/planning/chunking.ts',
     from: 'return message.before ?? null;',
     to: 'return undefined;',
-    breaks: ['cursor', 'order', 'progress', 'duplicates'],
+    breaks: ['cursor', 'order', 'progress', 'duplicates', 'consumers'],
     seeds: 400,
     options: WINDOW,
   },

@@ -250,6 +250,22 @@ it(
   TIMEOUT_MS,
 );
 
+it('a replaced process reports no loss for a segment that its successor has drained', async () => {
+  const types = ['single', 'takeover', 'split', 'single', ...Array<'prune'>(10).fill('prune')] as const;
+  let pruned = 0;
+  for (let seed = 1; seed <= 40; seed++) {
+    const { counts } = await runSimulation({
+      ...{ seed, segments: [1, 1], buckets: [1, 1], hosts: [], classic: -1, processes: 1 },
+      ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 300, delayMs: 12, ttlMs: 0 },
+      remotes: 'window',
+      directions: 'first',
+      happenings: [...types, ...types, ...types].map((type, pick) => ({ type, pick, at: 0, afterMs: 30 })),
+    });
+    pruned += counts.get('prune') ?? 0;
+  }
+  expect(pruned).toBeGreaterThan(100);
+});
+
 describe('simulated moves', () => {
   it('moves between classic and scalable topics break no invariant with all kinds of faults', {
     timeout: TIMEOUT_MS,

@@ -21,12 +21,20 @@ export class DeletedSegments {
       if (segments.has(segmentId) || segmentId >= nextSegmentId || records.get(segmentId)?.drained) continue;
       const driver = drivers.get(segmentId);
       if (driver?.isDrained) continue;
-      const own = driver && { record: driver.latestRecord, lastRead: driver.lastUnsettled, wasIdle: driver.isIdle };
+      const own = driver && {
+        record: driver.latestRecord,
+        lastStored: records.get(segmentId),
+        lastRead: driver.lastUnsettled,
+        wasIdle: driver.isIdle,
+      };
       driver?.abandon();
       this.reports.dontStart(segmentId);
       const { record, loss } = await closeVanished({ source, cursors: this.cursors, clock }, segmentId, own);
-      if (record === undefined) records.delete(segmentId);
-      else records.set(segmentId, record);
+      if (record === undefined) {
+        records.delete(segmentId);
+        this.host.end(segmentId);
+        this.ownership.giveUp?.((id) => id === segmentId);
+      } else records.set(segmentId, record);
       if (loss !== undefined) this.reports.lost(segmentId, loss);
     }
   }

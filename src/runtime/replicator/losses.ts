@@ -6,6 +6,7 @@ import {
   isAlarming,
   type SourceGap,
   type SourceLoss,
+  TOPIC_ID,
   withLoss,
 } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
@@ -39,6 +40,14 @@ export async function lossIn(
   return from !== undefined || isAlarming(loss) ? loss : undefined;
 }
 
+interface OwnSegment {
+  readonly record: CursorRecord;
+  /** The cursor that this process has last loaded or written. */
+  readonly lastStored: CursorRecord | undefined;
+  readonly lastRead: SourcePosition | undefined;
+  readonly wasIdle: boolean;
+}
+
 /**
  * Closes the cursor of a segment that the source has deleted, and returns it with the loss to report. There is no loss if
  * another process has drained the segment. `own` is present if this process was replicating the segment.
@@ -46,11 +55,10 @@ export async function lossIn(
 export async function closeVanished(
   ports: LossPorts & { readonly cursors: CursorStore },
   segmentId: number,
-  own:
-    | { readonly record: CursorRecord; readonly lastRead: SourcePosition | undefined; readonly wasIdle: boolean }
-    | undefined,
+  own: OwnSegment | undefined,
 ): Promise<{ readonly loss?: SourceLoss; readonly record: CursorRecord | undefined }> {
-  const stored = (await ports.cursors.load()).get(segmentId) ?? own?.record;
+  const records = await ports.cursors.load();
+  const stored = records.get(segmentId) ?? (own && !isFinishedElsewhere(own, records) ? own.record : undefined);
   if (stored === undefined || stored.drained) return { record: stored };
   const [from, lastRead] = [stored.settled, own?.lastRead];
   const loss = {
@@ -64,6 +72,15 @@ export async function closeVanished(
   const { type } = await ports.cursors.write(new Map([[segmentId, record]]));
   if (type === 'fenced') throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
   return { ...(isLoss && { loss }), record };
+}
+
+/**
+ * Explains a missing cursor. A process removes one only if its segment was drained without a loss, or at a reset. But the cursor may
+ * also never have been written, or its store may have gone back in time, so there must be a trace of a later session.
+ */
+function isFinishedElsewhere({ record, lastStored }: OwnSegment, records: ReadonlyMap<number, CursorRecord>): boolean {
+  const isReplaced = (records.get(TOPIC_ID)?.session ?? 0) > record.session;
+  return isReplaced || [...records.values()].some(({ session }) => lastStored && session > lastStored.session);
 }
 
 const RULE_TRIES = 3;

@@ -45,8 +45,11 @@ export class LossChecks {
   reported(process: ReplicatorProcess, report: LossReport): void {
     const { link } = this;
     this.reports.push(report);
-    if (!isAlarming({ ...report, atMs: 0 }) || process.isOutdated || this.hasGoneBack || this.mayBeReplaced(process))
-      return;
+    if (process.isOutdated || this.hasGoneBack) return;
+    // The report of a deleted segment is stored, so even one without a cause, or of a replaced process, stops a cut-over.
+    // A process that claims such a segment after its cursor was removed cannot know that it was drained.
+    const mustKnow = !link.isShared && !link.source.logs.has(report.segmentId) && !this.hasDiscarded;
+    if (!mustKnow && (!isAlarming({ ...report, atMs: 0 }) || this.mayBeReplaced(process))) return;
     const isTrue =
       report.certainty === 'certain' ? this.discarded.some((entry) => covers(report, entry)) : this.hasDiscarded;
     if (isTrue) return;
