@@ -173,7 +173,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     (one): Mutant => ({
       ...one,
       what: `cut-over: ${one.what}`,
-      seeds: 200,
+      seeds: 600,
       options: { scenario: 'cutover', steps: 10 },
     }),
   ),
