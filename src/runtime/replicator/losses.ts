@@ -4,9 +4,9 @@ import {
   causeOf,
   type DiscardRule,
   isAlarming,
+  resetSessionOf,
   type SourceGap,
   type SourceLoss,
-  TOPIC_ID,
   withLoss,
 } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
@@ -79,7 +79,7 @@ export async function closeVanished(
  * also never have been written, or its store may have gone back in time, so there must be a trace of a later session.
  */
 function isFinishedElsewhere({ record, lastStored }: OwnSegment, records: ReadonlyMap<number, CursorRecord>): boolean {
-  const isReplaced = (records.get(TOPIC_ID)?.session ?? 0) > record.session;
+  const isReplaced = resetSessionOf(records) > record.session;
   return isReplaced || [...records.values()].some(({ session }) => lastStored && session > lastStored.session);
 }
 
