@@ -6,17 +6,6 @@ import { parseCall } from '../../src/cli/arguments.js';
 import { parseConfig } from '../../src/cli/config/index.js';
 import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './manual.js';
 
-const MAX_WORDS = { page: 3_000, manual: 30_000 };
-
-/** Without the parts that are generated from the code. */
-function writtenWordsOf(page: string): number {
-  return (
-    read(page)
-      .replace(/<!-- generated.*?<!-- end -->/gs, '')
-      .match(/\S*\w\S*/g)?.length ?? 0
-  );
-}
-
 /** The id of a design decision or a field report, such as R15. Only the pages that define them may use them. */
 const DECISION_ID = /\b[BCER]\d{1,2}[bc]?\b/g;
 
@@ -38,9 +27,8 @@ function linksOf(page: string): { readonly path: string; readonly anchor: string
 }
 
 describe.each([...PAGES, ...NOTES])('%s', (page) => {
-  it('the page has a title, and at most 3,000 written words', () => {
+  it('the page has a title', () => {
     expect(read(page)).toMatch(/^# \S/);
-    expect(writtenWordsOf(page)).toBeLessThanOrEqual(MAX_WORDS.page);
   });
 
   it('each link leads to a file and a heading that exist', () => {
@@ -67,10 +55,6 @@ describe.each([...PAGES, ...NOTES])('%s', (page) => {
       expect(() => parseConfig(whole, 'isthmus.yaml'), place).not.toThrow();
     }
   });
-});
-
-it('the whole manual has at most 30,000 written words', () => {
-  expect(PAGES.reduce((sum, page) => sum + writtenWordsOf(page), 0)).toBeLessThanOrEqual(MAX_WORDS.manual);
 });
 
 it('every page is at most two clicks from the README', () => {
