@@ -29,6 +29,7 @@ const owners = ({ topics }: StatusDocument) =>
 it.for([
   ['a25858d3', undefined],
   ['851e82d6', '0.2.0'],
+  ['8bb6baa4', '0.3.0'],
 ] as const)(
   'a process of release %s and one of today share a topic, each is killed once, and every message is stored once',
   async ([release, version]) => {

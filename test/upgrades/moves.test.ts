@@ -1,18 +1,21 @@
-/** Moves that release 851e82d6 has begun. test/fixtures/releases/write-moves.mjs has written their records with that release. */
+/** Moves that a release has begun. test/fixtures/releases/write-moves.mjs has written their records with that release. */
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { RELEASES } from '../../scripts/releases.js';
 import { MoveRecords } from '../../src/adapters/pulsar/move/record.js';
 import { StateTopic } from '../../src/adapters/pulsar/state/index.js';
 import { directionNames, keeperOf } from '../../src/adapters/pulsar/topic/direction-names.js';
 import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
+import { PREPARATION } from '../../src/runtime/cutover/preparation.js';
 import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { GROUP, PREPARED } from './sample-values.js';
 
-const sample = JSON.parse(readFileSync(new URL('../fixtures/releases/851e82d6/moves.json', import.meta.url), 'utf8'));
-
-it.each(['copying', 'fencing', 'done'])(
-  'a move of release 851e82d6 that is %s keeps its subscriptions and records',
-  async (stage) => {
+it.each(RELEASES.slice(2).flatMap((release) => ['copying', 'fencing', 'done'].map((stage) => [release, stage])))(
+  'a move of release %s that is %s keeps its subscriptions and records',
+  async (release, stage) => {
+    const file = new URL(`../fixtures/releases/${release}/moves.json`, import.meta.url);
+    const sample = JSON.parse(readFileSync(file, 'utf8'));
     const topic = 'persistent://public/isthmus/state';
     const broker = new MemoryBroker();
     broker.create(topic);
@@ -41,5 +44,8 @@ it.each(['copying', 'fencing', 'done'])(
     };
     const rights = [{ topic: `persistent://${move.topic}`, role: 'shop', actions: ['produce', 'consume'] }];
     expect(await records.cutover()).toEqual(stage === 'copying' ? undefined : { stage, marks, rights });
+    if (release === '851e82d6') return;
+    expect(await records.group()).toEqual(GROUP);
+    expect(PREPARATION.parse(await state.progress(names.store, 'prepared').load())).toEqual(PREPARED);
   },
 );

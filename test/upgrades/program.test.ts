@@ -47,7 +47,7 @@ describe.each(RELEASES)('the program of release %s', (release) => {
     const settings = configFiles(release).flatMap((file) => {
       parseConfig(sample(release, file), file);
       return pathsOfValue(parse(sample(release, file))).map((path) =>
-        path.replace(/^(clusters|topics|moves)\.[^.]+/, '$1.*'),
+        path.replace(/^(clusters|topics|moves|classicTopics)\.[^.]+/, '$1.*'),
       );
     });
     expect(listed(release, 'setting').filter((setting) => !settings.includes(setting))).toEqual([]);

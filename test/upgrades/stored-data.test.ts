@@ -13,6 +13,7 @@ import { parseAuditProgress } from '../../src/core/comparison/audit-progress.js'
 import { systemClock } from '../../src/platform/index.js';
 import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
 import { storeFolder } from '../support/lmdb.js';
+import { CURSOR_WITH_EVIDENCE } from './sample-values.js';
 
 const CREATED_MS = 1_700_000_000_000;
 const codecs = await defaultCodecs();
@@ -123,6 +124,10 @@ it.each(RELEASES.slice(1))(
     expect(parseCursor(json(release, 'cursor.json'))).toEqual(cursorOf(release, '7:5'));
   },
 );
+
+it.each(RELEASES.slice(3))('the evidence and the reports in a cursor of release %s are read whole', (release) => {
+  expect(parseCursor(json(release, 'cursor-evidence.json'))).toEqual(CURSOR_WITH_EVIDENCE);
+});
 
 it.each(RELEASES.slice(2))('the progress of an audit of release %s is read whole', (release) => {
   expect(parseAuditProgress(json(release, 'audit.json'))).toMatchObject({

@@ -1,0 +1,52 @@
+/** Values that a release has stored as samples, and that today's code must read from them. Never change a value. */
+const at = (ledgerId: number, entryId: number) => ({ ledgerId: BigInt(ledgerId), entryId: BigInt(entryId) });
+const MS = 1_700_000_000_000;
+
+export const CURSOR_WITH_EVIDENCE = {
+  ...{ session: 2, createdAtMs: MS, settled: at(7, 5), drained: false, skipped: [] },
+  ...{ emptyUpTo: at(8, 0), caughtUpAtMs: MS + 1, acceptedUpToMs: MS + 2 },
+  checkpoints: new Map([[4, at(9, 2)]]),
+  searchedTo: new Map([[4, at(9, 3)]]),
+  losses: [{ certainty: 'possible', atMs: MS + 3, from: at(6, 1), to: at(6, 9), cause: 'a time to live' }],
+  lastRead: { position: at(7, 5), checksum: 4711, publishedUpToMs: MS + 4 },
+  lastCopies: [{ segmentId: 4, createdAtMs: MS, position: at(9, 2), checksum: 815 }],
+  renamed: { atMs: MS + 5, after: at(7, 1) },
+  stepBack: { side: 'source', atMs: MS + 5, from: at(7, 1), to: at(7, 9) },
+};
+
+export const GROUP = { name: 'shop/eu/*', phase: 'stopping', keepsClients: true };
+
+const witnesses = new Map([[0, { createdAtMs: MS, first: at(7, 0), last: at(7, 5), checksum: 4711 }]]);
+const counts = { messages: 6, unproven: 1 };
+
+export const PREPARED = {
+  checkpoint: {
+    marks: { source: new Map([[0, at(7, 5)]]), destination: new Map([[4, 'end']]) },
+    slices: [{ spans: [{ segmentId: 0, first: at(7, 0), last: at(7, 5) }], seen: new Map([[4, at(9, 2)]]) }],
+    counts: { compared: 6, sentAgain: 0, notCompared: [{ reason: 'expired', messages: 2 }] },
+    ...{ readBytes: 600, source: witnesses, destination: witnesses, stepBackMs: 0 },
+  },
+  positions: {
+    surveys: new Map([
+      [
+        4,
+        {
+          ...{ first: at(9, 0), seen: at(9, 2), judged: at(9, 2), ...counts },
+          latest: new Map([[0, [at(7, 5), at(9, 2)]]]),
+          stretches: [{ through: at(9, 2), entries: 3, ...counts, originals: new Map([[0, [at(7, 0), at(7, 5)]]]) }],
+        },
+      ],
+    ]),
+    subscriptions: new Map([
+      [
+        'billing',
+        {
+          source: new Map([[0, [[undefined, at(7, 3)]]]]),
+          consumed: new Map([[4, [[at(9, 0), at(9, 1)]]]]),
+          ...{ messages: 4, entries: 2 },
+        },
+      ],
+    ]),
+    readBytes: 600,
+  },
+};
