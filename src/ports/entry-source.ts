@@ -113,6 +113,11 @@ export interface EntrySource {
    */
   whileIdle?(signal: AbortSignal): Promise<void>;
   /**
+   * Needed if topics sleep, and `read` can report a `gap`. True if a read waits for a new entry after `position` and has no gap to
+   * report, and the subscription is not after `position`. False while the read still opens. A topic sleeps only after true.
+   */
+  waitsAfter?(segmentId: number, position: SourcePosition | undefined): Promise<boolean>;
+  /**
    * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the
    * segment is sealed and has no more, or a gap is reported. Rejects when the signal aborts. Also rejects if the segment does not
    * exist, or the topic was recreated after `layouts` last yielded. With `holds`, a waiting read should reject when the segment

@@ -281,6 +281,20 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     ...tested('sleep: a lost watch leaves the proof', 'sleep/watches', 'this.disprove(row.share);', ''),
     test: 'runtime/supervisor/sleep.test.ts',
   },
+  {
+    what: 'supervisor: sleep: a topic rests before its reader has judged the gap',
+    file: 'runtime/segment/driver.ts',
+    from: 'this.context.source.waitsAfter?.(this.segment.segmentId, stored)',
+    to: 'true',
+    test: 'adapters/pulsar/ledgers.test.ts',
+  },
+  {
+    what: 'supervisor: sleep: a topic rests while its subscription is after the stored cursor',
+    file: 'adapters/pulsar/source/segment-lock.ts',
+    from: '!isAfter(boundAt(await this.markDelete()), position)',
+    to: 'true',
+    test: 'adapters/pulsar/ledgers.test.ts',
+  },
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),
 ];

@@ -62,6 +62,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       };
       await records.until([keys.topic, subscription.key, ...topic.segmentKeys(state.layout)], hasChanged, signal);
     },
+    waitsAfter: async (segmentId, position) => (await progress(segmentId)).end <= indexAfter(position),
     read: async (segmentId, after, { signal, reportsGaps = false, ...limits }) => {
       const [expected, next] = [await generation(), indexAfter(after)];
       const ready = (values: Values) => {

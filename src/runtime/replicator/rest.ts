@@ -18,7 +18,7 @@ export function activityOf(
     state === 'running' &&
     failure === undefined &&
     source.segments.get(segmentId)?.state === 'active' &&
-    // The error of a read stays until the next entry comes.
+    // The error of a read stays until the next entry comes. Only `proveRest` finds out whether the next read works.
     (drivers.get(segmentId)?.isIdle || (waitingFor.for === 'source' && unsettledEntries === 0));
   const isWell = state === 'running' && failure === undefined && !hasOpenReports(records);
   return {
@@ -34,13 +34,11 @@ export function activityOf(
   };
 }
 
-/** Asks both clusters. True if no segment has a backlog. Rejects if a cluster has gone back in time, or does not answer. */
-export async function proveRest({ drivers, source }: OwnershipHost, unclaimed: ReadonlySet<number>): Promise<boolean> {
-  const own = Array.from(drivers.values(), async (driver) => {
-    if (driver.isUnchecked) return false;
-    const [isEmpty] = await Promise.all([driver.backlog.isEmptyNow(), driver.isDrained || driver.guard.checkBoth()]);
-    return isEmpty;
-  });
+/** Asks both clusters. True if no segment has anything left. Rejects if a cluster has gone back in time, or does not answer. */
+export async function proveRest(host: OwnershipHost, unclaimed: ReadonlySet<number>): Promise<boolean> {
+  const { drivers, source, sourceLayout } = host;
+  if (!sourceLayout()?.active.every(({ segmentId }) => drivers.has(segmentId))) return false;
+  const own = Array.from(drivers.values(), (driver) => driver.proveRest());
   const others = Array.from(unclaimed, async (segmentId) => (await source.backlog(segmentId)) === 0);
   return (await Promise.all([...own, ...others])).every(Boolean);
 }

@@ -7,7 +7,9 @@ import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js
 import type { SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import {
+  hasReached,
   type ReplicatorCounters,
+  readFromOf,
   type SegmentEffect,
   type SegmentEvent,
   type SegmentNotice,
@@ -204,10 +206,24 @@ export class SegmentDriver {
     if (!hasEntries) this.dispatch({ type: 'acknowledged', position });
   }
 
-  /** True if all entries that were read are settled, and a read waits for new ones. */
+  /** True if all entries that were read are settled, and new ones were asked for. The read may still open, or find a gap. */
   get isIdle(): boolean {
     const { waitingFor, unsettledEntries } = this.machine.report();
     return waitingFor.for === 'entries' && unsettledEntries === 0 && this.reads.rateLimited === undefined;
+  }
+
+  /**
+   * Asks both clusters. True if the segment has no backlog, and one read waits after the stored cursor during all these requests. So
+   * each gap is judged, and a successor finds none. Rejects if a cluster has gone back in time, or does not answer.
+   */
+  async proveRest(): Promise<boolean> {
+    if (this.isUnchecked) return false;
+    if (this.isDrained) return this.backlog.isEmptyNow();
+    const [read, stored] = [this.reads.pending, readFromOf(this.latestRecord)];
+    if (read === undefined || !hasReached(stored, read.after)) return false;
+    const [isEmpty] = await Promise.all([this.backlog.isEmptyNow(), this.guard.checkBoth()]);
+    const waits = isEmpty && (await this.context.source.waitsAfter?.(this.segment.segmentId, stored)) !== false;
+    return waits && this.reads.pending === read && !this.ending.signal.aborted;
   }
 
   status(): SegmentStatus {

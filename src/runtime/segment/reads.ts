@@ -1,5 +1,5 @@
 /** Reads the entries of one source segment for its state machine, within the rate limit. A new read cancels the one before. */
-import { countMessages } from '../../core/entry/index.js';
+import { countMessages, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { Amount, SegmentEffect, SegmentEvent } from '../../core/replication/index.js';
 import type { CursorRecord, StoredEntry } from '../../ports/index.js';
@@ -19,7 +19,8 @@ interface ReadOwner {
 export class SegmentReads {
   /** The oldest entry that was read and waits for the rate limit. */
   rateLimited: StoredEntry | undefined;
-  private reading: AbortController | undefined;
+  /** The read whose result the state machine has not got yet. */
+  pending: { readonly after: SourcePosition | undefined; readonly cancelling: AbortController } | undefined;
 
   constructor(
     private readonly context: LossPorts & { readonly rate: SharedLimit | undefined },
@@ -28,7 +29,7 @@ export class SegmentReads {
   ) {}
 
   cancel(): void {
-    this.reading?.abort();
+    this.pending?.cancelling.abort();
     this.context.rate?.release(this);
   }
 
@@ -37,8 +38,8 @@ export class SegmentReads {
     const { source, rate } = this.context;
     this.cancel();
     this.rateLimited = undefined;
-    this.reading = new AbortController();
-    const { signal } = this.reading;
+    this.pending = { after, cancelling: new AbortController() };
+    const { signal } = this.pending.cancelling;
     const share = rate?.share ?? { bytes: maxBytes, messages: maxEntries };
     const limits = {
       maxEntries: Math.min(maxEntries, share.messages),
@@ -62,7 +63,7 @@ export class SegmentReads {
       owner.guard.evidence.read(entries);
       const arrived = () => {
         this.rateLimited = undefined;
-        this.reading = undefined;
+        this.pending = undefined;
         rate?.release(this);
         owner.dispatch({ type: 'read', readId, entries, ended, gap: gap && { upTo: gap.upTo, loss } });
       };
@@ -71,7 +72,7 @@ export class SegmentReads {
       rate.acquire(this, sizeOf(entries), arrived);
     } catch (error) {
       if (signal.aborted) return;
-      this.reading = undefined;
+      this.pending = undefined;
       owner.onOutcome({ error });
       owner.guard.poll();
       owner.dispatch({ type: 'readFailed', readId, reason: messageOf(error) });

@@ -28,6 +28,8 @@ class World {
   ttlMs: number | undefined;
   /** The topic was created at 1. */
   publishTimeMs = 1;
+  /** For how long the broker delays each reader of the replicator, and whether it refuses the reader then. */
+  private readers = { delayMs: 0, areRefused: false };
   private startAt: 'earliest' | 'latest' = 'earliest';
   layout = createLayout({ segments: 1, nowMs: 1 });
   readonly destination = new MemoryTopic({ cluster: 'b', layout: this.layout });
@@ -80,6 +82,15 @@ class World {
       this.broker.discard('operator');
     },
     forgetReaders: () => this.broker.forgetReaders(),
+    slowReaders: () => {
+      this.readers = { delayMs: 6_000, areRefused: false };
+    },
+    refuseReaders: () => {
+      this.readers = { delayMs: 0, areRefused: true };
+    },
+    serveReaders: () => {
+      this.readers = { delayMs: 0, areRefused: false };
+    },
     retain: () => {
       this.broker.retains = true;
     },
@@ -96,6 +107,18 @@ class World {
       this.steps[step as keyof World['steps']]();
       for (let turn = 0; turn < 4; turn++) await this.timeline.advance(700);
     }
+  }
+
+  /** True as soon as the replicator proves that its topic may sleep, or has a report. False if neither happens in a minute. */
+  async restsOrReports(): Promise<boolean> {
+    const { replicator } = this.running ?? expect.unreachable();
+    for (let turn = 0; turn < 120; turn++) {
+      let isProven = false;
+      if (replicator.activity?.()?.isIdle) void replicator.proveRest?.().then((proven) => (isProven = proven));
+      await this.timeline.advance(500);
+      if (isProven || this.losses.length > 0) return true;
+    }
+    return false;
   }
 
   /** Seals the segment, and returns its state after a minute. */
@@ -152,7 +175,12 @@ class World {
 
   private client(): PulsarClient {
     const client = this.cluster.client();
-    const subscribe: PulsarClient['subscribe'] = (options, events) => {
+    const subscribe: PulsarClient['subscribe'] = async (options, events) => {
+      if (options.connection === 'reading') {
+        const { delayMs, areRefused } = this.readers;
+        if (delayMs > 0) await this.clock.sleep(delayMs, new AbortController().signal);
+        if (areRefused) return { type: 'unreachable', reason: 'the reader is refused' };
+      }
       const topic = options.topic.endsWith('-0') ? 'x-0' : options.topic;
       this.cluster.create(topic);
       return client.subscribe({ ...options, topic }, events);
@@ -393,5 +421,52 @@ describe('a source that deletes ledgers', () => {
       await world.play('stop');
     }
     expect(lossy).toBeGreaterThan(0);
+  });
+});
+
+describe('the proof that lets a topic sleep', () => {
+  it('waits for a slow reader, which finds that entries are lost', async () => {
+    const world = new World();
+    await world.play('shortTtl start write stop write expire unload unload slowReaders start');
+    expect([await world.restsOrReports(), world.losses.map(gradeOf)]).toEqual([true, [TTL]]);
+    await world.play('stop');
+  });
+
+  it('fails while the reader is refused, and succeeds once it is open', async () => {
+    const world = new World();
+    await world.play('start write stop refuseReaders start');
+    expect(await world.restsOrReports()).toBe(false);
+    await world.play('serveReaders');
+    expect([await world.restsOrReports(), world.losses]).toEqual([true, []]);
+    await world.play('stop');
+  });
+
+  it.each([
+    'start slowReaders unload',
+    'start write slowReaders unload',
+    'retain start write slowReaders unload',
+    'retain start write refuseReaders unload serveReaders',
+    'start write lastMarker slowReaders unload',
+  ])('leaves a cursor after which the next process finds no gap: %s', async (story) => {
+    const world = new World();
+    await world.play(story);
+    expect(await world.restsOrReports()).toBe(true);
+    await world.play('stop');
+    world.broker.retains = false;
+    await world.play('serveReaders write roll start');
+    expect([world.missing, world.losses]).toEqual([0, []]);
+    await world.play('stop');
+  });
+
+  it('succeeds after random stories, unless there is a report', async () => {
+    const steps = ['start', 'stop', 'write', 'flood', 'marker', 'lastMarker', 'roll', 'unload', 'retain', 'expire'];
+    for (let seed = 1; seed <= cases(40); seed++) {
+      const random = seededRandom(seed);
+      const story = Array.from({ length: 6 }, () => steps[Math.floor(random() * steps.length)]).join(' ');
+      const world = new World();
+      await world.play(`start ${story} start`);
+      expect(await world.restsOrReports(), story).toBe(true);
+      await world.play('stop');
+    }
   });
 });

@@ -101,6 +101,11 @@ export class Feed {
     return this.reader !== undefined && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
   }
 
+  /** True if the reader is open, has nothing to report, and has returned no entry or gap after a position. */
+  waitsAfter(position: SourcePosition | undefined): boolean {
+    return this.isCaughtUp && !this.isUnread && this.gap === undefined && !isAfter(this.at, position);
+  }
+
   /** Lets the next read report that the segment has no entries up to a position. */
   passEmpty(upTo: SourcePosition): void {
     if (!this.isCaughtUp || this.isUnread || !isAfter(upTo, this.at)) return;

@@ -187,6 +187,13 @@ export class SegmentLock implements FeedGuard {
     return entryAt(cursor);
   }
 
+  /** See `EntrySource.waitsAfter`. If the subscription is after the position, the waiting read reports that range. */
+  async waitsAfter(position: SourcePosition | undefined): Promise<boolean> {
+    if (!isAfter(boundAt(await this.markDelete()), position)) return this.feed.waitsAfter(position);
+    await this.followSubscription();
+    return false;
+  }
+
   async gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined> {
     // A new reader may have reached a broker that has gone back in time. The consumer of the lock then gets no answer.
     if (this.seen.length > 0) await this.markDelete();

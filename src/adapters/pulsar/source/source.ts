@@ -214,6 +214,10 @@ class TopicSource implements PulsarSource {
     await requests.whileIdle?.(subscription, [...(await this.topics.all()).values()], signal);
   }
 
+  async waitsAfter(segmentId: number, position: SourcePosition | undefined): Promise<boolean> {
+    return (await this.lock(segmentId)).waitsAfter(position);
+  }
+
   async read(...[segmentId, after, options]: Parameters<EntrySource['read']>): ReturnType<EntrySource['read']> {
     options.signal.throwIfAborted();
     const onMarkers = this.markerWatchers.get(segmentId);

@@ -132,9 +132,10 @@ export class Watches {
     const [before, askedAtMs] = [share?.provenAtMs, this.context.clock.now()];
     if (share === undefined || before === undefined) return;
     const answers = share.guards.map(async (guard) => {
-      if ((await orUndefined(async () => guard?.watch?.isUnchanged())) || !share.guards.includes(guard)) return;
-      // The watch has missed something, so it must not be closed as an idle one.
-      this.disprove(share);
+      const isUnchanged = await orUndefined(async () => guard?.watch?.isUnchanged());
+      if (isUnchanged || !share.guards.includes(guard)) return;
+      // A watch that has missed something must not be closed as an idle one. A failed request counts as a lost connection.
+      if (isUnchanged === false) this.disprove(share);
       this.changed(row, guard, 'doubt');
     });
     await Promise.all(answers);
