@@ -17,6 +17,10 @@ const WIDTH = 100;
 const TOPIC_HELP = `TOPIC is tenant/namespace/name, with or without topic:// or persistent://, or a name in public/default.
 In a pattern, * stands for any text without a slash. Quote it, so that the shell leaves it alone.`;
 
+const PURPOSE = `isthmus replicates and moves the topics of unmodified Apache Pulsar clusters.
+It replicates scalable topics, compares the copies, and switches consumers between clusters.
+It moves live topics, classic or scalable, to another cluster, name or number of partitions.`;
+
 const NAMES = Object.keys(COMMANDS).filter(isCommand);
 
 /** Explains one command, or lists all. */
@@ -43,7 +47,7 @@ function overview(): readonly string[] {
   const width = Math.max(...NAMES.map((name) => rowOf(name)[0].length));
   const common = [...COMMON_OPTIONS, 'version' as const].map((name) => optionRow([name, OPTIONS[name]]));
   return [
-    'isthmus replicates the scalable topics of Apache Pulsar between clusters.',
+    PURPOSE,
     'usage: isthmus COMMAND [OPTIONS]',
     ...GROUPS.map((group) => section(group, NAMES.filter((name) => COMMANDS[name].group === group).map(rowOf), width)),
     section('Options of every command', common),
