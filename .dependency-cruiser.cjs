@@ -21,8 +21,8 @@ const CORE = {
 /** The entry points of the five modules. They only list names of the core. */
 const MODULES = {
   'join-lattice': ['core/ring', 'core/layout'],
-  'fit-checks': ['core/entry', 'core/routing'],
-  're-batcher': ['core/entry', 'core/routing'],
+  'fit-checks': ['core/ring', 'core/entry', 'core/routing'],
+  're-batcher': ['core/ring', 'core/entry', 'core/routing'],
   'dedup-keys': ['core/entry', 'core/dedup'],
   'merge-rule': ['core/layout', 'core/convergence'],
 };

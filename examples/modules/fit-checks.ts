@@ -1,15 +1,19 @@
-import { createLayout, FULL_RANGE, joinBuffers, writeEntry } from 'isthmus/core';
-import { choosePath, parseEntry } from 'isthmus/fit-checks';
+import { checkFit, type RemoteSegments } from 'isthmus/fit-checks';
 
-const messages = ['anna', 'emil'].map((partitionKey) => ({ partitionKey, payload: new Uint8Array(1) }));
-const batch = parseEntry(joinBuffers(writeEntry(messages, { producerName: 'app', publishTimeMs: 0 })));
-const source = { segmentId: 0, range: FULL_RANGE, legacy: false };
+const west: RemoteSegments = {
+  cluster: 'west',
+  active: [
+    { segmentId: 1, range: { start: 0, end: 0x7fff }, entryBucketSplits: [] },
+    { segmentId: 2, range: { start: 0x8000, end: 0xffff }, entryBucketSplits: [0x8000] },
+  ],
+};
+const stamp = { min: 0x7000, max: 0x9000 };
 
-for (const size of [
-  { segments: 1, buckets: 1 },
-  { segments: 2, buckets: 1 },
-  { segments: 1, buckets: 4 },
+// The same batch, in three different source segments.
+for (const sourceRange of [
+  { start: 0, end: 0x3fff },
+  { start: 0x4000, end: 0xbfff },
+  { start: 0xc000, end: 0xffff },
 ]) {
-  const { kind, reason } = choosePath(batch, source, { cluster: 'west', ...createLayout({ ...size, nowMs: 0 }) });
-  console.log(`segments ${size.segments}, buckets ${size.buckets}: ${kind} (${reason})`);
+  console.log(JSON.stringify(checkFit(sourceRange, west, stamp)));
 }

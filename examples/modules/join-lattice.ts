@@ -1,8 +1,14 @@
-import { createLayout } from 'isthmus/core';
-import { formatShape, isAtLeastAsFine, joinShapes, shapeOf } from 'isthmus/join-lattice';
+import { formatShape, isAtLeastAsFine, joinShapes, type Shape } from 'isthmus/join-lattice';
 
-const east = shapeOf(createLayout({ boundaries: [0x4000], buckets: 1, nowMs: 0 }));
-const west = shapeOf(createLayout({ boundaries: [0x8000], buckets: 2, nowMs: 0 }));
+/** Two segments that meet at `boundary`. Both have these bucket boundaries. */
+const cutAt = (boundary: number, entryBucketSplits: number[]): Shape => ({
+  cells: [
+    { range: { start: 0, end: boundary - 1 }, entryBucketSplits },
+    { range: { start: boundary, end: 0xffff }, entryBucketSplits },
+  ],
+});
+const east = cutAt(0x4000, []);
+const west = cutAt(0x8000, [0x8000]);
 const joined = joinShapes(east, west);
 
 // Each segment is shown with its first hash and its number of buckets.

@@ -1,13 +1,20 @@
-import { createLayout, FULL_RANGE, readEntry, writeEntry } from 'isthmus/core';
-import { joinBuffers, parseEntry, rebatch } from 'isthmus/re-batcher';
+import { planParts, type RemoteSegments } from 'isthmus/re-batcher';
 
-const messages = ['anna', 'emil', 'jan', 'anna'].map((partitionKey) => ({ partitionKey, payload: new Uint8Array(1) }));
-const batch = parseEntry(joinBuffers(writeEntry(messages, { producerName: 'app', publishTimeMs: 0 })));
-const source = { segmentId: 0, range: FULL_RANGE, legacy: false };
-const remote = { cluster: 'west', ...createLayout({ segments: 2, buckets: 2, nowMs: 0 }) };
-const options = { stamp: { replicatedFrom: 'east', sourcePosition: '7:3' }, codecs: {}, maxEntryBytes: 1_000_000 };
+const west: RemoteSegments = {
+  cluster: 'west',
+  active: [
+    { segmentId: 1, range: { start: 0, end: 0x7fff }, entryBucketSplits: [0x8000] },
+    { segmentId: 2, range: { start: 0x8000, end: 0xffff }, entryBucketSplits: [] },
+  ],
+};
+// A message is any object with the two hashes of its key.
+const batch = [
+  { segmentHash: 0x1000, bucketHash: 0x2000, text: 'anna-1' },
+  { segmentHash: 0x3000, bucketHash: 0xe000, text: 'emil-1' },
+  { segmentHash: 0x9000, bucketHash: 0x4000, text: 'jan-1' },
+  { segmentHash: 0x1000, bucketHash: 0x2000, text: 'anna-2' },
+];
 
-for (const { segmentId, position, buffers } of rebatch(batch, source, remote, options)) {
-  const keys = readEntry(joinBuffers(buffers), {}).map(({ partitionKey }) => partitionKey);
-  console.log(`segment ${segmentId} gets part ${position.part}: ${keys.join(' ')}`);
+for (const { segmentId, part, messages } of planParts(batch, { start: 0, end: 0xffff }, west)) {
+  console.log(`segment ${segmentId} gets part ${part}: ${messages.map(({ text }) => text).join(' ')}`);
 }

@@ -226,6 +226,7 @@ export {
   type RebatchOptions,
   type Rectangle,
   type RemoteLayout,
+  type RemoteSegments,
   type Residue,
   rebatch,
   type SkipReason,

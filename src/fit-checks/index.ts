@@ -1,20 +1,24 @@
 /**
- * The fit checks: decide whether a stored entry can be copied to another cluster without opening it.
+ * The fit checks: decide whether a batch can be copied to another cluster without opening it.
  *
- * A batch fits if one remote segment covers its source segment, and its keys lie in one bucket of that segment. `choosePath`
- * makes both checks from the metadata alone. `restamp` writes the copy of an entry that fits; `isthmus/re-batcher` divides one
- * that does not. `testFitChecks` of `isthmus/testing` checks the laws.
+ * A batch fits if one remote segment covers its source segment, and its keys lie in one bucket of that segment. `checkFit`
+ * makes both checks on hashes, for any format. For Pulsar's entries, `choosePath` reads the hashes from the metadata, and `restamp`
+ * writes the copy. `isthmus/re-batcher` divides a batch that does not fit. `testFitChecks` of `isthmus/testing` checks the laws.
  *
  * {@includeCode ../../examples/modules/fit-checks.ts}
  *
  * @packageDocumentation
  */
-export { type Entry, parseEntry, type RestampOptions, restamp } from '../core/entry/index.js';
+export { type Entry, parseEntry, type RestampOptions, restamp, type Stamp } from '../core/entry/index.js';
+export type { HashRange } from '../core/ring/index.js';
 export {
+  checkFit,
   choosePath,
+  type Fit,
   inspectBatch,
   type Path,
   type PathOptions,
   type RemoteLayout,
+  type RemoteSegments,
   type SourceSegment,
 } from '../core/routing/index.js';

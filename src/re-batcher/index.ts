@@ -1,19 +1,25 @@
 /**
  * The re-batcher: divides a batch into parts, one for each segment and bucket of another cluster.
  *
- * `rebatch` keeps the bytes of each message and the order of each key. The same batch and layout always give the same parts, and
- * each part has an index, by which `isthmus/dedup-keys` recognises it. `testReBatcher` of `isthmus/testing` checks these laws.
+ * `planParts` decides on hashes, for any format, which message goes into which part. It keeps the order of each key. The same
+ * batch and layout always give the same parts, and each part has an index, by which `isthmus/dedup-keys` recognises it. For
+ * Pulsar's entries, `rebatch` also opens the batch and writes the parts. `testReBatcher` of `isthmus/testing` checks the laws.
  *
  * {@includeCode ../../examples/modules/re-batcher.ts}
  *
  * @packageDocumentation
  */
 export { type Entry, joinBuffers, parseEntry } from '../core/entry/index.js';
+export type { HashRange } from '../core/ring/index.js';
 export {
+  type MessageHashes,
   type Part,
+  type PlannedPart,
+  planParts,
   type RebatchOptions,
   type Rectangle,
   type RemoteLayout,
+  type RemoteSegments,
   rebatch,
   type SourceSegment,
 } from '../core/routing/index.js';

@@ -24,7 +24,7 @@ const OF_MOVES: readonly Change[] = [
   },
   {
     what: 'a part names its partition without the hash',
-    file: 'core/routing/rebatch.ts',
+    file: 'core/routing/division.ts',
     from: "...(hash === 'murmur3' ? {} : { hash })",
     to: '',
     breaks: ['cursor', 'order', 'duplicates'],

@@ -204,8 +204,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'parts are numbered in their order instead of by bucket (R11, parts)',
     file: 'core/routing/rebatch.ts',
-    from: 'position: { ...base, part: buckets.end },',
-    to: 'position: { ...base, part: parts.length },',
+    from: 'rectangle,\n      position,',
+    to: 'rectangle,\n      position: { ...base, part: parts.length },',
     breaks: ['cursor', 'duplicates', 'order', 'loss'],
     seeds: 400,
     options: WINDOW,
@@ -511,7 +511,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a batch with messages of several buckets is sent verbatim (R1, verbatim or re-batch)',
-    file: 'core/routing/path.ts',
+    file: 'core/routing/fit.ts',
     from: 'return splits.length === 0 || bucketIndex(splits, min) === bucketIndex(splits, max);',
     to: 'return true;',
     breaks: ['affinity'],

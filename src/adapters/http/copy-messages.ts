@@ -187,7 +187,8 @@ function readSends(sends: readonly unknown[], entries: Uint8Array): CopySend[] {
       position: readPosition(send.position),
       previous: previous === undefined ? undefined : readPosition(previous),
       completeTo: completeTo === undefined || completeTo === null ? completeTo : readPosition(completeTo),
-      lowestHash: lowestHash === undefined ? undefined : integer(lowestHash, 'lowestHash'),
+      lowestHash:
+        lowestHash === undefined ? undefined : checkInteger('lowestHash', lowestHash, 0, 0xffff, 'invalidState'),
       sourceRange: sourceRange === undefined ? undefined : parseRange(sourceRange, 'sourceRange'),
       checksum: checksum === undefined ? undefined : checkInteger('checksum', checksum, 0, 2 ** 32 - 1, 'invalidState'),
       bytes: entries.subarray(start, end),

@@ -3,9 +3,35 @@
  * mark of a segment boundary counts only while the boundary lies between siblings, two segments that result from the same split.
  * The mark of a bucket boundary counts only while the segment has the boundary.
  */
+import { IsthmusError, show } from '../errors.js';
 import { type Shape, siblingBoundaries } from '../layout/index.js';
-import { covers, equalBoundaries, equalRanges, type HashRange, overlaps, unionBoundaries } from '../ring/index.js';
+import {
+  covers,
+  equalBoundaries,
+  equalRanges,
+  type HashRange,
+  isBoundaryList,
+  isRange,
+  overlaps,
+  parseBoundaries,
+  unionBoundaries,
+} from '../ring/index.js';
 import { type BucketMarks, type ColdMarks, NO_MARKS } from './peer-state.js';
+
+/** Throws `invalidShape` unless all marks are hashes in ascending order. `place` is a prefix for the error message. */
+export function checkMarks(marks: ColdMarks, place: string): void {
+  parseBoundaries(marks?.segments, `${place}the cold marks of segments`);
+  const refuse = (value: unknown): never => {
+    const rule = 'ranges must ascend in 0..0xFFFF without overlap, and their boundaries must ascend in 1..0xFFFF';
+    throw new IsthmusError('invalidShape', `${place}the cold marks of buckets have ${show(value)}: ${rule}`);
+  };
+  if (!Array.isArray(marks.buckets)) refuse(marks.buckets);
+  let next = 0;
+  for (const mark of marks.buckets) {
+    if (!isRange(mark?.range) || mark.range.start < next || !isBoundaryList(mark.boundaries)) refuse(mark);
+    next = mark.range.end + 1;
+  }
+}
 
 /** The boundaries of sorted list `a` that are not in sorted list `b`. Returns `a` itself if nothing is removed. */
 export function without(a: readonly number[], b: readonly number[]): readonly number[] {

@@ -2,9 +2,11 @@
  * Computes the next layout of a cluster: adds the boundaries that peers need, and removes those that no cluster needs. A peer
  * needs each of its boundaries that has no cold mark. The running time per peer is linear in the number of segments.
  */
+import { IsthmusError, show } from '../errors.js';
 import {
   boundariesOf,
   type Cell,
+  checkShape,
   equalShapes,
   equalWidthCount,
   isEqualWidth,
@@ -18,9 +20,10 @@ import {
   FULL_RANGE,
   type HashRange,
   overlaps,
+  parseBoundaries,
   unionBoundaries,
 } from '../ring/index.js';
-import { both, MarkSweep, without } from './marks.js';
+import { both, checkMarks, MarkSweep, without } from './marks.js';
 import { type BucketMarks, type ColdMarks, NO_MARKS, type PeerState } from './peer-state.js';
 
 /** The most buckets that a Pulsar broker accepts in one segment. */
@@ -65,7 +68,8 @@ export interface NextShape {
 }
 
 /**
- * Computes the next layout of a cluster. The result does not depend on the order of the peers.
+ * Computes the next layout of a cluster. The result does not depend on the order of the peers. Throws `invalidShape` for a shape,
+ * a base or a mark outside the hashes 0..0xFFFF or out of order, and `invalidArgument` for a limit that is no number of 0 or more.
  *
  * @example
  * ```ts
@@ -75,6 +79,7 @@ export interface NextShape {
  * ```
  */
 export function nextShape(input: NextShapeInput): NextShape {
+  checkInput(input);
   const peers = [...input.peers].sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
   const base = peers.reduce<readonly number[]>(
     (joined, peer) => unionBoundaries(joined, peer.base ?? []),
@@ -102,6 +107,31 @@ export function nextShape(input: NextShapeInput): NextShape {
 }
 
 type Peer = NextShapeInput['peers'][number];
+
+function checkInput({
+  local,
+  localMarks,
+  base,
+  peers,
+  foldLimit,
+  bucketLimit = DEFAULT_BUCKET_LIMIT,
+}: NextShapeInput): void {
+  checkLimit('foldLimit', foldLimit);
+  checkLimit('bucketLimit', bucketLimit);
+  checkCluster('this cluster: ', local, base, localMarks);
+  for (const peer of peers) checkCluster(`peer ${peer.cluster}: `, peer.shape, peer.base, peer.coldMarks ?? NO_MARKS);
+}
+
+function checkLimit(name: string, limit: number): void {
+  if (!(limit >= 0))
+    throw new IsthmusError('invalidArgument', `${name} is ${show(limit)}: must be a number of 0 or more`);
+}
+
+function checkCluster(place: string, shape: Shape, base: readonly number[] | undefined, marks: ColdMarks): void {
+  checkShape(shape, place);
+  parseBoundaries(base ?? [], `${place}base`);
+  checkMarks(marks, place);
+}
 
 /** True if the boundaries that this peer needs would, on their own, grow the local layout past its segment or bucket limit. */
 function isBeyondLimits(peer: Peer, { local, foldLimit, bucketLimit = DEFAULT_BUCKET_LIMIT }: NextShapeInput): boolean {

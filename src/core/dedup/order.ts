@@ -2,11 +2,13 @@
  * Orders positions in a source segment numerically by ledger id, entry id and part number. A position without a part number
  * stands for the whole batch, and compares equal to the batch's last part.
  */
-import type { SourcePosition } from '../entry/index.js';
+import { checkPosition, type SourcePosition } from '../entry/index.js';
 import { RING_END } from '../ring/index.js';
 
-/** -1 if `a` comes before `b`, 0 if they are equal, 1 if `a` comes after `b`. */
+/** -1 if `a` comes before `b`, 0 if they are equal, 1 if `a` comes after `b`. Throws `invalidPosition` if an id is no bigint. */
 export function comparePositions(a: SourcePosition, b: SourcePosition): -1 | 0 | 1 {
+  if (typeof a.ledgerId !== 'bigint' || typeof a.entryId !== 'bigint') checkPosition(a);
+  if (typeof b.ledgerId !== 'bigint' || typeof b.entryId !== 'bigint') checkPosition(b);
   if (a.ledgerId !== b.ledgerId) return a.ledgerId < b.ledgerId ? -1 : 1;
   if (a.entryId !== b.entryId) return a.entryId < b.entryId ? -1 : 1;
   const partA = a.part ?? RING_END;

@@ -1,3 +1,5 @@
+import { IsthmusError, show } from '../errors.js';
+
 /** Identifies a source segment, also among the segments of an earlier topic with the same name. */
 export interface SegmentIdentity {
   readonly segmentId: number;
@@ -24,9 +26,14 @@ export function segmentIdentity(segmentId: number, createdAtMs: number): Segment
 
 /**
  * The producer name that identifies a source segment in the dedup state of a remote segment. A number is the id of a segment
- * without a creation time.
+ * without a creation time. Throws `invalidArgument` if the id or the time is missing, because segments would then share a key.
  */
 export function producerKey(sourceCluster: string, source: SegmentIdentity | number): string {
-  const { segmentId, createdAtMs } = typeof source === 'number' ? { segmentId: source, createdAtMs: 0 } : source;
+  const { segmentId, createdAtMs } =
+    typeof source === 'number' ? { segmentId: source, createdAtMs: 0 } : (source ?? {});
+  if (segmentId === undefined || !Number.isFinite(createdAtMs)) {
+    const rule = 'must be a number, or have a `segmentId` and the number `createdAtMs`';
+    throw new IsthmusError('invalidArgument', `the source segment is ${show(source)}: ${rule}`);
+  }
   return `pulsar.repl.${sourceCluster}.${segmentId}${createdAtMs === 0 ? '' : `@${createdAtMs}`}`;
 }

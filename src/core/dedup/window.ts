@@ -2,9 +2,9 @@
  * Detects duplicates in one remote segment. Each producer sends in source order, so it is enough to remember the last stored
  * source position per producer. Each send also carries the position of the previous send, which reveals lost entries.
  */
-import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
+import { checkPosition, formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import { equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
+import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
 import { comparePositions, isSameEntry, lowestPosition } from './order.js';
 
 /** The information about an incoming entry that a remote segment needs to deduplicate it. */
@@ -92,12 +92,22 @@ export class DedupWindow {
 
   /**
    * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, store the
-   * entry and call the result's `commit` before checking the same producer's next entry.
+   * entry and call the result's `commit` before checking the same producer's next entry. Throws `invalidPosition` or
+   * `invalidArgument` for a value outside its range.
    */
   offer(
     producer: string,
     { position, previous, lowestHash = 0, completeTo, sourceRange, checksum }: Offer,
   ): OfferAnswer {
+    if (typeof producer !== 'string') {
+      throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
+    }
+    checkPosition(position);
+    if (previous !== undefined) checkPosition(previous);
+    if (completeTo !== undefined && completeTo !== null) checkPosition(completeTo);
+    checkInteger('lowestHash', lowestHash, 0, RING_END);
+    if (sourceRange !== undefined) checkRange(sourceRange, 'sourceRange', 'invalidArgument');
+    if (checksum !== undefined) checkInteger('checksum', checksum, 0, 2 ** 32 - 1);
     const watermark = this.watermark(producer);
     if (watermark === undefined) {
       if (previous !== undefined) return GAP;
@@ -185,9 +195,10 @@ export class DedupWindow {
   /**
    * Creates the dedup state of a new remote segment from its parent segments. Each producer gets the lowest watermark among the
    * parents, because a higher one could reject unstored entries as duplicates. Only parents that know the producer, or overlap
-   * the hash range of its source segment, are considered.
+   * the hash range of its source segment, are considered. Throws `invalidArgument` for a range outside 0..0xFFFF.
    */
   static inherit(parents: readonly { readonly window: DedupWindow; readonly range: HashRange }[]): DedupWindow {
+    for (const { range } of parents) checkRange(range, 'the range of a parent', 'invalidArgument');
     const child = new DedupWindow();
     const producers = new Set(parents.flatMap(({ window }) => [...window.producers.keys()]));
     for (const producer of producers) {

@@ -40,6 +40,8 @@ export { withoutCompactedOut } from './compacted.js';
 /** @internal */
 export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
+export { checkPosition } from './position.js';
+/** @internal */
 export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */
 export { copiedUuid, stampOf } from './stamp.js';

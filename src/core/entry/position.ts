@@ -17,7 +17,7 @@ const FORM = /^(\d{1,19}):(\d{1,19})(?::(\d{1,5}))?$/;
 /** Formats a position as `ledger:entry` or `ledger:entry:part`. Throws `invalidPosition` if a number is out of range. */
 export function formatSourcePosition(position: SourcePosition): string {
   const { ledgerId, entryId, part } = position;
-  checkPosition(position, position);
+  checkPosition(position);
   return part === undefined ? `${ledgerId}:${entryId}` : `${ledgerId}:${entryId}:${part}`;
 }
 
@@ -110,10 +110,16 @@ function isPart(part: number): boolean {
   return Number.isInteger(part) && part >= 0 && part <= 0xffff;
 }
 
-function checkPosition({ ledgerId, entryId, part }: SourcePosition, shown: unknown): void {
-  if (typeof ledgerId !== 'bigint' || typeof entryId !== 'bigint') {
-    throw new IsthmusError('invalidPosition', `source position ${show(shown)}: ledger and entry ids must be bigint`);
+/** Throws `invalidPosition` unless all numbers of a position are in range. The message shows `shown`. @internal */
+export function checkPosition(position: SourcePosition, shown: unknown = position): void {
+  if (typeof position?.ledgerId !== 'bigint' || typeof position.entryId !== 'bigint') {
+    const hint = typeof position === 'string' ? '; parseSourcePosition reads a text' : '';
+    throw new IsthmusError(
+      'invalidPosition',
+      `source position ${show(shown)}: ledger and entry ids must be bigint${hint}`,
+    );
   }
+  const { ledgerId, entryId, part } = position;
   if (ledgerId < 0n || ledgerId > LAST_ID || entryId < 0n || entryId > LAST_ID) {
     throw new IsthmusError('invalidPosition', `source position ${show(shown)}: ids must be 0..2^63-1`);
   }

@@ -2,7 +2,7 @@
  * Writes the fields that a replicator adds to each entry: `replicated_from`, the source position, and a translated schema
  * version. From one entry to the next, usually only the digits of the position change. So the bytes before them are cached.
  */
-import { IsthmusError, show } from '../errors.js';
+import { checkInteger, IsthmusError, show } from '../errors.js';
 import { Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
 import { keyValue } from './keyvalue.js';
 import { type SourcePosition, writePosition } from './position.js';
@@ -57,7 +57,7 @@ export function stampOf(options: RestampOptions): Uint8Array {
   stamp.copy(digits, 0, length);
   if (schemaVersion !== undefined) stamp.bytesField(Outer.schemaVersion, schemaVersion);
   if (bucketHash !== undefined) {
-    stamp.uint32(Outer.stampMin, bucketHash);
+    stamp.uint32(Outer.stampMin, checkInteger('bucketHash', bucketHash, 0, 0xffff));
     stamp.uint32(Outer.stampMax, bucketHash);
   }
   if (isSentAgain === true) stamp.bytesField(Outer.properties, SENT_AGAIN);

@@ -7,6 +7,8 @@ import {
   equalBoundaries,
   equalRanges,
   type HashRange,
+  isBoundaryList,
+  isRange,
   parseBoundaries,
   parseRange,
   RING_END,
@@ -78,11 +80,30 @@ export function parseShape(value: unknown, place = ''): Shape {
   );
 }
 
+/** Throws like `parseShape`, but copies nothing. Segments often share one list of bucket boundaries, which is checked once. */
+export function checkShape(shape: Shape, place = ''): void {
+  if (!isShape(shape)) parseShape(shape, place);
+}
+
+function isShape(shape: Shape): boolean {
+  if (!Array.isArray(shape?.cells)) return false;
+  let next = 0;
+  let checked: readonly number[] = [];
+  for (const cell of shape.cells as readonly Cell[]) {
+    if (!isRange(cell?.range) || cell.range.start !== next) return false;
+    if (cell.entryBucketSplits !== checked && !isBoundaryList(cell.entryBucketSplits)) return false;
+    checked = cell.entryBucketSplits;
+    next = cell.range.end + 1;
+  }
+  return next === RING_END + 1;
+}
+
 /**
  * Returns the union of the boundaries of two or more shapes. If the union equals one of the arguments, returns that same object.
- * The shapes must be valid: pass those from outside through `parseShape` first.
+ * Throws `invalidShape` unless each shape covers the hashes 0..0xFFFF exactly once.
  */
 export function joinShapes(a: Shape, b: Shape, ...more: readonly Shape[]): Shape {
+  for (const shape of [a, b, ...more]) checkShape(shape);
   return more.reduce(joinTwo, joinTwo(a, b));
 }
 

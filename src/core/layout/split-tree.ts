@@ -2,8 +2,8 @@
  * Finds sibling segments by arranging a shape's boundaries in a binary tree of splits. The actual split
  * history is ignored, so clusters with the same boundaries agree on which segments are siblings.
  */
-import { type HashRange, midpoint, RING_END } from '../ring/index.js';
-import { boundariesOf, type Shape } from './shape.js';
+import { type HashRange, midpoint, parseBoundaries, RING_END } from '../ring/index.js';
+import { boundariesOf, checkShape, type Shape } from './shape.js';
 
 /** A node of the split tree: a hash range, and the boundary that divides it into two subranges. */
 export interface SplitNode {
@@ -43,10 +43,11 @@ export function splitTree(boundaries: readonly number[], base: readonly number[]
 
 /**
  * Returns the segment boundaries that may get cold marks, in ascending order. These are the boundaries between siblings, except
- * the topic's initial boundaries (`base`). `shape` must be the union of all clusters' shapes.
+ * the topic's initial boundaries (`base`). `shape` must be the union of all clusters' shapes. Throws `invalidShape`.
  */
 export function siblingBoundaries(shape: Shape, base?: readonly number[]): number[] {
-  return splitTree(boundariesOf(shape), base)
+  checkShape(shape);
+  return splitTree(boundariesOf(shape), parseBoundaries(base ?? [], 'base'))
     .filter((node) => node.end - node.first === 1)
     .map((node) => node.root);
 }

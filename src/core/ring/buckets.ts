@@ -34,6 +34,17 @@ export function bucketRange(splits: readonly number[], index: number): HashRange
   return { start, end: next === undefined ? RING_END : next - 1 };
 }
 
+/** True for what `parseBoundaries` accepts. Callers that check many lists ask this first, and build a message only for a bad one. */
+export function isBoundaryList(value: unknown): value is readonly number[] {
+  if (!Array.isArray(value)) return false;
+  let last = 0;
+  for (const boundary of value as number[]) {
+    if (!Number.isInteger(boundary) || boundary <= last) return false;
+    last = boundary;
+  }
+  return last <= RING_END;
+}
+
 /** Validates and copies boundaries from external input. They must be strictly ascending integers in 1..0xFFFF. */
 export function parseBoundaries(
   value: unknown,

@@ -21,6 +21,12 @@ export function isRingHash(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= RING_END;
 }
 
+/** True for a range of at least one hash. */
+export function isRange(value: unknown): value is HashRange {
+  const range = value as Partial<HashRange> | undefined;
+  return isRingHash(range?.start) && isRingHash(range.end) && range.start <= range.end;
+}
+
 /** True when `outer` contains every hash of `inner`. */
 export function covers(outer: HashRange, inner: HashRange): boolean {
   return outer.start <= inner.start && inner.end <= outer.end;
@@ -69,11 +75,14 @@ export function formatRange(range: HashRange): string {
   return `${range.start.toString(16).padStart(4, '0')}-${range.end.toString(16).padStart(4, '0')}`;
 }
 
-/** Validates a hash range from external input. `where` names the range in the error message. */
+/** Throws unless the value is a range of at least one hash. `where` names the range in the error message. */
+export function checkRange(value: unknown, where: string, code: IsthmusErrorCode): asserts value is HashRange {
+  if (isRange(value)) return;
+  throw new IsthmusError(code, `${where} is ${show(value)}: must have integers 0 <= start <= end <= 0xFFFF`);
+}
+
+/** Validates a hash range from external input, and returns a copy without unknown fields. */
 export function parseRange(value: unknown, where: string, code: IsthmusErrorCode = 'invalidShape'): HashRange {
-  const { start, end } = (typeof value === 'object' && value !== null ? value : {}) as Record<string, unknown>;
-  if (!isRingHash(start) || !isRingHash(end) || start > end) {
-    throw new IsthmusError(code, `${where} is ${show(value)}: must have integers 0 <= start <= end <= 0xFFFF`);
-  }
-  return { start, end };
+  checkRange(value, where, code);
+  return { start: value.start, end: value.end };
 }

@@ -5,10 +5,18 @@
 import { type Codecs, type DecodeLimits, type Entry, openBatch } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
-import { bucketIndex, hashKey, RING_END } from '../ring/index.js';
+import { hashKey } from '../ring/index.js';
+import { ANY_BUCKET, fitInto } from './fit.js';
 import { entryPartitionHash, type MoveOptions } from './partitions.js';
-import { coversMessage, type Rectangle } from './rectangle.js';
-import { entryKeyHash, type RemoteLayout, type Routes, routesOf, type SourceSegment } from './routes.js';
+import { checkRectangles, coversMessage, type Rectangle } from './rectangle.js';
+import {
+  entryKeyHash,
+  type RemoteLayout,
+  type RemoteSegments,
+  type Routes,
+  routesOf,
+  type SourceSegment,
+} from './routes.js';
 
 /** Why an entry is not sent to the remote. */
 export type SkipReason =
@@ -52,7 +60,8 @@ export interface PathOptions {
 }
 
 /**
- * Decides how an entry reaches the remote. Throws `invalidLayout` if the remote segments do not cover all hashes once.
+ * Decides how one of Pulsar's entries reaches the remote. Throws `invalidLayout` if the remote segments do not cover all hashes
+ * once, and `invalidArgument` for a range or an option that is out of range.
  *
  * @example
  * ```ts
@@ -60,7 +69,12 @@ export interface PathOptions {
  * if (path.kind === 'verbatim') console.log(`copy it to segment ${path.segmentId}`);
  * ```
  */
-export function choosePath(entry: Entry, source: SourceSegment, remote: RemoteLayout, options: PathOptions = {}): Path {
+export function choosePath(
+  entry: Entry,
+  source: SourceSegment,
+  remote: RemoteLayout | RemoteSegments,
+  options: PathOptions = {},
+): Path {
   const { metadata } = entry;
   const skipped = skipReason(entry, remote.cluster, options);
   if (skipped !== undefined) return { kind: 'skip', reason: skipped };
@@ -74,19 +88,16 @@ export function choosePath(entry: Entry, source: SourceSegment, remote: RemoteLa
   if (routes.separatesKeys(source)) return metadata.encrypted ? HELD : { kind: 'rebatch', reason: 'bucketFit' };
   // The batches of a classic topic have no stamp, so their keys can be in any bucket.
   const hashes = stamp ?? (options.move && ANY_BUCKET);
-  if (hashes !== undefined && cover !== undefined && isInOneBucket(cover, hashes.min, hashes.max)) {
-    return { kind: 'verbatim', reason: 'fits', segmentId: cover.segmentId };
-  }
+  const fit = hashes && fitInto(cover, hashes);
+  if (fit?.kind === 'verbatim') return fit;
   const looksUnkeyed =
     stamp?.max === 0 && metadata.partitionKeyBytes === undefined && metadata.orderingKey === undefined;
   if (looksUnkeyed && options.unkeyedBatches === 'trust') return unkeyedPath(source, routes);
   if (metadata.encrypted) return HELD;
   if (looksUnkeyed) return { kind: 'inspect', reason: 'zeroStamp' };
-  if (stamp === undefined) return { kind: 'rebatch', reason: 'unstamped' };
-  return { kind: 'rebatch', reason: cover === undefined ? 'segmentFit' : 'bucketFit' };
+  return (stamp && fit) ?? { kind: 'rebatch', reason: 'unstamped' };
 }
 
-const ANY_BUCKET = { min: 0, max: RING_END };
 const HELD: Path = { kind: 'hold', reason: 'encryptedBatch' };
 
 /**
@@ -96,7 +107,7 @@ const HELD: Path = { kind: 'hold', reason: 'encryptedBatch' };
 export function inspectBatch(
   entry: Entry,
   source: SourceSegment,
-  remote: RemoteLayout,
+  remote: RemoteLayout | RemoteSegments,
   options: { readonly codecs: Codecs; readonly limits?: DecodeLimits | undefined },
 ): Extract<Path, { kind: 'verbatim' | 'rebatch' }> {
   const table = openBatch(entry, options.codecs, options.limits);
@@ -111,11 +122,6 @@ function unkeyedPath(source: SourceSegment, routes: Routes): Extract<Path, { kin
   return { kind: 'verbatim', reason: 'unkeyed', segmentId: segment.segmentId };
 }
 
-function isInOneBucket(segment: Segment, min: number, max: number): boolean {
-  const splits = segment.entryBucketSplits;
-  return splits.length === 0 || bucketIndex(splits, min) === bucketIndex(splits, max);
-}
-
 /** A single message is always sent unchanged, because its key is in the metadata of the entry. */
 function singlePath(
   entry: Entry,
@@ -126,6 +132,7 @@ function singlePath(
 ): Path {
   const { metadata } = entry;
   if (done !== undefined && done.length > 0) {
+    checkRectangles(done);
     const [keyHash, { orderingKey }] = [entryKeyHash(entry, source), metadata];
     const bucket = orderingKey !== undefined ? hashKey(orderingKey) & 0xffff : keyHash < 0 ? 0 : keyHash & 0xffff;
     if (coversMessage(done, source, keyHash, bucket, (hash) => entryPartitionHash(entry, hash)))
@@ -161,6 +168,7 @@ function isListed(clusters: readonly string[], names: readonly string[]): boolea
 
 function isExpired(entry: Entry, { ttlMs, nowMs }: PathOptions): boolean {
   if (ttlMs === undefined || ttlMs === 0) return false;
+  if (!(ttlMs > 0)) throw new IsthmusError('invalidArgument', `ttlMs is ${show(ttlMs)}: must be 0 or more`);
   if (nowMs === undefined) {
     throw new IsthmusError('invalidArgument', `ttlMs is ${show(ttlMs)}: nowMs is required with it`);
   }

@@ -1,9 +1,11 @@
 /** Tracks which messages of a batch the remote has stored. Uses key hash ranges, because segment ids change with the layout. */
+import { IsthmusError, show } from '../errors.js';
 import {
   classicPartition,
   contains,
   covers,
   type HashRange,
+  isRingHash,
   PARTITION_HASHES,
   type PartitionHash,
 } from '../ring/index.js';
@@ -39,6 +41,15 @@ export function parseResidue(text: string): Residue | undefined {
   const [, name, remainder, modulus] = /^(\w+):(\d{1,9})\/([1-9]\d{0,8})$/.exec(text) ?? [];
   const hash = PARTITION_HASHES.find((one) => one === name);
   return hash && { modulus: Number(modulus), remainder: Number(remainder), hash };
+}
+
+/** Throws `invalidArgument` unless all ranges have hashes as their ends. A range that ends before its start is empty. */
+export function checkRectangles(done: readonly Rectangle[]): void {
+  const isValid = (range: HashRange | undefined) => isRingHash(range?.start) && isRingHash(range.end);
+  const i = done.findIndex((rectangle) => !isValid(rectangle?.range) || !isValid(rectangle.buckets));
+  if (i < 0) return;
+  const rule = 'the ends of `range` and `buckets` must be integers of 0..0xFFFF';
+  throw new IsthmusError('invalidArgument', `done[${i}] is ${show(done[i])}: ${rule}`);
 }
 
 /**

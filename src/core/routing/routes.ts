@@ -1,13 +1,17 @@
 /** Finds the remote segment for a message. To do this fast, prepares tables once for each layout. */
 import type { BatchTable, Entry } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
-import { isLegacy, type Segment } from '../layout/index.js';
+import { type Cell, isLegacy, type Segment } from '../layout/index.js';
 import {
   bucketIndex,
+  checkRange,
   classicPartition,
   covers,
   type HashRange,
+  isBoundaryList,
+  isRange,
   type PartitionHash,
+  parseBoundaries,
   RING_END,
   type SegmentHash,
   withSegmentHash,
@@ -25,6 +29,17 @@ export interface RemoteLayout {
   readonly partitioner?: Partitioner | undefined;
 }
 
+/**
+ * The least that routing must know of a remote topic. Lookup tables are built once for each such object, so keep it while the
+ * layout stays, and make a new one when the layout changes.
+ */
+export interface RemoteSegments {
+  /** The name of the remote cluster. */
+  readonly cluster: string;
+  /** The segments that accept messages, in any order. They cover all hashes exactly once. */
+  readonly active: readonly (Cell & { readonly segmentId: number })[];
+}
+
 /** The segment in which an entry is stored on its source cluster. */
 export interface SourceSegment {
   readonly segmentId: number;
@@ -33,6 +48,11 @@ export interface SourceSegment {
   readonly legacy: boolean;
   /** Default: the high half of the key's MurmurHash3. */
   readonly segmentHash?: SegmentHash | undefined;
+}
+
+/** A source segment of which only the range is known. Routing reads the id only for a classic topic. */
+export function sourceOfRange(range: HashRange): SourceSegment {
+  return { segmentId: 0, range, legacy: false };
 }
 
 type Hashing = Pick<SourceSegment, 'segmentHash'>;
@@ -65,10 +85,16 @@ export class Routes {
   readonly scratch: Int32Array;
   /** The start hash of every segment except the first. */
   private readonly innerStarts: readonly number[];
+  /** The list from which the tables were built. @internal */
+  readonly active: RemoteSegments['active'];
   private readonly covering = new Map<number, number>();
 
   /** Throws `invalidLayout` unless the segments cover all hashes exactly once, or are all partitions of a classic topic. */
-  constructor(remote: RemoteLayout) {
+  constructor(given: RemoteLayout | RemoteSegments) {
+    // Of a segment, routing needs only the members that `RemoteSegments` has.
+    const remote = given as RemoteLayout;
+    checkSegments(remote);
+    this.active = remote.active;
     const legacy = remote.active.filter(isLegacy).length;
     if (remote.active.length === 0 || (legacy !== 0 && legacy !== remote.active.length)) {
       refuse(remote, 'has no active segment, or legacy ones beside others');
@@ -89,7 +115,8 @@ export class Routes {
       this.firstCell[i] = cells;
       cells += entryBucketSplits.length + 1;
     }
-    if (legacy === 0 && next !== RING_END + 1) refuse(remote, `ends at ${next - 1}`);
+    if (legacy === 0 && next !== RING_END + 1) refuse(remote, `ends at ${next - 1}: it must cover 0..65535`);
+    checkIds(remote);
     this.scratch = new Int32Array(cells);
   }
 
@@ -100,6 +127,7 @@ export class Routes {
 
   /** The index of the remote segment that gets all messages of a source segment, or -1 if they go to several segments. */
   indexOfCover({ segmentId, range, legacy }: SourceSegment): number {
+    checkRange(range, 'the source range', 'invalidArgument');
     if (this.segments.length === 1) return 0;
     if (this.partitioner === 'sourcePartition') return segmentId % this.segments.length;
     if (this.classic || legacy) return -1;
@@ -147,15 +175,45 @@ export function unkeyedPlace({ segmentId, range, legacy }: SourceSegment): numbe
   return place;
 }
 
-function refuse(remote: RemoteLayout, rule: string): never {
-  throw new IsthmusError('invalidLayout', `the layout of ${show(remote.cluster)} at epoch ${remote.epoch} ${rule}`);
+function checkSegments(remote: RemoteLayout): void {
+  if (!Array.isArray(remote?.active)) {
+    throw new IsthmusError('invalidLayout', `the remote is ${show(remote)}: must have a list of \`active\` segments`);
+  }
+  let checked: readonly number[] = [];
+  for (const [i, segment] of (remote.active as readonly Segment[]).entries()) {
+    if (!isRange(segment?.range)) checkRange(segment?.range, `${nameOf(remote)}: active[${i}].range`, 'invalidLayout');
+    const splits = segment.entryBucketSplits;
+    if (splits !== checked && !isBoundaryList(splits)) {
+      parseBoundaries(splits, `${nameOf(remote)}: active[${i}].entryBucketSplits`, 'invalidLayout');
+    }
+    checked = splits;
+  }
 }
 
-const ROUTES = new WeakMap<RemoteLayout, Routes>();
+function checkIds(remote: RemoteLayout): void {
+  const ids = new Set<number>();
+  for (const [i, { segmentId }] of remote.active.entries()) {
+    if (segmentId === undefined || ids.has(segmentId)) {
+      refuse(remote, `has the id ${show(segmentId)} at active[${i}]: each segment needs an id of its own`);
+    }
+    ids.add(segmentId);
+  }
+}
 
-export function routesOf(remote: RemoteLayout): Routes {
+function nameOf({ cluster, epoch }: RemoteLayout): string {
+  return `the layout of ${show(cluster)}${epoch === undefined ? '' : ` at epoch ${epoch}`}`;
+}
+
+function refuse(remote: RemoteLayout, rule: string): never {
+  throw new IsthmusError('invalidLayout', `${nameOf(remote)} ${rule}`);
+}
+
+const ROUTES = new WeakMap<RemoteSegments, Routes>();
+
+export function routesOf(remote: RemoteLayout | RemoteSegments): Routes {
   let routes = ROUTES.get(remote);
-  if (routes === undefined) {
+  // A host may have put another list into the same object, or have split or merged segments in the list.
+  if (routes === undefined || routes.active !== remote.active || routes.segments.length !== remote.active.length) {
     routes = new Routes(remote);
     ROUTES.set(remote, routes);
   }

@@ -1,0 +1,173 @@
+/**
+ * The decisions of the re-batcher, on hashes alone: which message goes into which part, and with which part index. All messages
+ * of a key stay together and in order. The same hashes and layout always give the same parts.
+ */
+import { IsthmusError } from '../errors.js';
+import type { Segment } from '../layout/index.js';
+import {
+  bucketIndex,
+  bucketRange,
+  contains,
+  cutRange,
+  FULL_RANGE,
+  midpoint,
+  type PartitionHash,
+} from '../ring/index.js';
+import { checkRectangles, coversMessage, type Rectangle } from './rectangle.js';
+import type { Routes, SourceSegment } from './routes.js';
+
+/** The hashes of the messages of a batch. */
+export interface HashedBatch {
+  readonly count: number;
+  /** A hash of 32 bits, whose high half chooses the segment; -1 without a key. */
+  keyHash(index: number): number;
+  bucketHash(index: number, keyHash: number): number;
+  /** The hash that chooses the partition of a classic topic; -1 without a key. Absent if the keys are not known. */
+  partitionHash?(index: number, hash: PartitionHash): number;
+}
+
+/** The messages of one part. `indexes` are their places in the batch, ascending. */
+export interface Share {
+  readonly segment: Segment;
+  readonly rectangle: Rectangle;
+  /** The part index. */
+  readonly part: number;
+  readonly indexes: Int32Array;
+}
+
+export interface Division {
+  /** In the order of the remote segments and buckets. */
+  readonly shares: readonly Share[];
+  /** The bucket hash of each message of the batch. */
+  readonly bucketHashes: Uint16Array;
+}
+
+/** The messages for one bucket of one remote segment, or for one bucket hash of one partition. */
+interface Group {
+  readonly cell: number;
+  readonly segmentIndex: number;
+  readonly segment: Segment;
+  /** The bucket hash of all messages, or -1 if the group has a whole bucket. */
+  readonly bucketHash: number;
+  hasUnkeyed: boolean;
+  size: number;
+  indexes: Int32Array;
+}
+
+const NO_MESSAGES = new Int32Array(0);
+
+/** Groups messages by remote segment and bucket. Leaves out those that are `done`, or whose index is not in `only`. */
+export function divide(
+  batch: HashedBatch,
+  source: SourceSegment,
+  routes: Routes,
+  done: readonly Rectangle[] = [],
+  only?: ReadonlySet<number>,
+): Division {
+  checkRectangles(done);
+  const { count } = batch;
+  const bucketHashes = new Uint16Array(count);
+  const groupOf = new Int32Array(count);
+  const groupOfCell = routes.scratch;
+  // Key_Shared subscriptions choose the consumer by the same 16 bits as buckets do, so keys with one bucket hash can share a part.
+  const groupOfKey = routes.separatesKeys(source) ? new Map<number, number>() : undefined;
+  const groups: Group[] = [];
+  // If one remote segment covers the source segment's whole hash range, send every message to it, even if a producer misrouted
+  // the key. Unbatched messages follow the same rule, so a key always reaches the same remote segment.
+  const coverIndex = routes.indexOfCover(source);
+  const unkeyedIndex = routes.indexOfUnkeyed(source);
+  const isOwnHash = routes.hash !== 'murmur3';
+  const isStored = (i: number, keyHash: number, bucketHash: number) =>
+    coversMessage(done, source, keyHash, bucketHash, batch.partitionHash?.bind(batch, i));
+  try {
+    for (let i = 0; i < count; i++) {
+      const keyHash = batch.keyHash(i);
+      const bucketHash = batch.bucketHash(i, keyHash);
+      bucketHashes[i] = bucketHash;
+      if (only?.has(i) === false || (done.length > 0 && isStored(i, keyHash, bucketHash))) {
+        groupOf[i] = -1;
+        continue;
+      }
+      const hash = isOwnHash ? (batch.partitionHash?.(i, routes.hash) ?? keyHash) : keyHash;
+      const keyedIndex = hash < 0 ? unkeyedIndex : isOwnHash ? hash % routes.segments.length : routes.indexOfKey(hash);
+      const segmentIndex = coverIndex >= 0 ? coverIndex : keyedIndex;
+      const segment = routes.segments[segmentIndex] as Segment;
+      const cell = (routes.firstCell[segmentIndex] as number) + bucketIndex(segment.entryBucketSplits, bucketHash);
+      const key = cell * 0x10000 + bucketHash;
+      let number = (groupOfKey === undefined ? groupOfCell[cell] : groupOfKey.get(key)) ?? 0;
+      if (number === 0) {
+        const own = groupOfKey === undefined ? -1 : bucketHash;
+        number = groups.push({
+          cell,
+          segmentIndex,
+          segment,
+          bucketHash: own,
+          hasUnkeyed: false,
+          size: 0,
+          indexes: NO_MESSAGES,
+        });
+        if (groupOfKey === undefined) groupOfCell[cell] = number;
+        else groupOfKey.set(key, number);
+      }
+      const group = groups[number - 1] as Group;
+      groupOf[i] = number - 1;
+      group.size++;
+      group.hasUnkeyed ||= hash < 0;
+    }
+  } finally {
+    for (const { cell } of groups) groupOfCell[cell] = 0;
+  }
+  fillIndexes(groups, groupOf);
+  groups.sort((a, b) => a.cell - b.cell || a.bucketHash - b.bucketHash);
+  const shares = groups.map((group) => shareOf(group.segment, rectangleOf(group, routes, source), group.indexes));
+  return { shares, bucketHashes };
+}
+
+/**
+ * Offers a share to `take`, which accepts it or returns why it is too large. Such a share is halved by bucket hash, and both
+ * halves are offered, the lower one first. Throws `tooLarge` if a share of one bucket hash is too large.
+ */
+export function shrink(share: Share, bucketHashes: Uint16Array, take: (share: Share) => string | undefined): void {
+  const excess = take(share);
+  if (excess === undefined) return;
+  const { segment, rectangle, indexes } = share;
+  const { buckets } = rectangle;
+  if (buckets.start === buckets.end) {
+    throw new IsthmusError('tooLarge', `${indexes.length} messages with bucket hash ${buckets.end} ${excess}`);
+  }
+  for (const half of cutRange(buckets, [midpoint(buckets)])) {
+    const inHalf = indexes.filter((i) => contains(half, bucketHashes[i] as number));
+    if (inHalf.length > 0) shrink(shareOf(segment, { ...rectangle, buckets: half }, inHalf), bucketHashes, take);
+  }
+}
+
+/** The part index depends only on hashes, so it means the same after the layout of the remote has changed. */
+function shareOf(segment: Segment, rectangle: Rectangle, indexes: Int32Array): Share {
+  return { segment, rectangle, part: rectangle.buckets.end, indexes };
+}
+
+/** `groupOf` has the index of each message's group, or -1. */
+function fillIndexes(groups: readonly Group[], groupOf: Int32Array): void {
+  const order = new Int32Array(groupOf.length);
+  let total = 0;
+  for (const group of groups) {
+    group.indexes = order.subarray(total, total + group.size);
+    total += group.size;
+  }
+  for (let i = 0; i < groupOf.length; i++) {
+    const group = (groupOf[i] as number) < 0 ? undefined : groups[groupOf[i] as number];
+    if (group !== undefined) group.indexes[group.indexes.length - group.size--] = i;
+  }
+}
+
+function rectangleOf(group: Group, routes: Routes, source: SourceSegment): Rectangle {
+  const { segment, segmentIndex, cell, bucketHash, hasUnkeyed: unkeyed } = group;
+  const buckets =
+    bucketHash >= 0
+      ? { start: bucketHash, end: bucketHash }
+      : bucketRange(segment.entryBucketSplits, cell - (routes.firstCell[segmentIndex] as number));
+  if (!routes.classic || routes.indexOfCover(source) >= 0) return { range: segment.range, buckets };
+  const { hash, segments } = routes;
+  const residue = { modulus: segments.length, remainder: segmentIndex, ...(hash === 'murmur3' ? {} : { hash }) };
+  return { range: FULL_RANGE, buckets, residue, unkeyed };
+}
