@@ -3,7 +3,15 @@ import { type EntryBuffers, parseEntry, type SourcePosition, writeEntry } from '
 import type { Segment } from '../core/layout/index.js';
 import { hasReached } from '../core/replication/index.js';
 import type { AuditedTopic, StoredEntry } from '../ports/index.js';
-import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
+import {
+  check,
+  checkEqual,
+  needed,
+  type RegisterTest,
+  type SuiteSetup,
+  testsOf,
+  type WithOptionalSplit,
+} from './suite/index.js';
 
 /** A fresh topic with at least two active segments and no entries. It deletes no entry by itself. */
 export interface AuditedTopicSetup extends SuiteSetup {
@@ -23,7 +31,7 @@ const MANY = 1_200;
 
 /** Registers the tests of `AuditedTopic`. `setup` creates a fresh topic for each of them. */
 export function testAuditedTopic(
-  setup: () => Promise<AuditedTopicSetup> | AuditedTopicSetup,
+  setup: () => Promise<WithOptionalSplit<AuditedTopicSetup>> | WithOptionalSplit<AuditedTopicSetup>,
   test: RegisterTest,
 ): void {
   const it = testsOf('AuditedTopic', setup, test);
@@ -67,7 +75,7 @@ export function testAuditedTopic(
     const { topic } = made;
     const [segment] = await twoSegments(topic);
     await made.append(segment, entriesOf(0, 3));
-    await made.split(segment.segmentId);
+    await needed(made.split, 'split')(segment.segmentId);
     const sealed = (await topic.layout()).segments.get(segment.segmentId);
     check(sealed?.state === 'sealed', 'the layout is from before a split');
     const entries = await read(topic, sealed, { after: undefined, through: 'end' });

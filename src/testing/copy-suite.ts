@@ -17,6 +17,7 @@ import {
   type SuiteSetup,
   skip,
   testsOf,
+  type WithOptionalSplit,
 } from './suite/index.js';
 
 /** A fresh topic with at least one active segment and no entries. */
@@ -36,12 +37,15 @@ const entryOf = (position: string) => joinBuffers(sendOf(position).buffers);
 const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
 
 /** Registers the tests of `CopyStore`. */
-export function testCopyStore(setup: CopyStoreFactory, test: RegisterTest): void {
+export function testCopyStore(
+  setup: () => Promise<WithOptionalSplit<CopyStoreSetup>> | WithOptionalSplit<CopyStoreSetup>,
+  test: RegisterTest,
+): void {
   const it = testsOf('CopyStore', setup, test);
 
   /** Checks a segment's stored state, both through the open `CopyStore` and after reopening the store. */
   async function checkStored(
-    { copies, reopen, stored }: CopyStoreSetup,
+    { copies, reopen, stored }: WithOptionalSplit<CopyStoreSetup>,
     segmentId: number,
     expected: { readonly sealed: boolean; readonly bodies: string; readonly window: DedupSnapshot },
     when: string,
@@ -77,7 +81,8 @@ export function testCopyStore(setup: CopyStoreFactory, test: RegisterTest): void
   });
 
   it('a write to a sealed segment returns `sealed` and stores nothing, also in another process', async (made) => {
-    const { copies, reopen, split } = made;
+    const { copies, reopen } = made;
+    const split = needed(made.split, 'split');
     const segmentId = await activeSegment(copies);
     await copies.store(segmentId, [entryOf('7:1')], windowUpTo('7:1'));
     await split(segmentId);
@@ -139,8 +144,13 @@ export function testCopyStore(setup: CopyStoreFactory, test: RegisterTest): void
   );
 }
 
-async function checkRaceWithSplit(made: CopyStoreSetup, write: CopyStore['store'], racing: Racing): Promise<void> {
-  const { copies, split, stored } = made;
+async function checkRaceWithSplit(
+  made: WithOptionalSplit<CopyStoreSetup>,
+  write: CopyStore['store'],
+  racing: Racing,
+): Promise<void> {
+  const { copies, stored } = made;
+  const split = needed(made.split, 'split');
   const segmentId = await activeSegment(copies);
   const splitAndRead = async () => {
     await split(segmentId);

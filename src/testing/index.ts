@@ -59,7 +59,7 @@ export {
 export { type EntrySourceFactory, type EntrySourceSetup, testEntrySource } from './source-suite.js';
 export type { StepSetup } from './steps.js';
 export { type BrokerStorageFactory, type BrokerStorageSetup, testBrokerStorage } from './storage-suite.js';
-export type { RegisterTest, SuiteSetup } from './suite/index.js';
+export type { RegisterTest, SuiteSetup, WithOptionalSplit } from './suite/index.js';
 export { type SupervisedClusterSetup, testSupervisedCluster } from './supervised-suite.js';
 export { type TopicAdminFactory, type TopicAdminSetup, testTopicAdmin } from './topic-admin-suite.js';
 export { VirtualClock } from './virtual-clock.js';

@@ -4,7 +4,15 @@
  */
 import { countMessages, formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
 import type { Acknowledgement, DeliveredEntry, LockedSubscription } from '../ports/index.js';
-import { check, checkEqual, type RegisterTest, rejects, type SuiteSetup, testsOf } from './suite/index.js';
+import {
+  check,
+  checkEqual,
+  type RegisterTest,
+  rejects,
+  type SuiteSetup,
+  testsOf,
+  type WithOptionalSplit,
+} from './suite/index.js';
 
 /** A fresh topic with at least two active segments and a subscription, but without entries. */
 export interface LockedSubscriptionSetup extends SuiteSetup {
@@ -22,7 +30,10 @@ export interface LockedSubscriptionSetup extends SuiteSetup {
 export type LockedSubscriptionFactory = () => Promise<LockedSubscriptionSetup> | LockedSubscriptionSetup;
 
 /** Registers the tests of `LockedSubscription`. */
-export function testLockedSubscription(setup: LockedSubscriptionFactory, test: RegisterTest): void {
+export function testLockedSubscription(
+  setup: () => Promise<WithOptionalSplit<LockedSubscriptionSetup>> | WithOptionalSplit<LockedSubscriptionSetup>,
+  test: RegisterTest,
+): void {
   const it = testsOf('LockedSubscription', setup, test);
 
   it('a subscription is locked from the first call on a handle until that handle is closed, and other handles are refused', async ({
@@ -49,7 +60,7 @@ export function testLockedSubscription(setup: LockedSubscriptionFactory, test: R
   }) => {
     for (const messages of [1, 3, 2]) await append(segmentId, messages);
     await append(otherId, 4);
-    await split(segmentId);
+    await split?.(segmentId);
     const locked = await lock();
     const ends = await locked.ends();
     const found = await readAll(locked);
@@ -127,14 +138,18 @@ async function readAll(locked: LockedSubscription): Promise<ReadonlyMap<number, 
   return found;
 }
 
-async function remaining({ lock }: LockedSubscriptionSetup) {
+async function remaining({ lock }: WithOptionalSplit<LockedSubscriptionSetup>) {
   const locked = await lock();
   const found = await readAll(locked);
   await locked.close();
   return found;
 }
 
-async function acknowledge({ lock }: LockedSubscriptionSetup, segmentId: number, acknowledgement: Acknowledgement) {
+async function acknowledge(
+  { lock }: WithOptionalSplit<LockedSubscriptionSetup>,
+  segmentId: number,
+  acknowledgement: Acknowledgement,
+) {
   const locked = await lock();
   await locked.ends();
   try {

@@ -10,7 +10,7 @@ import {
   bodiesOf,
   chain,
   checkConsumed,
-  type RemoteTopicFactory,
+  type RemoteSuiteFactory,
   remoteTestsOf,
   sendOf,
   textOf,
@@ -22,7 +22,7 @@ type Range = Parameters<RemoteTopic['readBack']>[1];
 /** How long a test waits to confirm that a late send from an old connection is not stored, in milliseconds. */
 const A_WHILE = 40;
 
-export function testReadBack(setup: RemoteTopicFactory, test: RegisterTest): void {
+export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that is read back', setup, test, 'readBack');
 
   it('a barrier entry is stored after all earlier sends, and consumers never see it', async (made) => {
@@ -85,7 +85,8 @@ export function testReadBack(setup: RemoteTopicFactory, test: RegisterTest): voi
   });
 
   it('read-back of a sealed segment returns all its entries, and needs no barrier entry to mark the end', async (made) => {
-    const { remote, split, segmentId, otherId, open } = made;
+    const { remote, segmentId, otherId, open } = made;
+    const split = needed(made.split, 'split');
     const lane = await open(segmentId);
     await lane.store(...chain(1, 3));
     for (const id of [segmentId, otherId]) await split(id);
@@ -112,7 +113,7 @@ export function testReadBack(setup: RemoteTopicFactory, test: RegisterTest): voi
     const range = { after: undefined, through };
     const aborted = rejects(read(remote, segmentId, range, AbortSignal.abort()));
     check(await aborted, 'a read-back does not reject when its signal aborts');
-    await split(segmentId);
+    await needed(split, 'split')(segmentId);
     await needed(prune, 'prune')(segmentId);
     const pruned = rejects(read(remote, segmentId, { after: undefined, through: 'end' }));
     check(await pruned, 'a read-back of a deleted segment ends as if the segment were empty');

@@ -19,6 +19,7 @@ import {
   type SuiteSetup,
   skip,
   testsOf,
+  type WithOptionalSplit,
 } from './suite/index.js';
 
 /** A fresh remote topic with at least two active segments and no entries. */
@@ -50,12 +51,16 @@ export interface RemoteTopicSetup extends SuiteSetup {
 /** Creates a fresh topic for one test of `testRemoteTopic`. */
 export type RemoteTopicFactory = () => Promise<RemoteTopicSetup> | RemoteTopicSetup;
 
+export type RemoteSuiteFactory = () =>
+  | Promise<WithOptionalSplit<RemoteTopicSetup>>
+  | WithOptionalSplit<RemoteTopicSetup>;
+
 /** The source segment whose entries the suites send. */
 export const SOURCE_SEGMENT: SegmentIdentity = segmentIdentity(5, 1);
 export const OTHER_SEGMENT: SegmentIdentity = segmentIdentity(6, 1);
 
 /** The context of a `RemoteTopic` test: the setup, two active segments, and a function that opens producers. */
-export interface RemoteTest extends RemoteTopicSetup {
+export interface RemoteTest extends WithOptionalSplit<RemoteTopicSetup> {
   readonly eventually: Eventually;
   readonly segmentId: number;
   readonly otherId: number;
@@ -90,7 +95,7 @@ const SKIPS = { window: 'this remote has no dedup window', readBack: 'this remot
 /** Returns a function that registers a `RemoteTopic` test, optionally only for remotes with the given deduplication mode. */
 export function remoteTestsOf(
   port: string,
-  setup: RemoteTopicFactory,
+  setup: RemoteSuiteFactory,
   test: RegisterTest,
   dedup?: keyof typeof SKIPS,
 ): (title: string, work: (made: RemoteTest) => Promise<void>) => void {
@@ -215,7 +220,7 @@ export function bodiesOf(entries: readonly Uint8Array[]): string {
 
 /** Checks that consumers of a segment get exactly these sends in this order. */
 export async function checkConsumed(
-  { stored }: RemoteTopicSetup,
+  { stored }: Pick<RemoteTopicSetup, 'stored'>,
   segmentId: number,
   expected: string,
   rule: string,

@@ -8,33 +8,41 @@ import {
   checkConsumed,
   childrenOf,
   OTHER_SEGMENT,
-  type RemoteTopicFactory,
+  type RemoteTopicSetup,
   remoteTestsOf,
   SOURCE_SEGMENT,
   sendOf,
 } from './remote-lane.js';
-import { check, checkEqual, checkLayouts, needed, pause, type RegisterTest } from './suite/index.js';
+import {
+  check,
+  checkEqual,
+  checkLayouts,
+  needed,
+  pause,
+  type RegisterTest,
+  type WithOptionalSplit,
+} from './suite/index.js';
 import { testDedupWindow } from './window-suite.js';
 
 /** How long a test waits to show that a result does not arrive, in milliseconds. */
 const A_WHILE = 40;
 
 /** Registers the acceptance tests of a `RemoteTopic`. They check only what the remote declares in `supports`. */
-export function testRemoteTopic(setup: RemoteTopicFactory, test: RegisterTest): void {
+export function testRemoteTopic(
+  setup: () => Promise<WithOptionalSplit<RemoteTopicSetup>> | WithOptionalSplit<RemoteTopicSetup>,
+  test: RegisterTest,
+): void {
   const it = remoteTestsOf('RemoteTopic', setup, test);
 
   it('a watch yields the current layout and every change in order, and ends when its signal aborts', async (made) => {
     const { remote, split, eventually, segmentId } = made;
-    const seen = await checkLayouts(
-      (signal) => remote.layouts(signal),
-      () => split(segmentId),
-      eventually,
-    );
+    const seen = await checkLayouts((signal) => remote.layouts(signal), split && (() => split(segmentId)), eventually);
     for (const { cluster, active, segments } of seen) {
       checkEqual(cluster, remote.cluster, 'a layout has another cluster name than the topic');
       const isHeld = active.every((segment) => segments.get(segment.segmentId)?.state === 'active');
       check(isHeld, 'the map of all segments lacks an active one');
     }
+    needed(split, 'split');
     const last = seen.at(-1) ?? seen[0];
     checkEqual(last.segments.get(segmentId)?.state, 'sealed', 'a layout lacks the sealed segments');
   });
@@ -54,7 +62,8 @@ export function testRemoteTopic(setup: RemoteTopicFactory, test: RegisterTest): 
   });
 
   it('a producer cannot be opened on a sealed segment, but can be opened on the segments that replace it', async (made) => {
-    const { remote, split, segmentId, open } = made;
+    const { remote, segmentId, open } = made;
+    const split = needed(made.split, 'split');
     await split(segmentId);
     const opened = await remote.open(SOURCE_SEGMENT, segmentId, () => undefined);
     check(opened.type === 'sealed', `opening a sealed segment returns ${opened.type}`);
@@ -127,7 +136,8 @@ export function testRemoteTopic(setup: RemoteTopicFactory, test: RegisterTest): 
   });
 
   it('a send to a sealed segment gets the result sealed and is not stored', async (made) => {
-    const { split, segmentId, open } = made;
+    const { segmentId, open } = made;
+    const split = needed(made.split, 'split');
     const lane = await open(segmentId);
     await lane.store(['7:1']);
     await split(segmentId);

@@ -21,6 +21,7 @@ import {
   skip,
   testsOf,
   type Watched,
+  type WithOptionalSplit,
   type Work,
   watched,
 } from './suite/index.js';
@@ -50,17 +51,17 @@ const A_WHILE = 40;
 const PLENTY: ReadLimits = { maxEntries: 1_000, maxBytes: 1_000_000 };
 
 /** Registers the acceptance tests of an `EntrySource`. */
-export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): void {
+export function testEntrySource(
+  setup: () => Promise<WithOptionalSplit<EntrySourceSetup>> | WithOptionalSplit<EntrySourceSetup>,
+  test: RegisterTest,
+): void {
   const it = sourceTestsOf(setup, test);
 
   it('a watch yields the current layout and every change in order, and ends when its signal aborts', async (made) => {
     const { source, split, eventually, segmentId } = made;
     check(source.cluster !== '', 'the cluster has no name');
-    const seen = await checkLayouts(
-      (signal) => source.layouts(signal),
-      () => split(segmentId),
-      eventually,
-    );
+    const seen = await checkLayouts((signal) => source.layouts(signal), split && (() => split(segmentId)), eventually);
+    needed(split, 'split');
     checkEqual(seen.at(-1)?.segments.get(segmentId)?.state, 'sealed', 'a layout lacks the sealed segments');
   });
 
@@ -115,7 +116,8 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
   });
 
   it('a sealed segment is read to its end, and a waiting read ends when the segment is sealed', async (made) => {
-    const { reader, append, split, eventually, segmentId, otherId } = made;
+    const { reader, append, eventually, segmentId, otherId } = made;
+    const split = needed(made.split, 'split');
     await append(segmentId, 3);
     const all = await reader.upTo(3, segmentId);
     const waiting = await reader.waiting(segmentId, all.at(-1)?.position);
@@ -142,7 +144,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
     check(await isLast(), 'the last position is not that of the last entry');
     if (last !== undefined) await source.acknowledge(segmentId, last);
     check(await isLast(), 'the last position changes when the entry is acknowledged');
-    await split(segmentId);
+    await needed(split, 'split')(segmentId);
     check(await isLast(), 'the last position changes when the segment is sealed');
   });
 
@@ -198,7 +200,7 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
       await append(segmentId, 1);
       const addAndSeal = async () => {
         await append(segmentId, 1);
-        await split(segmentId);
+        await needed(split, 'split')(segmentId);
       };
       const [{ entries, ended }] = await racing(() => reader.read(segmentId, undefined), addAndSeal);
       check(!ended || entries.length === 2, 'a read reports the end of a segment before its last entry');
@@ -210,9 +212,11 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
     const reopen = needed(made.reopen, 'reopen');
     await append(segmentId, 3);
     const all = await reader.upTo(3, segmentId);
-    await split(segmentId);
-    const again = await new Reader(await reopen(), eventually).toEnd(segmentId);
+    await split?.(segmentId);
+    const other = new Reader(await reopen(), eventually);
+    const again = await (split === undefined ? other.upTo(3, segmentId) : other.toEnd(segmentId));
     checkSame(again, all, 'another process reads other entries');
+    needed(split, 'split');
   });
 
   it('the subscriptions of two remote clusters are independent', async (made) => {
@@ -310,14 +314,14 @@ export function testEntrySource(setup: EntrySourceFactory, test: RegisterTest): 
 }
 
 /** The context of a test: the setup, a reader, and two active segments. */
-interface SourceTest extends EntrySourceSetup {
+interface SourceTest extends WithOptionalSplit<EntrySourceSetup> {
   readonly eventually: Eventually;
   readonly reader: Reader;
   readonly segmentId: number;
   readonly otherId: number;
 }
 
-function sourceTestsOf(setup: EntrySourceFactory, test: RegisterTest) {
+function sourceTestsOf(setup: Parameters<typeof testEntrySource>[0], test: RegisterTest) {
   const it = testsOf('EntrySource', setup, test);
   return (title: string, work: Work<SourceTest>) =>
     it(title, async (made, round) => {

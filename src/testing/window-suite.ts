@@ -7,14 +7,14 @@ import {
   childrenOf,
   OTHER_SEGMENT,
   presentLayout,
-  type RemoteTopicFactory,
+  type RemoteSuiteFactory,
   remoteTestsOf,
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
 import { check, checkEqual, needed, type RegisterTest, skip } from './suite/index.js';
 
-export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): void {
+export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
 
   it('a resent entry is recognised as a duplicate, even if another process resends it', async (made) => {
@@ -65,7 +65,7 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
     checkEqual(await watermarkOf(remote, otherId), undefined, 'a watermark also counts in another segment');
     const other = await watermarkOf(remote, segmentId, OTHER_SEGMENT);
     checkEqual(other, undefined, 'a watermark also counts for another source segment');
-    await split(segmentId);
+    await needed(split, 'split')(segmentId);
     checkEqual(await watermarkOf(remote, segmentId), last, 'the watermark changes when the segment is sealed');
     await needed(prune, 'prune')(segmentId);
     const { type } = await remote.watermark(SOURCE_SEGMENT, segmentId);
@@ -73,7 +73,8 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
   });
 
   it('entries stored in a sealed segment are recognised as duplicates when resent to its child segments', async (made) => {
-    const { split, segmentId, open } = made;
+    const { segmentId, open } = made;
+    const split = needed(made.split, 'split');
     const lane = await open(segmentId);
     await lane.store(...chain(1, 2));
     await split(segmentId);
@@ -128,7 +129,8 @@ export function testDedupWindow(setup: RemoteTopicFactory, test: RegisterTest): 
   });
 
   it('if a segment is sealed before a chunked message is complete, the segments that replace it accept the whole message', async (made) => {
-    const { remote, split, open } = made;
+    const { remote, open } = made;
+    const split = needed(made.split, 'split');
     for (const [i, segmentId] of [made.segmentId, made.otherId].entries()) {
       const completeTo = i === 0 ? '7:1' : null;
       const lane = await open(segmentId);

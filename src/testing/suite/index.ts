@@ -14,6 +14,11 @@ export interface SuiteSetup {
   readonly patienceMs?: number;
 }
 
+/** A setup whose hook `split` may be missing, as for a host with fixed partitions. Tests that need a split are then skipped. */
+export type WithOptionalSplit<Setup> = Omit<Setup, 'split'> & {
+  readonly split?: ((segmentId: number) => Promise<void> | void) | undefined;
+};
+
 /** Waits until a condition holds. If that takes too long, throws an error that names the broken rule. */
 export type Eventually = (condition: () => boolean | Promise<boolean>, rule: string) => Promise<void>;
 
@@ -114,11 +119,11 @@ export async function rejects(promise: Promise<unknown>): Promise<boolean> {
 
 /**
  * Changes a layout while watching it. Checks that the watch yields the current layout and every later one until its signal
- * aborts. Returns all layouts that it has yielded.
+ * aborts. Returns all layouts that it has yielded. Without `change`, only the start and the end of the watch are checked.
  */
 export async function checkLayouts<T extends { readonly epoch: number }>(
   layouts: (signal: AbortSignal) => AsyncIterable<T>,
-  change: () => Promise<void> | void,
+  change: (() => Promise<void> | void) | undefined,
   eventually: Eventually,
 ): Promise<readonly [T, ...T[]]> {
   const stop = new AbortController();
@@ -128,9 +133,9 @@ export async function checkLayouts<T extends { readonly epoch: number }>(
     const told = () => following.isSettled() || seen.length > 0;
     await eventually(told, 'the watch does not start with the current layout');
     const first = seen[0]?.epoch ?? -1;
-    await change();
+    await change?.();
     const toldMore = () => following.isSettled() || (seen.at(-1)?.epoch ?? -1) > first;
-    await eventually(toldMore, 'the watch does not yield a changed layout');
+    if (change !== undefined) await eventually(toldMore, 'the watch does not yield a changed layout');
     if (following.isSettled()) await following.promise;
     check(!following.isSettled(), 'the watch ends before its signal aborts');
   } finally {
