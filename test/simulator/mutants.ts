@@ -4,6 +4,7 @@
  */
 
 import type { SimulateOptions } from 'isthmus/simulator';
+import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
@@ -833,6 +834,7 @@ export const ALL_MUTANTS = [
   ...TESTED_SUPERVISOR_MUTANTS,
   ...HEALTH_MUTANTS,
   ...AUDIT_MUTANTS,
+  ...ADAPTER_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
   {

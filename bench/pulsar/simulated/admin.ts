@@ -58,7 +58,7 @@ function answerAbout(cluster: SimulatedCluster, method: string, topic: string, p
   ]);
   return {
     controllerBroker: cluster.name,
-    layout: { segments: { 0: { state: 'ACTIVE', ownerBroker: cluster.name, createdAt: 1 } } },
+    layout: { segments: { 0: { state: 'ACTIVE', ownerBroker: cluster.name, terminated: false, createdAt: 1 } } },
     subscriptions: Object.fromEntries(subscriptions),
   };
 }

@@ -127,6 +127,12 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   entryHeld: critical('remove the cause, or skip the entry', CAUSE),
   /**
+   * Requests for one topic of a broker have kept failing for minutes, although isthmus has replaced its consumer or producer, and
+   * then its connection. The cause names that topic, which may be a segment or a topic of the state namespace.
+   * Do: Unload that topic or its namespace: `pulsar-admin namespaces unload TENANT/NAMESPACE`. The requests are repeated.
+   */
+  topicStuck: critical('unload the topic that the cause names, or its namespace; the request is repeated'),
+  /**
    * For 30 s, the replicator could not start, or could not read a layout or its cursors.
    * Do: Repair the cluster that the cause names. The calls are repeated. If both clusters are one, correct the addresses and
    * restart.

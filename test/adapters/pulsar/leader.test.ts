@@ -147,6 +147,22 @@ describe('leaderships', () => {
     expect([a.terms(), a.reasons, a.turns[0]?.holds()]).toEqual([[0], [], true]);
   });
 
+  it('a leader that cannot get the leader lock again resigns, although its connection still receives data', async () => {
+    const lock = new Lock(new HandClock());
+    const a = contender(lock, 'a', { silenceMs: 1_000 });
+    await until(() => a.turns.length === 1);
+    const { holder } = lock;
+    lock.refusals.push(...Array<Refusal>(5).fill({ type: 'refused', code: 16, message: 'name taken' }));
+    lock.cut();
+    for (let i = 0; i < 4; i++) {
+      await until(() => lock.asked.length === i + 2 && lock.clock.awaited.length === 2);
+      if (holder !== undefined) holder.lastHeardMs = lock.clock.now();
+      lock.clock.advance(250);
+    }
+    await until(() => a.reasons.length === 1);
+    expect(a.reasons).toEqual(['the lock is lost: name taken (error 16)']);
+  });
+
   it('a disconnected leader loses the leader lock if another process has got it, and joins the queue again', async () => {
     const lock = new Lock(new HandClock());
     const a = contender(lock, 'a');

@@ -141,13 +141,21 @@ describe('pulsarRemote: opening a producer', () => {
     isAllowed = true;
     client.consumers[0]?.events.onClosed(CLOSED_BY_BROKER);
     const full = refusal(5, 'Topic reached max consumers limit');
-    client.subscribeAnswers.push(full, full);
+    client.subscribeAnswers.push(full);
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({
       type: 'throttled',
     });
     expect(client.producers).toHaveLength(0);
     client.subscribeAnswers.push(refusal(5, 'Exclusive consumer is already connected'));
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({ type: 'opened' });
+  });
+
+  it('the pin is registered on the topic only after each active segment has it, so that it never starts at a first entry', async () => {
+    const { remote, client, calls } = stage();
+    const open = () => remote.open({ segmentId: 5, createdAtMs: 0 }, 1, () => undefined);
+    client.subscribeAnswers.push({ type: 'unreachable', reason: 'reset' });
+    expect([await open(), calls]).toEqual([{ type: 'unavailable', reason: 'reset' }, []]);
+    expect([(await open()).type, calls]).toEqual(['opened', ['isthmus.pin.a']]);
   });
 
   it('a producer can be opened only on a segment of the layout; for a legacy segment, it uses the partition of the classic topic', async () => {

@@ -63,7 +63,7 @@ class Topic {
     return this.broker.backlog(this.topic(segmentId), SUBSCRIPTION);
   }
 
-  source(options: Partial<PulsarSourceOptions> = {}): PulsarSource {
+  source(options: Partial<PulsarSourceOptions> = {}, more: Partial<TopicRequests> = {}): PulsarSource {
     const topics = () => [...this.layout.segments.keys()].map((id) => this.topic(id));
     const requests: TopicRequests = {
       identity: async () => undefined,
@@ -78,6 +78,7 @@ class Topic {
         for (const topic of topics()) this.broker.unsubscribe(topic, name);
       },
       backlog: async (name, segmentId) => this.broker.backlog(this.topic(segmentId), name),
+      ...more,
     };
     return pulsarSource({
       ...{ client: this.broker.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: SUBSCRIPTION },
@@ -523,6 +524,26 @@ describe('pulsarSource: claims', () => {
     expect(await claim.ending).toBe('lost');
     if (position !== undefined) await expect(source.acknowledge(0, position)).rejects.toThrow();
     expect(topic.backlog(0)).toBe(2);
+  });
+
+  it('a segment is locked again only when the broker can create a subscription there that was deleted meanwhile', async () => {
+    const topic = new Topic(1);
+    const [refusals, asked]: [unknown[], unknown[]] = [[], []];
+    const isSealedEmpty = async (...call: unknown[]) => {
+      if (asked.push(call) === 1) throw new Error('terminated and empty');
+      return false;
+    };
+    const onRefused = (_: number, reason: string | undefined) => refusals.push(reason);
+    const source = topic.source({ clock: hurriedClock().clock, onRefused }, { isSealedEmpty });
+    await source.layouts(signal)[Symbol.asyncIterator]().next();
+    await (await source.claim(0, signal)).release();
+    expect(asked).toEqual([]);
+    await source.claim(0, signal);
+    expect([asked[0], refusals]).toEqual([
+      [0, SUBSCRIPTION],
+      ['terminated and empty', undefined],
+    ]);
+    await source.close();
   });
 
   it('a process with more than its fair share of active or sealed segments releases the most recently claimed ones', async () => {

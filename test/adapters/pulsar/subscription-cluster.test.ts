@@ -29,6 +29,7 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
   const admin: Partial<PulsarAdmin> = {
     scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
     layout: PulsarAdmin.prototype.layout,
+    readTopic: PulsarAdmin.prototype.readTopic,
     subscriptions: async () => ({
       type: 'ok',
       value: new Map([['app', { type, backlogs: backlogs(), consumers: 0, uncovered: [], unavailable: [] }]]),

@@ -18,6 +18,7 @@ import {
   topicPath,
   twinFilter,
 } from './paths.js';
+import { subscribingObstacle } from './subscribing.js';
 import type { AdminCall, AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';
 
 /** The settings by which the cluster itself splits and merges segments; see `autoScalePolicy`. */
@@ -91,11 +92,23 @@ export class PulsarAdmin {
 
   /**
    * Creates a topic-level subscription, or adds an existing one to the active segments that lack it. Unlike a segment-level
-   * subscription, it prevents the pruning of sealed segments that have unacknowledged entries.
+   * subscription, it prevents the pruning of sealed segments that have unacknowledged entries. Fails with `unavailable` while a
+   * segment that lacks the subscription is active, terminated and empty, because the broker would then block the subscription.
    */
   async putSubscription(topic: string, subscription: string, type = 'QUEUE'): AdminReply<void> {
+    const stats = await this.readTopic(topic, '/stats', objectOf);
+    return stats.type === 'ok' ? this.subscribeAfter(stats.value, topic, subscription, type) : stats;
+  }
+
+  /** @internal Like `putSubscription`, with statistics of the topic that have just been read. */
+  async subscribeAfter(stats: unknown, topic: string, subscription: string, type = 'QUEUE'): AdminReply<void> {
+    const obstacle = await subscribingObstacle(
+      (suffix) => this.readTopic(topic, suffix, objectOf),
+      stats,
+      subscription,
+    );
     const path = `/subscriptions/${encodeURIComponent(subscription)}`;
-    return this.changeTopic('PUT', topic, `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
+    return obstacle ?? this.changeTopic('PUT', topic, `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
   }
 
   async deleteSubscription(topic: string, subscription: string): AdminReply<void> {

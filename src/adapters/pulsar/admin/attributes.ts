@@ -12,6 +12,7 @@ import { objectOf } from './answers.js';
 import { subscriptionInPath } from './classic.js';
 import { COMPACTION, durableOnly } from './durable.js';
 import type { AdminHttp } from './http.js';
+import { type ReadBelow, subscribingObstacle } from './subscribing.js';
 import type { AdminCall } from './types.js';
 
 /**
@@ -102,6 +103,26 @@ export async function giveAttributes(
     for (const kind of KINDS) missing[kind] = { ...missing[kind], ...part[kind] };
   }
   return reasons.length === 0 ? { type: 'done' } : { type: 'incomplete', reason: reasons.join('; '), missing };
+}
+
+/** Like `giveAttributes`, for a scalable topic that is not new, so that a broker may have terminated one of its segments. */
+export async function addToScalable(
+  http: AdminHttp,
+  path: string,
+  attributes: TopicAttributes,
+): Promise<CreationResult> {
+  const read: ReadBelow = async (suffix) => {
+    const result = await http.call({ method: 'GET', path: path + suffix, as: 'layout' });
+    return result.type === 'ok' ? { type: 'ok', value: JSON.parse(result.value) } : result;
+  };
+  const names = Object.keys(attributes.subscriptions);
+  const stats = names.length === 0 ? undefined : await read('/stats');
+  for (const name of names) {
+    const obstacle = stats?.type === 'ok' ? await subscribingObstacle(read, stats.value, name) : stats;
+    if (obstacle)
+      return { type: 'incomplete', reason: `subscription ${name}: ${obstacle.reason}`, missing: attributes };
+  }
+  return giveAttributes(http, path, attributes);
 }
 
 const KINDS = ['properties', 'policies', 'subscriptions'] as const;

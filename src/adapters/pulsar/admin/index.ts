@@ -38,8 +38,9 @@ export {
   subscriptionRate,
 } from './policy-table.js';
 export { classicTopics } from './replicated-classic.js';
-export { restoreSegments } from './restore.js';
+export { restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
+export { blockingSegment, wouldBlock } from './subscribing.js';
 export { TerminatedWatch } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';
 export {

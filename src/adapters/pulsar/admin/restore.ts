@@ -4,7 +4,7 @@
  * create the missing Pulsar topics.
  */
 import { isLegacy } from '../../../core/layout/index.js';
-import type { AdminReply, PulsarAdmin } from './admin.js';
+import { type AdminReply, type PulsarAdmin, subscriptionsOf } from './admin.js';
 import { durableOnly } from './durable.js';
 
 /**
@@ -12,22 +12,40 @@ import { durableOnly } from './durable.js';
  * subscriptions. Returns the names of those subscriptions. `topic` is `tenant/namespace/name`, with or without `topic://`.
  */
 export async function restoreSegments(admin: PulsarAdmin, topic: string): AdminReply<readonly string[]> {
-  const [layout, subscriptions] = await Promise.all([admin.scalableLayout(topic), admin.subscriptions(topic)]);
+  const result = await restore(admin, topic);
+  return result.type === 'ok' ? { type: 'ok', value: result.value.restored } : result;
+}
+
+/** Repairs the segments, and then creates a subscription. Both steps share one read of the statistics. */
+export async function restoreAndSubscribe(admin: PulsarAdmin, topic: string, subscription: string): AdminReply<void> {
+  const result = await restore(admin, topic);
+  return result.type === 'ok' ? admin.subscribeAfter(result.value.stats, topic, subscription) : result;
+}
+
+async function restore(
+  admin: PulsarAdmin,
+  topic: string,
+): AdminReply<{ readonly restored: readonly string[]; readonly stats: unknown }> {
+  const [layout, read] = await Promise.all([
+    admin.scalableLayout(topic),
+    admin.readTopic(topic, '/stats', (stats) => ({ stats, subscriptions: subscriptionsOf(stats) })),
+  ]);
   if (layout.type !== 'ok') return layout;
-  if (subscriptions.type !== 'ok') return subscriptions;
+  if (read.type !== 'ok') return read;
+  const { stats, subscriptions } = read.value;
   const active = layout.value.active.filter((segment) => !isLegacy(segment));
-  const lacking = [...subscriptions.value].filter(
+  const lacking = [...subscriptions].filter(
     ([, { backlogs, uncovered }]) => uncovered.length === 0 && active.some(({ segmentId }) => !backlogs.has(segmentId)),
   );
   // A subscription whose segment does not answer is left out, because it may be that of a reader.
   const durable = await durableOnly(new Map(lacking), async (segmentId) => {
-    const stats = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (value) => value);
-    return stats.type === 'ok' ? stats.value : {};
+    const own = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (value) => value);
+    return own.type === 'ok' ? own.value : {};
   });
   const restored: string[] = [];
   for (const [name, { type }] of durable) {
-    const put = await admin.putSubscription(topic, name, type);
+    const put = await admin.subscribeAfter(stats, topic, name, type);
     if (put.type === 'ok') restored.push(name);
   }
-  return { type: 'ok', value: restored };
+  return { type: 'ok', value: { restored, stats } };
 }

@@ -19,7 +19,7 @@ import type {
   TopicName,
 } from '../../../ports/index.js';
 import { objectOf, texts } from './answers.js';
-import { giveAttributes, readAttributes } from './attributes.js';
+import { addToScalable, giveAttributes, readAttributes } from './attributes.js';
 import { AdminHttp, reasonOf, saidIn } from './http.js';
 import { isPlainInPath, namespacePath, scalablePath, topicPath } from './paths.js';
 import type { AdminCall, AdminOptions } from './types.js';
@@ -34,7 +34,9 @@ export function pulsarTopicAdmin(options: AdminOptions & { readonly subscription
     lookUps: lookUpsOf(http, `${options.subscriptionPrefix ?? 'isthmus'}.`),
     create: (...call) => create(http, ...call),
     addAttributes: (topic, kind, attributes) =>
-      giveAttributes(http, kind === 'scalable' ? scalable(topic) : persistent(topic), attributes),
+      kind === 'scalable'
+        ? addToScalable(http, scalable(topic), attributes)
+        : giveAttributes(http, persistent(topic), attributes),
   };
 }
 

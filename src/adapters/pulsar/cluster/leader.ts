@@ -165,11 +165,12 @@ class LockAttempt {
   }
 
   /**
-   * Reacquires the leader lock after a disconnect, keeping the current term. Resigns if another process has the lock, or if the
-   * broker has sent nothing for too long.
+   * Reacquires the leader lock after a disconnect, keeping the current term. Resigns if another process has the lock, or if that
+   * takes too long. The next attempt then reports its failures.
    */
   private async comeBack(epoch: bigint): Promise<void> {
     this.isReturning = true;
+    const endMs = this.clock.now() + this.silenceMs;
     while (!this.over.signal.aborted) {
       const refusal = await this.open({ access: 'exclusive', topicEpoch: epoch }, () => undefined);
       if (refusal === undefined) {
@@ -178,7 +179,7 @@ class LockAttempt {
         this.isReturning = false;
         return;
       }
-      if (isFinal(refusal)) return this.end(`the lock is lost: ${reasonOf(refusal)}`);
+      if (isFinal(refusal) || this.clock.now() >= endMs) return this.end(`the lock is lost: ${reasonOf(refusal)}`);
       await sleepOrAbort(this.clock, RETURN_MS, this.over.signal);
     }
   }

@@ -159,7 +159,7 @@ export class DirectionRecords {
     await requests.ensureSubscription(subscription);
     for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
       const events = { onEntry: () => undefined, onClosed: () => undefined };
-      const startsAtEnd = (await requests.isSealedEmpty?.(segmentId)) === true;
+      const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
       const result = await client.subscribe({ topic: name, subscription, durable: true, startsAtEnd }, events);
       if (result.type !== 'subscribed') throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
       await result.consumer.close();

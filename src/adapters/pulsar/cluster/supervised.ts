@@ -7,6 +7,7 @@ import { TerminatedWatch, twinFilter } from '../admin/index.js';
 import {
   checkAccess,
   checkTopicOn,
+  clientConditions,
   PulsarConnection,
   type PulsarConnectionOptions,
   readPolicies,
@@ -57,7 +58,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     prepare: (signal, notify, selection) =>
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
     readPolicies: (selection) => readPolicies(selection, connection),
-    conditions: (selection) => stateConditions(name, state, selection),
+    conditions: (selection) => [...stateConditions(name, state, selection), ...clientConditions(name, client)],
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
     isBusy: () => admin.isBusy,

@@ -1,8 +1,9 @@
-/** What the state topic of a cluster shows to be wrong. */
+/** What the state topic and the client of a cluster show to be wrong. */
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
 import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';
 import { systemClock } from '../../../platform/index.js';
+import type { PulsarClient } from '../protocol/index.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 import { directionOf, type NamedDirection } from '../topic/index.js';
 
@@ -12,6 +13,8 @@ const FOUND = new WeakMap<
   object,
   { readonly selection: Selection; readonly untilMs: number; readonly conditions: readonly Condition[] }
 >();
+
+const SEGMENT_TOPIC = /^segment:\/\/(.+)\/[^/]+$/;
 
 /** @internal */
 export function* stateConditions(
@@ -29,6 +32,14 @@ export function* stateConditions(
   const untilMs = systemClock.now() + (records.unattended.length - SEARCH.freeStores) * SEARCH.msPerStore;
   FOUND.set(state, { selection, untilMs, conditions });
   yield* conditions;
+}
+
+/** @internal The place of a segment is its scalable topic, and the place of any other topic is the cluster. */
+export function clientConditions(cluster: string, client: Pick<PulsarClient, 'stuckTopics'>): readonly Condition[] {
+  return (client.stuckTopics?.() ?? []).map(({ topic: name, reason: cause }) => {
+    const topic = SEGMENT_TOPIC.exec(name)?.[1];
+    return { code: 'topicStuck', place: topic === undefined ? { cluster } : { topic, cluster }, cause };
+  });
 }
 
 function* conditionsOf(

@@ -15,4 +15,4 @@ export { checkRights } from './rights.js';
 // Its declaration is left out of the package.
 
 /** @internal */
-export { stateConditions } from './conditions.js';
+export { clientConditions, stateConditions } from './conditions.js';

@@ -106,7 +106,7 @@ export class Brokers {
     let authoritative = false;
     for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
       if (!(connection instanceof Connection)) return connection;
-      const result = await connection.request('lookupResponse', (requestId) => ({
+      const result = await connection.repeatable({ topic, what: 'the look-up' }, 'lookupResponse', (requestId) => ({
         lookup: { topic, requestId, authoritative, advertisedListenerName },
       }));
       if (result.type !== 'answered') return result;

@@ -50,6 +50,7 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
       const connection = await brokers.anyBroker();
       return connection instanceof Connection ? { type: 'answered', bytes: connection.maxMessageBytes } : connection;
     },
+    stuckTopics: () => settings.failures.stuckTopics(),
     async close() {
       closing.abort();
     },

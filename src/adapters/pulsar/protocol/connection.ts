@@ -11,6 +11,7 @@ import {
   refused,
   unreachable,
 } from './commands.js';
+import type { Repeatable } from './repeated-failures.js';
 import type { Target } from './service-url.js';
 import type { Settings } from './settings.js';
 import { answerChallenge, endRefused } from './token.js';
@@ -33,7 +34,7 @@ export type RequestResult<Name extends AnswerName> =
   | { readonly type: 'answered'; readonly answer: NonNullable<BaseCommand[Name]> }
   | Refusal;
 
-type MakeRequest = (requestId: bigint) => Command;
+export type MakeRequest = (requestId: bigint) => Command;
 
 export class Connection {
   /** The largest message that the broker accepts, in bytes. */
@@ -41,6 +42,8 @@ export class Connection {
   readonly hasScalableTopics: boolean;
   inFlightBytes = 0;
   ended: ConnectionEnd | undefined;
+  /** True if a request keeps failing on this connection. Its users stay, and new ones get another connection. */
+  isRetired = false;
   private readonly answers = new Map<bigint, (answer: Answer) => void>();
   private readonly endpoints = new Map<bigint, Receiver>();
   private lastId = 0n;
@@ -73,6 +76,10 @@ export class Connection {
   /** The number of producers, consumers and watches. */
   get users(): number {
     return this.endpoints.size;
+  }
+
+  get isUnused(): boolean {
+    return this.endpoints.size === 0 && this.answers.size === 0;
   }
 
   get hasRoom(): boolean {
@@ -124,6 +131,30 @@ export class Connection {
   /** Sends a request to the broker, and resolves with the response or a timeout error. */
   request<Name extends AnswerName>(name: Name, make: MakeRequest): Promise<RequestResult<Name>> {
     return new Promise((resolve) => this.ask(name, make, resolve));
+  }
+
+  /** Like `request`, for a request without a consumer or producer that its caller repeats after a failure. */
+  async repeatable<Name extends AnswerName>(
+    repeatable: Repeatable,
+    name: Name,
+    make: MakeRequest,
+  ): Promise<RequestResult<Name>> {
+    const sentAtMs = this.settings.clock.now();
+    const result = await this.request(name, make);
+    return this.counted(repeatable, sentAtMs, result);
+  }
+
+  /** Counts a timeout as a failure of a request, and any answer as its success. */
+  counted<Name extends AnswerName>(
+    request: Repeatable,
+    sentAtMs: number,
+    result: RequestResult<Name>,
+  ): RequestResult<Name> {
+    const { failures } = this.settings;
+    if (result.type !== 'unreachable') failures.succeeded(request);
+    else if (this.ended === undefined)
+      return unreachable(failures.failed(request, this, { ...result, sentAtMs }).reason);
+    return result;
   }
 
   /**

@@ -2,8 +2,8 @@
 import { checkInteger, IsthmusError } from '../../../core/errors.js';
 import { checkDataTopic, checkPosition } from './checks.js';
 import { type BaseCommand, type Command, positionOf, refused, unreachable } from './commands.js';
-import type { Connection, RequestResult } from './connection.js';
-import { Endpoint } from './endpoint.js';
+import type { Connection, MakeRequest, RequestResult } from './connection.js';
+import { type EndpointPlace, TopicEndpoint } from './topic-endpoint.js';
 import type {
   AckPosition,
   AckType,
@@ -45,7 +45,9 @@ export function openConsumer(
   events: ConsumerEvents,
   signs: TopicSigns,
 ): Promise<SubscribeResult> {
-  const consumer = new ConnectedConsumer(connection, events, signs);
+  // Each reader has a new name, so the failures of all readers of a topic count together.
+  const label = options.durable ? `subscription ${options.subscription}` : 'a reader';
+  const consumer = new ConnectedConsumer(connection, events, { topic: options.topic, label, ...signs });
   return new Promise((resolve) => {
     const make = (requestId: bigint) => subscribing(options, consumer.id, requestId);
     connection.ask('success', make, (result) => resolve(consumer.answered(result)));
@@ -72,16 +74,16 @@ function subscribing(options: SubscribeOptions, consumerId: bigint, requestId: b
   };
 }
 
-class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
+class ConnectedConsumer extends TopicEndpoint<ConsumerEvents> implements Consumer {
   private readonly retained = new WeakSet<ArrayBufferLike>();
   private bytesSinceRetained = 0;
 
   constructor(
     connection: Connection,
     events: ConsumerEvents,
-    private readonly signs: TopicSigns,
+    private readonly signs: TopicSigns & EndpointPlace,
   ) {
-    super(connection, events, signs.onMoved);
+    super(connection, events, signs);
   }
 
   flow(permits: number): void {
@@ -97,7 +99,9 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
   async ackAnswered(type: AckType, positions: readonly AckPosition[]): Promise<{ type: 'answered' } | Refusal> {
     const ack = this.acknowledging(type, positions);
     if (this.state !== 'open') return NOT_OPEN;
-    const result = await this.connection.request('ackResponse', (requestId) => ({ ack: { ...ack, requestId } }));
+    const result = await this.request('an acknowledgement', 'ackResponse', (requestId) => ({
+      ack: { ...ack, requestId },
+    }));
     if (result.type !== 'answered') return result;
     const { error, message } = result.answer;
     return error === undefined ? { type: 'answered' } : refused(error, message);
@@ -105,7 +109,7 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
 
   async lastMessageId(): Promise<LastMessageIdResult> {
     if (this.state !== 'open') return NOT_OPEN;
-    const result = await this.connection.request('lastMessageId', (requestId) => ({
+    const result = await this.request('reading the position', 'lastMessageId', (requestId) => ({
       getLastMessageId: { consumerId: this.id, requestId },
     }));
     if (result.type !== 'answered') return result;
@@ -118,9 +122,8 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
   }
 
   answered(result: RequestResult<'success'>): SubscribeResult {
-    if (result.type !== 'answered') return this.notOpened(result);
-    this.opened();
-    return { type: 'subscribed', consumer: this };
+    const opened = this.opening(result);
+    return opened.type === 'answered' ? { type: 'subscribed', consumer: this } : opened;
   }
 
   onMessage(at: AckPosition | undefined, received: Uint8Array): void {
@@ -151,9 +154,7 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
     if (reachedEndOfTopic !== undefined) {
       this.signs.onEnd();
       this.emit(() => this.events.onEndOfTopic?.());
-    } else if (closeConsumer !== undefined && this.state === 'open') {
-      this.closed({ type: 'closedByBroker' });
-    }
+    } else if (closeConsumer !== undefined) this.closedByBroker();
   }
 
   private acknowledging(type: AckType, positions: readonly AckPosition[]) {
@@ -167,7 +168,5 @@ class ConnectedConsumer extends Endpoint<ConsumerEvents> implements Consumer {
     return { consumerId: this.id, ackType: ACK_TYPES[type], messageId: positions };
   }
 
-  protected closeOnBroker(): Promise<unknown> {
-    return this.connection.request('success', (requestId) => ({ closeConsumer: { consumerId: this.id, requestId } }));
-  }
+  protected readonly closing: MakeRequest = (requestId) => ({ closeConsumer: { consumerId: this.id, requestId } });
 }

@@ -15,8 +15,6 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
   constructor(
     protected readonly connection: Connection,
     protected readonly events: Events,
-    /** Called when the broker or the network ends this endpoint, so that its topic may have another owner now. */
-    private readonly onMoved?: () => void,
   ) {
     this.id = connection.newId();
     connection.attach(this.id, this);
@@ -24,7 +22,7 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
 
   abstract receive(command: BaseCommand): void;
 
-  protected abstract closeOnBroker(): Promise<unknown>;
+  protected abstract closeOnBroker(): Promise<void>;
 
   async close(): Promise<void> {
     this.delivery = 'dropped';
@@ -59,7 +57,6 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
 
   protected closed(closed: Closed): void {
     this.release();
-    this.onMoved?.();
     this.emit(() => this.events.onClosed(closed));
   }
 

@@ -78,19 +78,24 @@ export class Pool {
   }
 
   private freest(target: Target, purpose: Purpose): Slot {
-    const slots = this.living(target, purpose);
+    const living = this.living(target, purpose);
+    const slots = living.filter(({ connection }) => connection?.isRetired !== true);
     const limit = purpose === 'sending' || purpose === 'reading' ? this.settings.connectionsPerBroker : 1;
     const best = leastUsed(slots);
     if (best !== undefined && (best.users === 0 || slots.length >= limit)) return best;
     const slot = new Slot(openConnection(target, this.settings));
-    slots.push(slot);
+    living.push(slot);
     return slot;
   }
 
-  /** Returns the list of slots, after it has removed the dead ones. */
+  /** Returns the list of slots, after it has ended the retired connections without users, and removed the dead slots. */
   private living(target: Target, purpose: Purpose): Slot[] {
     const key = keyOf(target, purpose);
-    const slots = getOrCreate(this.slots, key, () => []).filter(({ isDead }) => !isDead);
+    const all = getOrCreate(this.slots, key, () => []);
+    for (const { connection, waiting } of all) {
+      if (connection?.isRetired && connection.isUnused && waiting === 0) connection.end('closedHere', 'replaced');
+    }
+    const slots = all.filter(({ isDead }) => !isDead);
     this.slots.set(key, slots);
     return slots;
   }

@@ -4,9 +4,9 @@ import { checkInteger, IsthmusError } from '../../../core/errors.js';
 import { checkDataTopic, checkId } from './checks.js';
 import { exceeds } from './chunk-padding.js';
 import type { BaseCommand, Command } from './commands.js';
-import type { Connection, RequestResult } from './connection.js';
-import { Endpoint } from './endpoint.js';
+import type { Connection, MakeRequest, RequestResult } from './connection.js';
 import { schemaFields } from './schemas.js';
+import { TopicEndpoint } from './topic-endpoint.js';
 import {
   type EntryPosition,
   type OpenProducerResult,
@@ -19,6 +19,7 @@ import {
 const ACCESS_MODES = { shared: 0, exclusive: 1, waitForExclusive: 2, exclusiveWithFencing: 3 } as const;
 
 const MAX_INT32 = 2 ** 31 - 1;
+const SEND = 'a send';
 
 /** Whether the broker of a connection has transactions enabled. That cannot change while the broker runs. */
 const TRANSACTIONS = new WeakMap<Connection, Promise<boolean>>();
@@ -39,7 +40,8 @@ export function openProducer(
   onMoved: () => void,
 ): Promise<OpenProducerResult> {
   const { topic, name, access = 'shared', topicEpoch, encrypted, schema } = options;
-  const producer = new ConnectedProducer(connection, events, onMoved);
+  const label = name === undefined ? 'a producer' : `producer ${name}`;
+  const producer = new ConnectedProducer(connection, events, { topic, label, onMoved });
   const open = (requestId: bigint): Command => ({
     producer: {
       topic,
@@ -73,12 +75,14 @@ async function askForTransactions(connection: Connection): Promise<boolean> {
   return result.type !== 'refused' || result.code !== SERVER_ERROR.notAllowed;
 }
 
-class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
+class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Producer {
   name = '';
   ready = false;
   lastSequenceId = -1n;
   topicEpoch: bigint | undefined;
   private lastSent = -1n;
+  /** When the first entry was sent; undefined before that, and once the broker has answered a send. */
+  private unansweredSinceMs: number | undefined;
   /** The size of each unanswered entry in bytes, by sequence id. */
   private readonly inFlight = new Map<bigint, number>();
 
@@ -98,6 +102,7 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
     const bytes = entry.head.length + entry.payload.length;
     this.checkSend(sequenceId, messages, entry);
     if (this.state === 'closed') return true;
+    if (this.lastSent < 0n) this.unansweredSinceMs = this.connection.settings.clock.now();
     this.lastSent = sequenceId;
     this.inFlight.set(sequenceId, bytes);
     this.connection.sendEntry(this.id, sequenceId, messages, entry, isMarker);
@@ -112,12 +117,21 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
     while (this.state !== 'closed' && !this.connection.hasRoom) await this.connection.roomChange();
   }
 
+  /** The user of a producer decides how long a send may take. A producer that it gives up without any answer counts as a failure. */
+  override close(): Promise<void> {
+    const { connection, unansweredSinceMs: sentAtMs } = this;
+    const { clock, failures, requestTimeoutMs } = connection.settings;
+    if (this.state === 'open' && sentAtMs !== undefined && clock.now() - sentAtMs >= requestTimeoutMs)
+      failures.failed(this.repeatable(SEND), connection, { reason: 'no answer', sentAtMs });
+    return super.close();
+  }
+
   /** Handles the broker's reply to opening this producer. If it must wait for exclusive access, a second reply grants that. */
   answered(result: RequestResult<'producerSuccess'>, resolve: (result: OpenProducerResult) => void): void {
     if (this.state === 'opening') {
-      if (result.type !== 'answered') return resolve(this.notOpened(result));
-      this.grant(result.answer);
-      this.opened();
+      const opened = this.opening(result);
+      if (opened.type !== 'answered') return resolve(opened);
+      this.grant(opened.answer);
       return resolve({ type: 'opened', producer: this });
     }
     if (this.state === 'closed' || this.ready) return;
@@ -138,9 +152,7 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
       const { sequenceId, error: code, message } = sendError;
       if (!this.removeInFlight(sequenceId)) return;
       this.emit(() => this.events.onSendError({ sequenceId, code, message }));
-    } else if (closeProducer !== undefined && this.state !== 'opening') {
-      this.closed({ type: 'closedByBroker' });
-    }
+    } else if (closeProducer !== undefined) this.closedByBroker();
   }
 
   private checkSend(sequenceId: bigint, messages: number, entry: EntryBuffers): void {
@@ -166,6 +178,8 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
   private removeInFlight(sequenceId: bigint): boolean {
     const bytes = this.inFlight.get(sequenceId);
     if (bytes === undefined) return false;
+    if (this.unansweredSinceMs !== undefined) this.connection.settings.failures.succeeded(this.repeatable(SEND));
+    this.unansweredSinceMs = undefined;
     this.inFlight.delete(sequenceId);
     this.connection.removeInFlight(bytes);
     return true;
@@ -180,7 +194,5 @@ class ConnectedProducer extends Endpoint<ProducerEvents> implements Producer {
     this.connection.wake();
   }
 
-  protected closeOnBroker(): Promise<unknown> {
-    return this.connection.request('success', (requestId) => ({ closeProducer: { producerId: this.id, requestId } }));
-  }
+  protected readonly closing: MakeRequest = (requestId) => ({ closeProducer: { producerId: this.id, requestId } });
 }

@@ -4,7 +4,7 @@ import type { Connection } from './connection.js';
 import { type GetSchemaResult, type RegisterSchemaResult, SERVER_ERROR, type TopicSchema } from './types.js';
 
 export async function getSchema(connection: Connection, topic: string, version?: Uint8Array): Promise<GetSchemaResult> {
-  const result = await connection.request('getSchemaResponse', (requestId) => ({
+  const result = await connection.repeatable({ topic, what: 'reading a schema' }, 'getSchemaResponse', (requestId) => ({
     getSchema: { requestId, topic, schemaVersion: version },
   }));
   if (result.type !== 'answered') return result;
@@ -25,7 +25,8 @@ export async function getOrCreateSchema(
   topic: string,
   schema: TopicSchema,
 ): Promise<RegisterSchemaResult> {
-  const result = await connection.request('getOrCreateSchemaResponse', (requestId) => ({
+  const request = { topic, what: 'registering a schema' };
+  const result = await connection.repeatable(request, 'getOrCreateSchemaResponse', (requestId) => ({
     getOrCreateSchema: { requestId, topic, schema: schemaFields(schema) },
   }));
   if (result.type !== 'answered') return result;

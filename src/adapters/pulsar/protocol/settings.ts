@@ -2,6 +2,7 @@
 import { checkInteger, IsthmusError, show } from '../../../core/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
+import { RepeatedFailures } from './repeated-failures.js';
 import { checkServiceUrls, parseServiceUrl, type ServiceUrl } from './service-url.js';
 import type { PulsarClientOptions, TokenProvider } from './types.js';
 
@@ -22,6 +23,8 @@ export interface Settings {
   readonly clock: Clock;
   /** This signal aborts when the client is closed. */
   readonly closing: AbortSignal;
+  /** All connections of a client share this count. */
+  readonly failures: RepeatedFailures;
 }
 
 /** The longest delay that `setTimeout` supports. */
@@ -50,7 +53,8 @@ export function readSettings(options: PulsarClientOptions, closing: AbortSignal)
   const limits = { connectTimeoutMs, requestTimeoutMs, keepAliveMs, maxInFlightBytes, connectionsPerBroker };
   if (listenerName === '') throw new IsthmusError('invalidArgument', 'listenerName is "": a name is not empty');
   const sniProxy = sniProxyUrl === undefined ? undefined : checkSniProxy(sniProxyUrl, isTls);
-  return { serviceUrls, isTls, tls, listenerName, clientVersion, sniProxy, token, ...limits, clock, closing };
+  const failures = new RepeatedFailures(clock, requestTimeoutMs);
+  return { serviceUrls, isTls, tls, listenerName, clientVersion, sniProxy, token, ...limits, clock, closing, failures };
 }
 
 function checkSniProxy(text: string, isTls: boolean): ServiceUrl {

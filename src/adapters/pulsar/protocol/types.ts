@@ -121,7 +121,8 @@ export interface ConnectionEnd {
   /**
    * Why the connection has ended:
    * - `lost`: the broker or the network closed or reset it.
-   * - `silent`: no byte arrived for two keep-alive intervals.
+   * - `silent`: no byte arrived for two keep-alive intervals, or requests kept failing. In the second case, the client may end only
+   *   the producer or consumer that has sent them.
    * - `authentication`: the token was refused, could not be read, or came too late.
    * - `protocol`: an invalid frame or command was received.
    * - `closedHere`: the client was closed.
@@ -370,6 +371,12 @@ export type RegisterSchemaResult = { readonly type: 'registered'; readonly versi
 
 // ---- the client
 
+/** @internal A topic on a broker for which a request keeps failing. */
+export interface StuckTopic {
+  readonly topic: string;
+  readonly reason: string;
+}
+
 /** A client for Pulsar's binary protocol. Create one for each cluster and role, with `createPulsarClient`. */
 export interface PulsarClient {
   openProducer(options: ProducerOptions, events: ProducerEvents): Promise<OpenProducerResult>;
@@ -384,6 +391,8 @@ export interface PulsarClient {
   getOrCreateSchema(topic: string, schema: TopicSchema): Promise<RegisterSchemaResult>;
   /** Returns the size of the largest message that the brokers accept, in bytes. */
   maxMessageBytes(): Promise<{ readonly type: 'answered'; readonly bytes: number } | Refusal>;
+  /** @internal The topics for which a request keeps failing, also on a new connection. */
+  stuckTopics?(): readonly StuckTopic[];
   /** Ends all connections immediately, with the reason `closedHere`. The client cannot be used afterwards. */
   close(): Promise<void>;
 }

@@ -9,7 +9,7 @@
 import { comparePositions } from '../../../core/dedup/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { orUndefined } from '../../../platform/index.js';
+import { allEnded, orUndefined } from '../../../platform/index.js';
 import type { Clock, RemotePin } from '../../../ports/index.js';
 import { type Consumer, isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
@@ -38,6 +38,13 @@ const RELEASING_MS = 10_000;
 const RELEASED_MS = 3_600_000;
 
 type Subscribed = { readonly type: 'subscribed'; readonly consumer: Consumer } | Refusal;
+
+/** An active segment may lack the pin, so the request to the topic must wait. */
+class NotSubscribed extends Error {
+  constructor(readonly refusal: Refusal) {
+    super(reasonOf(refusal));
+  }
+}
 
 export class TopicPin implements RemotePin {
   private ensured: Promise<void> | undefined;
@@ -215,10 +222,14 @@ export class TopicPin implements RemotePin {
     if (this.isClosed) throw new Error('the remote is closed');
     this.releasedAtMs = undefined;
     const segments = [...(await topics.all())].filter(([segmentId]) => !this.finished.has(segmentId));
-    const ends = await Promise.all(
+    const sealed = await topics.all('sealed');
+    const ends = await allEnded(
       segments.map(async ([segmentId, topic]) => {
         const opened = await this.open(segmentId, topic);
-        return opened.type !== 'subscribed' && isMissing(opened) ? orUndefined(() => this.end(segmentId)) : undefined;
+        if (opened.type === 'subscribed' || isTaken(opened)) return undefined;
+        if (isMissing(opened)) return orUndefined(() => this.end(segmentId));
+        if (sealed.has(segmentId)) return undefined;
+        throw new NotSubscribed(opened);
       }),
     );
     await requests.ensureSubscription(subscription);
@@ -241,6 +252,7 @@ export class TopicPin implements RemotePin {
       return undefined;
     } catch (error) {
       if (this.ensured === ensured) this.ensured = undefined;
+      if (error instanceof NotSubscribed) return openFailure(error.refusal);
       const isUnauthorized = error instanceof RequestError && error.type === 'unauthorized';
       return { type: isUnauthorized ? 'unauthorized' : 'unavailable', reason: messageOf(error) };
     }

@@ -96,8 +96,8 @@ class TopicSource implements PulsarSource {
   /** The exclusive consumers by segment id. Used only when this process replicates the topic alone. */
   private readonly locks = new Map<number, Promise<SegmentLock>>();
   private readonly markerWatchers = new Map<number, (position: SourcePosition) => void>();
-  /** The segments whose subscription another process had at the last attempt. So the subscription exists. */
-  private readonly takenByOthers = new Set<number>();
+  /** The segments that this process has tried to lock. With `taken`, another process had the subscription at the last attempt. */
+  private readonly lastAttempts = new Map<number, 'taken' | 'made'>();
   private isSharing = false;
   private isReleased = false;
 
@@ -139,7 +139,8 @@ class TopicSource implements PulsarSource {
   }
 
   private changed(before: Layout | undefined, { segments }: Layout): void {
-    for (const id of this.caughtUpAtMs.keys()) if (!segments.has(id)) this.caughtUpAtMs.delete(id);
+    for (const known of [this.caughtUpAtMs, this.lastAttempts])
+      for (const id of known.keys()) if (!segments.has(id)) known.delete(id);
     const { idleUntilMs } = this.options;
     if (before === undefined && idleUntilMs !== undefined)
       for (const id of segments.keys()) this.caughtUpAtMs.set(id, idleUntilMs);
@@ -296,16 +297,14 @@ class TopicSource implements PulsarSource {
       };
       const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, caughtUpAtMs, onLeft };
       const startsAtEnd =
-        !this.takenByOthers.delete(segmentId) &&
-        this.kindOf(segmentId) === 'sealed' &&
-        (await this.options.requests.isSealedEmpty?.(segmentId));
+        this.mayLackSubscription(segmentId) && (await this.options.requests.isSealedEmpty?.(segmentId, subscription));
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
       if (isMissing(taken)) {
         await this.options.requests.ensureSubscription(subscription);
         taken = await lockSegment(options);
       }
       if (!(taken instanceof SegmentLock)) {
-        if (isTaken(taken)) this.takenByOthers.add(segmentId);
+        if (isTaken(taken)) this.lastAttempts.set(segmentId, 'taken');
         return taken;
       }
       const reason = await this.topics.whyReplaced();
@@ -317,6 +316,13 @@ class TopicSource implements PulsarSource {
     } catch (error) {
       return { type: 'unreachable', reason: messageOf(error) };
     }
+  }
+
+  /** Notes an attempt to lock. A new active segment has the subscription of the topic, which may be deleted later. */
+  private mayLackSubscription(segmentId: number): boolean {
+    const last = this.lastAttempts.get(segmentId);
+    this.lastAttempts.set(segmentId, 'made');
+    return last === undefined ? this.kindOf(segmentId) === 'sealed' : last !== 'taken';
   }
 
   private async topicOf(segmentId: number): Promise<string> {

@@ -83,7 +83,7 @@ class Locked implements LockedSubscription {
     await this.lock();
     const requests = topicRequests(this.options.admin, this.options.topic);
     for (const [segmentId, topic] of this.uncovered) {
-      await this.subscribe(segmentId, topic, 0, await requests.isSealedEmpty?.(segmentId));
+      await this.subscribe(segmentId, topic, 0, await requests.isSealedEmpty?.(segmentId, this.options.subscription));
     }
     this.uncovered.clear();
   }

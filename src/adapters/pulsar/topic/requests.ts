@@ -1,16 +1,18 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isLegacy } from '../../../core/layout/index.js';
 import { allEnded, RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
+  blockingSegment,
   isClassic,
   objectOf,
   type PulsarAdmin,
+  restoreAndSubscribe,
   restoreSegments,
   type TopicSubscription,
+  wouldBlock,
 } from '../admin/index.js';
 
 /** The admin REST operations on one topic. If a promise rejects, the operation may or may not have taken effect. */
@@ -38,9 +40,10 @@ export interface TopicRequests {
   backlog(name: string, segmentId: number): Promise<number>;
   /**
    * Returns whether a segment is sealed and stores nothing. A subscription must start at the end of such a segment: after an unload,
-   * a broker of 5.0.1 fails to create one at its start, and then answers no further request for that subscription.
+   * a broker of 5.0.1 fails to create one at its start, and then answers no further request for that subscription. Rejects if a
+   * segment is in that state and still active. Returns false if the segment already has the subscription `name`.
    */
-  isSealedEmpty?(segmentId: number): Promise<boolean>;
+  isSealedEmpty?(segmentId: number, name?: string): Promise<boolean>;
   /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
@@ -133,18 +136,19 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
   return {
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
-      required(await restoreSegments(admin, topic), `the segments of ${topic}`);
-      required(await admin.putSubscription(topic, name), `subscription ${name}`);
+      required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
     },
     async deleteSubscription(name, legacyTopics) {
       await deleteOnEach(admin, legacyTopics, name);
       await deleteEverywhere(admin, topic, name);
     },
-    async isSealedEmpty(segmentId) {
+    async isSealedEmpty(segmentId, name) {
+      const read = (suffix: string) => admin.readTopic(topic, suffix, objectOf);
+      const blocks = async () => required(await wouldBlock(read, segmentId, name), topic);
+      if (!(await blocks())) return false;
       const segment = required(await admin.scalableLayout(topic), `the layout of ${topic}`).segments.get(segmentId);
-      if (segment?.state !== 'sealed' || isLegacy(segment)) return false;
-      const size = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (stats) => objectOf(stats).storageSize);
-      return size.type !== 'notFound' && required(size, `the statistics of segment ${segmentId}`) === 0;
+      // The layout shows a seal only after the last write. So the size is final if it is read after the layout.
+      return segment?.state === 'active' ? required(blockingSegment(segmentId), topic) : blocks();
     },
   };
 }

@@ -98,6 +98,16 @@ describe('PulsarAdmin: requests', () => {
     await Promise.all(unanswered);
   });
 
+  it('a subscription is created with the data token, after the statistics of the topic were read', async () => {
+    const { url, seen } = await answering(200, { layout: { segments: {} } });
+    const admin = new PulsarAdmin({ urls: [url], token: () => 'data', layoutToken: () => 'layout' });
+    expect(await admin.putSubscription('topic://t/n/x', 'a/b')).toEqual({ type: 'ok', value: undefined });
+    expect(seen.map(({ call, authorization }) => `${call} ${authorization}`)).toEqual([
+      'GET scalable/t/n/x/stats Bearer data',
+      'PUT scalable/t/n/x/subscriptions/a%2Fb?type=QUEUE Bearer data',
+    ]);
+  });
+
   type Call = (admin: PulsarAdmin) => Promise<unknown>;
   const topic = 'topic://t/n/x';
   it.each<[string, string, string, Call]>([
@@ -106,7 +116,6 @@ describe('PulsarAdmin: requests', () => {
     ['POST scalable/t/n/x/split/7', 'layout', '', (a) => a.split(topic, 7)],
     ['POST scalable/t/n/x/merge/2/3', 'layout', '', (a) => a.merge(topic, 2, 3)],
     ['POST scalable/t/n/x/rebucket/7?bucketCount=8', 'layout', '', (a) => a.rebucket(topic, 7, 8)],
-    ['PUT scalable/t/n/x/subscriptions/a%2Fb?type=QUEUE', 'data', '', (a) => a.putSubscription(topic, 'a/b')],
     ['DELETE scalable/t/n/x/subscriptions/s', 'data', '', (a) => a.deleteSubscription(topic, 's')],
     [
       'POST scalable/t/n/x/autoScalePolicy',

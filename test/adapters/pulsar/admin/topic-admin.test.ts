@@ -290,10 +290,16 @@ describe('pulsarTopicAdmin: creating calls', () => {
     'a subscription is requested again if status %i says that the controller is moving',
     async (status) => {
       const statuses = [status, status];
-      const { url, calls } = await answering(() => statuses.shift() ?? 204, reason('This broker is not the leader'));
+      const { url, calls } = await answering(
+        (call) => (call.startsWith('GET') ? 200 : (statuses.shift() ?? 204)),
+        (call: string) => (call.startsWith('GET') ? {} : reason('This broker is not the leader')),
+      );
       const attributes = { properties: {}, policies: {}, subscriptions: { app: 'STREAM' } };
       expect(await adminOf([url]).addAttributes?.(topic, 'scalable', attributes, signal)).toEqual({ type: 'done' });
-      expect(calls).toEqual(Array(3).fill('PUT scalable/t/n/x/subscriptions/app?type=STREAM'));
+      expect(calls).toEqual([
+        'GET scalable/t/n/x/stats',
+        ...Array(3).fill('PUT scalable/t/n/x/subscriptions/app?type=STREAM'),
+      ]);
     },
   );
 });
