@@ -31,6 +31,8 @@ export class Shares {
     const entries = Array.from(topics, ([entry, own]) => JSON.stringify([entry, own.directions ?? null]));
     const pairs = typeof defaults.directions === 'string' ? [defaults.directions] : defaults.directions.map(String);
     this.key = hashKey(JSON.stringify([pairs.sort(), entries.sort()])).toString(16);
+    // Owners are now computed from views in which the others may have the old key. The next views can look like the last basis.
+    this.basis = '';
   }
 
   /** Returns true if owners may have changed. */
