@@ -23,7 +23,10 @@ export type WatchIdle = (
       /** True if entries probably wait for a destination. The topic then starts before the others. */
       readonly hasBacklog?: boolean;
       readonly watch: {
-        /** Asks the cluster whether the segments still end where they did when the watch began. Called about every minute. */
+        /**
+         * Asks the cluster whether the segments still end where they did when the watch began, and whether the subscriptions of the
+         * destinations still exist. Called about every minute. After false or a rejection, the topic wakes for a check.
+         */
         isUnchanged(): Promise<boolean>;
         /** `wasIdle` is true if all entries from before the watch were replicated. */
         close(wasIdle: boolean): void;

@@ -142,6 +142,24 @@ it('a ledger that ends while its topic sleeps is no loss, and a topic whose subs
   await waitFor('the topic is awake', hasConsumer, 180_000);
 }, 600_000);
 
+it('a subscription that is deleted while its topic sleeps is created again', async () => {
+  const { a } = stage;
+  const {
+    topics: [topic = ''],
+    start,
+  } = await sleepingNamespace(stage, 1);
+  const isthmus = await start('one');
+  await write(a, topic, { count: 10, seed: 1 });
+  await untilAsleep(isthmus, 1, Date.now());
+  expectOk(await a.admin.deleteSubscription(topic, 'isthmus.b'));
+  const isBack = async () =>
+    expectOk(await a.admin.subscriptions(topic))
+      .get('isthmus.b')
+      ?.backlogs.get(0) === 0;
+  await waitFor('the subscription is back', isBack, 180_000);
+  await untilAsleep(isthmus, 1, Date.now());
+}, 600_000);
+
 it('the commands merge and end reach a sleeping topic', async () => {
   const {
     topics: [topic = ''],

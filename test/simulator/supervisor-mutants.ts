@@ -295,6 +295,24 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     to: 'true',
     test: 'adapters/pulsar/ledgers.test.ts',
   },
+  {
+    what: 'supervisor: sleep: a deleted subscription is not noticed',
+    file: 'adapters/pulsar/cluster/idle-watch.ts',
+    from: 'all.subscriptions.keep(topic, segments, names)',
+    to: 'true',
+    test: 'adapters/pulsar/idle-watch.test.ts',
+  },
+  {
+    what: 'supervisor: sleep: an unknown expiry of subscriptions counts as none',
+    file: 'adapters/pulsar/cluster/idle-subscriptions.ts',
+    from: '(await this.expiryMinutes(topic)) !== 0',
+    to: 'Number(await this.expiryMinutes(topic)) > 0',
+    test: 'adapters/pulsar/idle-watch.test.ts',
+  },
+  {
+    ...tested('sleep: a topic keeps two owners after new settings', 'sleep/shares', "this.basis = '';", ''),
+    test: 'runtime/supervisor/sleep.test.ts',
+  },
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),
 ];

@@ -22,6 +22,11 @@ export function lagWithLosses(lag: DirectionLag, { losses, acceptedUpToMs }: Rep
   return { ...lag, state: lag.state === 'behind' ? 'behind' : 'unknown', loss: 'possible' };
 }
 
+/** True while the problem `messagesExpired` lasts. */
+export function showsExpiry(segments: readonly { readonly expiredAtMs?: number }[], nowMs: number): boolean {
+  return segments.some(({ expiredAtMs }) => expiredAtMs !== undefined && nowMs - expiredAtMs <= SHOWN_MS);
+}
+
 export function* lossConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
   const { topic, from, to, losses, stepBacks = [], acceptedUpToMs } = direction;
   const place = { topic, from, to };
@@ -30,7 +35,7 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
     const code = loss.certainty === 'certain' ? 'messagesLost' : 'messagesMaybeLost';
     yield { code, place, cause: lossText(direction, loss, stepBacks), command };
   }
-  if (direction.segments.some(({ expiredAtMs }) => expiredAtMs !== undefined && nowMs - expiredAtMs <= SHOWN_MS)) {
+  if (showsExpiry(direction.segments, nowMs)) {
     yield {
       code: 'messagesExpired',
       place,

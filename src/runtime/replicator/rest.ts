@@ -1,4 +1,6 @@
 /** Finds out whether a replicator has anything left to do, so that its topic can sleep. */
+import { showsExpiry } from '../../core/health/index.js';
+import { timeOfDay } from '../../platform/index.js';
 import type { RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from './ownership.js';
 import { hasOpenReports } from './reports.js';
@@ -7,7 +9,7 @@ import type { Activity, ReplicatorStatus } from './types.js';
 const STILL_MS = 5_000;
 
 export function activityOf(
-  { drivers, records, sourceLayout }: OwnershipHost,
+  { clock, drivers, records, sourceLayout }: OwnershipHost,
   remote: RemoteTopicLayout | undefined,
   { state, failure, counters, segments }: ReplicatorStatus,
 ): Activity | undefined {
@@ -20,7 +22,8 @@ export function activityOf(
     source.segments.get(segmentId)?.state === 'active' &&
     // The error of a read stays until the next entry comes. Only `proveRest` finds out whether the next read works.
     (drivers.get(segmentId)?.isIdle || (waitingFor.for === 'source' && unsettledEntries === 0));
-  const isWell = state === 'running' && failure === undefined && !hasOpenReports(records);
+  const hasReport = hasOpenReports(records) || showsExpiry(segments, timeOfDay(clock));
+  const isWell = state === 'running' && failure === undefined && !hasReport;
   return {
     source,
     remote,

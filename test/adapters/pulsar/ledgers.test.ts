@@ -88,6 +88,10 @@ class World {
     refuseReaders: () => {
       this.readers = { delayMs: 0, areRefused: true };
     },
+    closeReaders: () => {
+      const readers = [...this.broker.consumers].filter(({ subscription }) => subscription !== SUBSCRIPTION);
+      for (const { end } of readers) end({ type: 'closedByBroker' });
+    },
     serveReaders: () => {
       this.readers = { delayMs: 0, areRefused: false };
     },
@@ -446,6 +450,7 @@ describe('the proof that lets a topic sleep', () => {
     'start write slowReaders unload',
     'retain start write slowReaders unload',
     'retain start write refuseReaders unload serveReaders',
+    'retain start write closeReaders roll',
     'start write lastMarker slowReaders unload',
   ])('leaves a cursor after which the next process finds no gap: %s', async (story) => {
     const world = new World();

@@ -4,7 +4,12 @@ import { memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
 import { metricsText } from '../../../src/cli/status/index.js';
-import { virtualTime } from './stage.js';
+import type { Selection } from '../../../src/core/selection/index.js';
+import { deferred } from '../../../src/platform/index.js';
+import type { IdleWatch, ProcessNotice } from '../../../src/ports/index.js';
+import type { Context } from '../../../src/runtime/supervisor/context.js';
+import { Shares } from '../../../src/runtime/supervisor/sleep/shares.js';
+import { supervise, TestCluster, virtualTime } from './stage.js';
 
 /** A storage that can go back to an earlier state without a sign. */
 function restorable() {
@@ -130,6 +135,91 @@ it('a call wakes a topic, and a paused topic stays awake', async () => {
   topic?.direction('a', 'b')?.resume();
   await Promise.all([a.supervisor.untilReplicated('orders'), advance(5_000)]);
   expect(await b.stored('orders')).toBe(1);
+});
+
+it('a subscription that is removed during the sleep is created again', async () => {
+  const { a, advance } = await hosts(['orders']);
+  const topic = a.broker.openTopic('orders');
+  await a.send('orders');
+  await advance(10_000);
+  await topic.source('b').release();
+  expect([awakeIn(a), await topic.backlogs('b')]).toEqual([[], new Map()]);
+  await advance(70_000);
+  expect([awakeIn(a), await topic.backlogs('b')]).toEqual([[], new Map([[0, 0]])]);
+});
+
+/** Supervises the topic `x` from a to b. Its watches are idle unless `watch` says otherwise. */
+function watched(watch: Partial<IdleWatch> = {}, settings = {}) {
+  const [a, b] = [new TestCluster('a'), new TestCluster('b')];
+  const portsOf = (cluster: TestCluster) =>
+    cluster.ports({
+      watchIdle: async (topic) => ({
+        layout: cluster.topic(topic).layout,
+        watch: { isUnchanged: async () => true, close: () => undefined, ...watch },
+      }),
+    });
+  const topics = { x: { directions: [['a', 'b'] as const], ...settings } };
+  return { a, b, start: () => supervise([a, b].map(portsOf), { topics, sleepAfterMs: 1_000 }) };
+}
+
+it('a topic stays awake while it reports expired messages', async () => {
+  const { a, start } = watched({}, { messageTtlSeconds: 1 });
+  a.write('x', 1);
+  const { supervisor, advance } = start();
+  await advance(30_000);
+  expect(supervisor.status().problems).toMatchObject([{ code: 'messagesExpired' }]);
+});
+
+it('a topic whose reads fail does not fall asleep', async () => {
+  const { a, start } = watched();
+  const read = () => Promise.reject(new Error('too many consumers'));
+  a.topicPorts = { source: (to) => ({ ...a.topic('x').source(to), read }) };
+  const { supervisor, advance } = start();
+  await advance(60_000);
+  expect(awakeIn({ supervisor })).toEqual(['x']);
+});
+
+it('a topic that runs without leaders calls them when a layout needs a repair', async () => {
+  const { b, start } = watched();
+  const damage = deferred<void>();
+  let repairs = 0;
+  b.topicPorts = {
+    repairLayout: async () => void repairs++,
+    untilRepairNeeded: () => (repairs === 0 ? damage.promise : deferred<void>().promise),
+    // The topic stays awake while this call lasts.
+    stopAutomaticMerges: () => deferred<undefined>().promise,
+  };
+  const { advance } = start();
+  await advance(5_000);
+  expect(repairs).toBe(0);
+  damage.resolve();
+  await advance(5_000);
+  expect(repairs).toBe(1);
+});
+
+it.each([
+  ['fails', true, () => Promise.reject(new Error('the topic is being unloaded'))],
+  ['finds a change', false, async () => false],
+])('if its confirmation %s, a watch is closed with wasIdle %s', async (_, wasIdle, isUnchanged) => {
+  const closes: boolean[] = [];
+  await watched({ isUnchanged, close: (one) => void closes.push(one) })
+    .start()
+    .advance(70_000);
+  expect(closes[0]).toBe(wasIdle);
+});
+
+it('owners are computed again after two processes have changed their topics at the same time', () => {
+  const meetProcesses = (own: ProcessNotice) => ({ process: 'one', others: new Map([['two', own]]) });
+  const ready = new Map([['a', { name: 'a', openTopic: () => ({}), meetProcesses }]]);
+  const shares = new Shares({ options: {} } as Context, ready, () => false);
+  const changes = ['n/*', 'm/*'].map((entry) => {
+    shares.select({ topics: new Map([[entry, {}]]), defaults: { directions: [] } } as unknown as Selection);
+    return [shares.refresh([]), shares.refresh([])];
+  });
+  expect(changes).toEqual([
+    [true, false],
+    [true, false],
+  ]);
 });
 
 it('sleep is refused for a cluster that cannot be watched', () => {

@@ -2,12 +2,9 @@
  * Watches a sleeping topic with one reader at the end of each active segment. The broker gives it the next entry, and reports when
  * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
  */
-import type { Segment } from '../../../core/layout/index.js';
 import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
-import { allEnded, systemClock } from '../../../platform/index.js';
+import { allEnded } from '../../../platform/index.js';
 import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
-import { limitsOf, readNamespace } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {
   type Consumer,
@@ -18,24 +15,31 @@ import {
   SERVER_ERROR,
 } from '../protocol/index.js';
 import { entryAt, isAfter, LATEST, later, newReaderName } from '../reading/index.js';
-import { required, segmentTopic, storeOf } from '../topic/index.js';
+import { segmentTopic, storeOf } from '../topic/index.js';
+import { IdleSubscriptions, type WatchedSegment } from './idle-subscriptions.js';
 
 const IGNORED = { onUpdate: () => undefined, onClosed: () => undefined };
-const POLICIES_MS = 60_000;
+/**
+ * The subscriptions of at most so many topics are looked after in one round of confirmations, because each topic needs a request to
+ * the admin REST. With more topics, they take turns.
+ */
+const TOPICS_PER_ROUND = 2_000;
 
 type OnChange = Parameters<WatchIdle>[1]['onChange'];
 
 export class IdleWatches {
   /** The open watches, by topic. */
   readonly open = new Map<string, Watch>();
-  private readonly expiries = new Map<string, { readonly atMs: number; readonly expires: Promise<boolean> }>();
+  readonly subscriptions: IdleSubscriptions;
+  private watches = 0;
 
   constructor(readonly cluster: PulsarConnection) {
+    this.subscriptions = new IdleSubscriptions(cluster);
     cluster.state.onPause(({ topic }) => this.open.get(topic)?.onEntry());
   }
 
   async watch(topic: string, destinations: readonly PulsarConnection[], onChange: OnChange): ReturnType<WatchIdle> {
-    const watch = new Watch(this, topic, destinations, onChange);
+    const watch = new Watch(this, topic, destinations, onChange, this.watches++);
     this.open.set(topic, watch);
     let opened: Awaited<ReturnType<WatchIdle>>;
     try {
@@ -45,23 +49,11 @@ export class IdleWatches {
       if (opened === undefined) watch.close(false);
     }
   }
-
-  /** True if the brokers delete the subscriptions of a topic that have no consumer, as that of a sleeping topic has none. */
-  expiresSubscriptions(topic: string): Promise<boolean> {
-    const [namespace, atMs] = [namespaceOf(topic), systemClock.now()];
-    const known = this.expiries.get(namespace);
-    if (known !== undefined && atMs - known.atMs < POLICIES_MS) return known.expires;
-    const expires = readNamespace(this.cluster.admin, namespace, limitsOf).then(
-      (limits) => Number(required(limits, `the limits of ${namespace}`).subscriptionExpirationMinutes) > 0,
-    );
-    this.expiries.set(namespace, { atMs, expires });
-    expires.catch(() => this.expiries.delete(namespace));
-    return expires;
-  }
 }
 
 class Watch implements IdleWatch, ConsumerEvents {
   private readers: readonly Consumer[] = [];
+  private segments: readonly WatchedSegment[] = [];
   /** The ends of the segments and the latest resets, when the watch began. */
   private state = '';
   /** True if an earlier watch has ended a moment ago on an idle topic, and no entry has come since. */
@@ -72,6 +64,8 @@ class Watch implements IdleWatch, ConsumerEvents {
     private readonly topic: string,
     private readonly destinations: readonly PulsarConnection[],
     private readonly onChange: OnChange,
+    /** Counts the confirmations. Each watch begins at another number, so that their turns are spread. */
+    private round: number,
   ) {}
 
   onEntry(): void {
@@ -95,7 +89,8 @@ class Watch implements IdleWatch, ConsumerEvents {
     session.session.close();
     const { segments } = session.first;
     const active = segments.filter(({ state }) => state === 'active').sort((a, b) => a.range.start - b.range.start);
-    const readers = await allEnded(active.map((segment) => this.openReader(segment)));
+    this.segments = active.map((segment) => ({ segmentId: segment.segmentId, topic: segmentTopic(topic, segment) }));
+    const readers = await allEnded(this.segments.map((segment) => this.openReader(segment)));
     if (readers.includes(undefined)) return undefined;
     this.readers = readers.flatMap((reader) => reader ?? []).slice();
     const ends = await this.ends();
@@ -113,7 +108,11 @@ class Watch implements IdleWatch, ConsumerEvents {
   }
 
   async isUnchanged(): Promise<boolean> {
-    return this.describe(await this.ends()) === this.state && !(await this.losesSubscription());
+    if (this.describe(await this.ends()) !== this.state || (await this.losesSubscription())) return false;
+    const { all, topic, segments, destinations } = this;
+    const hasTurn = this.round++ % Math.ceil(all.open.size / TOPICS_PER_ROUND) === 0;
+    const names = destinations.map(({ name }) => name);
+    return !hasTurn || names.length === 0 || all.subscriptions.keep(topic, segments, names);
   }
 
   close(wasIdle: boolean): void {
@@ -134,13 +133,12 @@ class Watch implements IdleWatch, ConsumerEvents {
   }
 
   private async losesSubscription(): Promise<boolean> {
-    return this.destinations.length > 0 && this.all.expiresSubscriptions(this.topic);
+    return this.destinations.length > 0 && this.all.subscriptions.expire(this.topic);
   }
 
-  private async openReader(segment: Segment): Promise<Consumer | undefined> {
+  private async openReader({ topic }: WatchedSegment): Promise<Consumer | undefined> {
     const { client, subscriptionPrefix } = this.all.cluster;
     const subscription = newReaderName(`${subscriptionPrefix}.watch`);
-    const topic = segmentTopic(this.topic, segment);
     const result = await client.subscribe({ topic, subscription, durable: false, from: LATEST }, this);
     if (result.type !== 'subscribed') return unlessTemporary(result);
     this.readers = [...this.readers, result.consumer];

@@ -4,6 +4,7 @@
  */
 import { equalShapes } from '../../../core/layout/index.js';
 import { deferred, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
+import type { SupervisedTopic } from '../../../ports/index.js';
 import type { Activity } from '../../replicator/types.js';
 import type { Context } from '../context.js';
 import type { ReplicatedTopic } from '../topic.js';
@@ -46,6 +47,8 @@ export class AwakeTopic {
   private healthyAtMs: number;
   private seen: { readonly entries: number; readonly atMs: number };
   private scaling: Promise<boolean> | undefined;
+  /** The ports on which `callForRepair` waits. */
+  private readonly inspected = new Set<SupervisedTopic>();
   private failedProofs = 0;
   private nextProofAtMs = Number.NEGATIVE_INFINITY;
 
@@ -128,7 +131,18 @@ export class AwakeTopic {
     if (!hasStarted || all.length === 0) return undefined;
     this.running.resolve();
     this.scaling ??= this.restrictScaling();
+    if (row.plan.settings.convergeLayouts) for (const name of row.plan.watched) void this.callForRepair(name);
     return all;
+  }
+
+  /** Only a leader repairs a layout. The watch of a segment that accepts no messages ends at once, so its topic stays awake. */
+  private async callForRepair(cluster: string): Promise<void> {
+    const ports = this.topic.portsOn(cluster);
+    if (ports?.untilRepairNeeded === undefined || this.inspected.has(ports)) return;
+    this.inspected.add(ports);
+    if (!(await orUndefined(async () => ports.untilRepairNeeded?.(this.ending.signal).then(() => true)))) return;
+    this.inspected.delete(ports);
+    this.call();
   }
 
   private call(): void {
