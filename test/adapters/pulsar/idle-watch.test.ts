@@ -5,6 +5,7 @@ import { IdleWatches } from '../../../src/adapters/pulsar/cluster/idle-watch.js'
 import type { PulsarConnection } from '../../../src/adapters/pulsar/connection/index.js';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { IdleTimes } from '../../../src/adapters/pulsar/source/index.js';
+import { sessionRecord } from '../../../src/core/replication/index.js';
 import { MemoryBroker } from './memory-broker.js';
 
 const SUBSCRIPTION = 'isthmus.b';
@@ -36,7 +37,8 @@ function source(expiry: number | 'unknown') {
       return { type: 'ok', value: new Map(Array.from(log.cursors.keys(), (name) => [name, one])) };
     },
   };
-  const state = { onPause: () => undefined, knownCursors: () => new Map() };
+  const cursors = new Map([[0, sessionRecord(1)]]);
+  const state = { onPause: () => undefined, knownCursors: () => cursors };
   const client = { subscribe, openLayoutSession };
   const a = { name: 'a', subscriptionPrefix: 'isthmus', idleTimes: new IdleTimes(), client, admin, state };
   const watches = new IdleWatches(a as unknown as PulsarConnection);
@@ -44,7 +46,7 @@ function source(expiry: number | 'unknown') {
     const others = destinations.map((name) => ({ name, state }) as unknown as PulsarConnection);
     return (await watches.watch(topic, others, () => undefined))?.watch;
   };
-  return { log, inner, statistics, connected, watch };
+  return { log, inner, statistics, connected, cursors, watch };
 }
 
 const NO_LIMITS = {
@@ -64,6 +66,13 @@ it('a watch notices a backlog that its reader does not get, as during an open tr
   const { statistics, watch } = source(0);
   const opened = await watch();
   statistics.backlog = 1;
+  expect(await opened?.isUnchanged()).toBe(false);
+});
+
+it('a watch notices that the cursors are gone', async () => {
+  const { cursors, watch } = source(0);
+  const opened = await watch();
+  cursors.clear();
   expect(await opened?.isUnchanged()).toBe(false);
 });
 

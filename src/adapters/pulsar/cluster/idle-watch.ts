@@ -110,6 +110,7 @@ class Watch implements IdleWatch, ConsumerEvents {
   async isUnchanged(): Promise<boolean> {
     if (this.describe(await this.ends()) !== this.state || (await this.losesSubscription())) return false;
     const { all, topic, segments, destinations } = this;
+    if (this.cursors().some((records) => segments.some(({ segmentId }) => !records.has(segmentId)))) return false;
     const hasTurn = this.round++ % Math.ceil(all.open.size / TOPICS_PER_ROUND) === 0;
     const names = destinations.map(({ name }) => name);
     return !hasTurn || names.length === 0 || all.subscriptions.keep(topic, segments, names);
