@@ -1,8 +1,10 @@
+import type { SegmentIdentity } from '../core/dedup/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
 import type { CursorRecord, StoredEntry } from '../core/replication/index.js';
 import type { ObservedSegments } from '../core/subscriptions/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
+import type { WatermarkResult } from './remote-topic.js';
 
 /** One topic on one cluster, as far as it is needed to move consumers to and from that cluster. Failures are rejections. */
 export interface SubscriptionCluster {
@@ -33,6 +35,16 @@ export interface SubscriptionCluster {
   cursorsFrom(source: string): Promise<ReadonlyMap<number, CursorRecord>>;
   /** For a cluster that stores the cursors of the replication from it. It is then asked in place of the other's `cursorsFrom`. */
   cursorsTo?(destination: string): Promise<ReadonlyMap<number, CursorRecord>>;
+  /**
+   * True if the ledger id of each position is the id of its segment. With `cursorsTo`, this shows the copies of entries that the
+   * cluster has forgotten in a restore, before a replicator has noticed it.
+   */
+  readonly ledgerIsSegment?: boolean;
+  /**
+   * See `RemoteTopic.watermark`, for the copies from the cluster `source`. It shows the copies that this cluster has forgotten in a
+   * restore. Not needed if the cluster stores the cursors of the replication to it.
+   */
+  watermark?(source: string, from: SegmentIdentity, segmentId: number): Promise<WatermarkResult>;
   /** The paused segments of the replication from another cluster to this one. `undefined` stands for the whole topic. */
   pausedFrom?(source: string): Promise<ReadonlySet<number | undefined>>;
   /**

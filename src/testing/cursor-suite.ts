@@ -208,13 +208,14 @@ const FULL_RECORD: Required<CursorRecord> = {
   lastCopies: [{ segmentId: 12, createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }],
   renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
   stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },
+  earlierStepBacks: { side: 'source', atMs: 1_700_000_000_004, from: at('7:2'), to: at('7:9') },
   acceptedUpToMs: 1_700_000_000_006,
 };
 
 /** A store may leave these fields out. Their comments in `CursorRecord` say what that costs. */
 const OPTIONAL_FIELDS: readonly string[] = [
   ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId'],
-  ...['lastRead', 'lastCopies', 'renamed', 'stepBack', 'acceptedUpToMs'],
+  ...['lastRead', 'lastCopies', 'renamed', 'stepBack', 'earlierStepBacks', 'acceptedUpToMs'],
 ];
 
 const RECORDS: Changes = {

@@ -20,6 +20,10 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
   const certainty = fc.constantFrom('certain' as const, 'possible' as const);
   const side = fc.constantFrom('source' as const, 'remote' as const, 'cursors' as const);
   // The type demands a generator for every field. `searchedTo` has none, because a store need not return it as a map.
+  const stepBack = fc.record(
+    { side, atMs: time, from: place, to: place },
+    { ...plain, requiredKeys: ['side', 'atMs'] },
+  );
   const fields: {
     readonly [Name in Exclude<keyof Fields, 'remoteCreatedAtMs' | 'searchedTo'>]: fc.Arbitrary<Fields[Name]>;
   } = {
@@ -51,7 +55,8 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
       { maxLength: 3, selector: ({ segmentId }) => segmentId },
     ),
     renamed: fc.record({ atMs: time, after: place }, { ...plain, requiredKeys: ['atMs'] }),
-    stepBack: fc.record({ side, atMs: time, from: place, to: place }, { ...plain, requiredKeys: ['side', 'atMs'] }),
+    stepBack,
+    earlierStepBacks: stepBack,
     acceptedUpToMs: time,
   };
   return fc

@@ -13,6 +13,8 @@ const WITNESSES = {
   failedOverWithoutEvidence: 5,
   segmentPruned: 150,
   standbysEmptied: 20,
+  homeRecreated: 15,
+  otherRecreated: 3,
 };
 
 it('consumers that move between simulated clusters skip no message, and get no more repeats than announced', async () => {

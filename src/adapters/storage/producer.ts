@@ -9,7 +9,6 @@ import {
   parseEntry,
 } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
 import { writeEntries } from '../../core/routing/index.js';
 import { after, getOrCreate } from '../../platform/index.js';
 import { checkName } from './format.js';
@@ -101,7 +100,7 @@ export class TopicProducer implements Producer {
   }
 
   /** Writes the first waiting sends in one transaction. If the layout is outdated, waits for the next one instead. */
-  private async writeGroup(state: TopicState, group = this.encodeGroup(state.layout)): Promise<void> {
+  private async writeGroup(state: TopicState, group = this.encodeGroup(state)): Promise<void> {
     if (group.length === 0) return;
     const refused = await this.store(state, group).catch((error: unknown) => {
       if (error instanceof IsthmusError && error.code === 'tooLarge') return error;
@@ -138,13 +137,13 @@ export class TopicProducer implements Producer {
   }
 
   /** Encodes as many waiting sends as one transaction takes. An invalid send is rejected, and leaves the queue. */
-  private encodeGroup(layout: Layout): Encoded[] {
+  private encodeGroup(state: TopicState): Encoded[] {
     const { maxEntries, maxBytes } = this.topic.records.limits.write;
     const group: Encoded[] = [];
     let [count, size] = [0, 0];
     for (let send = this.waiting[0]; send && count < maxEntries && size < maxBytes; send = this.waiting[group.length]) {
       try {
-        const entries = this.encode(layout, send.messages);
+        const entries = this.encode(state, send.messages);
         count += Math.max(1, entries.length);
         for (const { bytes } of entries) size += bytes.length;
         group.push({ send, entries });
@@ -157,15 +156,18 @@ export class TopicProducer implements Producer {
   }
 
   /** Halves the list of messages until each entry fits the broker, and a consumer can open it. */
-  private encode(layout: Layout, messages: readonly MessageFields[]): Encoded['entries'] {
+  private encode(state: TopicState, messages: readonly MessageFields[]): Encoded['entries'] {
+    const { layout, generation } = state;
     const { clock } = this.topic.records;
     const { maxEntryBytes, segmentHash } = this.topic.settings;
     const { compression = 'none' } = this.options;
-    const publishTimeMs = clock.timeOfDay?.() ?? clock.now();
+    // A switch takes a message that is older than its segment for one of an earlier topic.
+    const createdAtMs = layout.active.reduce((ms, segment) => Math.max(ms, segment.createdAtMs), generation);
+    const publishTimeMs = Math.max(createdAtMs, clock.timeOfDay?.() ?? clock.now());
     const options = { producerName: this.name, publishTimeMs, compression, codecs: this.codecs, segmentHash };
     const halves = () => {
       const half = messages.length >> 1;
-      return [...this.encode(layout, messages.slice(0, half)), ...this.encode(layout, messages.slice(half))];
+      return [...this.encode(state, messages.slice(0, half)), ...this.encode(state, messages.slice(half))];
     };
     if (messages.length > DEFAULT_MAX_MESSAGES) return halves();
     const entries = writeEntries(layout, messages, options).map(({ segmentId, buffers }) => {

@@ -9,6 +9,7 @@ import type {
   SubscriptionCluster,
 } from '../../ports/index.js';
 import { pagesOf, positionBefore } from './audit.js';
+import { remoteTopic } from './audit-remote.js';
 import type { Key } from './format.js';
 import type { Values } from './records.js';
 import { cursorStore } from './source.js';
@@ -57,6 +58,8 @@ export function subscriptionCluster(topic: TopicStore): SubscriptionCluster {
       );
     },
     cursorsTo: (destination) => cursorStore(topic, destination).load(),
+    ledgerIsSegment: true,
+    watermark: (source, from, segmentId) => remoteTopic(topic, source).watermark(from, segmentId),
     failoversFrom: (source) => failoverStore(topic, source),
   };
 }

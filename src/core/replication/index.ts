@@ -14,10 +14,12 @@ export {
   createdAtMsOf,
   hasReached,
   isDeleted,
+  isRemoteReplaced,
   isReplaced,
   newRecord,
   recordAfter,
   recordOf,
+  remoteSegmentsOf,
 } from './cursor/cursor.js';
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';

@@ -1,22 +1,23 @@
 /** The evidence that a cluster has stored a message which was found on another cluster. */
 import { comparePositions, isSameEntry } from '../dedup/index.js';
 import { type Entry, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { type CursorRecord, hasReached } from '../replication/index.js';
+import { type CursorRecord, hasReached, sourceStepBacksOf } from '../replication/index.js';
 
 /** An entry that replication has passed without copying it. */
 export interface Omission extends SourcePosition {
   /** The id of the entry's segment, if earlier entries of that segment may be missing too. */
   readonly withEarlierOf?: number;
   /**
-   * Only for entries that their own cluster has forgotten in a step back. They came after the position `after`. Those of segments
-   * that the step back has undone have unknown positions, but were published before `beforeMs`.
+   * Only for entries that a cluster has forgotten, because it was restored or its topic was created again. They came after the
+   * position `after`. They end at the position of the omission, unless `isByTimeOnly` is set. Those with unknown positions were
+   * published before `beforeMs`.
    */
-  readonly forgotten?: { readonly after?: SourcePosition; readonly beforeMs: number };
+  readonly forgotten?: { readonly after?: SourcePosition; readonly beforeMs: number; readonly isByTimeOnly?: boolean };
 }
 
 /**
  * The clusters whose entries have arrived on a cluster, each with its omissions. It applies only to entries that existed before
- * the wait for their arrival began. The cluster itself is listed only if it has forgotten entries of its own.
+ * the wait for their arrival began. The cluster itself is listed only if it may have forgotten entries of its own.
  */
 export type Arrivals = ReadonlyMap<string, readonly Omission[]>;
 
@@ -35,9 +36,10 @@ export function omissionsOf(segmentId: number, { skipped, incompleteUpTo }: Curs
 
 /** The entries that the source of these cursors has forgotten. Only their copies are left, and its consumers may never have got them. */
 export function forgottenIn(records: ReadonlyMap<number, CursorRecord>): readonly Omission[] {
-  return [...records].flatMap(([segmentId, { stepBack }]) => {
-    if (stepBack?.side !== 'source') return [];
-    const { from, to = { ledgerId: 0n, entryId: 0n }, atMs } = stepBack;
+  return [...records].flatMap(([segmentId, record]) => {
+    const step = sourceStepBacksOf(record);
+    if (step === undefined) return [];
+    const { from, to = { ledgerId: 0n, entryId: 0n }, atMs } = step;
     return { ...to, withEarlierOf: segmentId, forgotten: { ...(from && { after: from }), beforeMs: atMs } };
   });
 }
@@ -53,14 +55,19 @@ export function hasArrived(source: string, arrivals: Arrivals, { metadata }: Ent
   const { replicatedFrom, sourcePosition, replicateTo } = metadata;
   // A copy without a source position comes from Pulsar's built-in replication, whose progress is unknown.
   if (replicatedFrom !== undefined && sourcePosition === undefined) return false;
-  if (origin.cluster === source) {
-    const isForgotten = ({ forgotten, ...to }: Omission) =>
-      !hasReached(forgotten?.after, origin.position) &&
-      (hasReached(to, origin.position) || metadata.publishTimeMs < (forgotten?.beforeMs ?? 0));
-    return arrivals.get(source)?.some(isForgotten) !== true;
-  }
+  const isMissing = (omission: Omission) =>
+    omission.forgotten === undefined
+      ? isOmitted(origin, omission)
+      : isForgotten(origin, metadata.publishTimeMs, omission);
+  if (origin.cluster === source) return arrivals.get(source)?.some(isMissing) !== true;
   if (replicateTo.length > 0 && !replicateTo.includes(source)) return false;
-  return arrivals.get(origin.cluster)?.every((omission) => !isOmitted(origin, omission)) ?? false;
+  return arrivals.get(origin.cluster)?.some(isMissing) === false;
+}
+
+function isForgotten({ position }: Origin, publishTimeMs: number, omission: Omission): boolean {
+  const { after, beforeMs = 0, isByTimeOnly = false } = omission.forgotten ?? {};
+  if (hasReached(after, position)) return false;
+  return publishTimeMs < beforeMs || (!isByTimeOnly && hasReached(omission, position));
 }
 
 function isOmitted({ position, segmentId }: Origin, omission: Omission): boolean {

@@ -5,7 +5,8 @@
  * Invariant: a message is acknowledged on the destination only if there is evidence for both of these facts.
  *
  * 1. The source has stored the message (arrivals.ts). Either the message was published there, or the replication cursor from its
- *    origin to the source has passed it, and has not left it out.
+ *    origin to the source has passed it, and has not left it out. This must hold for the history that the source has now, because
+ *    a restore or a new topic empties a backlog without any consumer (history.ts).
  * 2. The subscription on the source has acknowledged everything that the source stored of the message.
  *    - Planned switch (unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
@@ -15,8 +16,8 @@
  *      subscription has acknowledged all entries of that snapshot.
  *
  * Why this is safe: by fact 1, the message was on the source before the backlog was read or the snapshot was taken. So the
- * backlog or the snapshot would contain it, unless it was acknowledged. Both facts stay true once they are true. Old evidence,
- * an interrupted switch and two processes that act at once can therefore cause redeliveries, but no loss.
+ * backlog or the snapshot would contain it, unless it was acknowledged. Both facts must come from the same history. Then the
+ * conclusion stays true, so old evidence, an interrupted switch and two processes that act at once can cause only redeliveries.
  *
  * The argument assumes that the source deletes only acknowledged entries. A message that the source's broker drops from the
  * subscription (TTL, quota) counts as acknowledged: consumers that stayed would not get it either. `mayHaveDeletedUnread`
@@ -28,6 +29,7 @@ export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './backlog-search.js';
 export * from './cuts.js';
+export * from './history.js';
 export * from './moved-position.js';
 export * from './partition-pass.js';
 export * from './plan.js';

@@ -22,6 +22,7 @@ export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs 
     position: formatSourcePosition(omission),
     ...(omission.withEarlierOf === undefined ? {} : { withEarlierOf: omission.withEarlierOf }),
     ...(omission.forgotten && { beforeMs: omission.forgotten.beforeMs }),
+    ...(omission.forgotten?.isByTimeOnly === true && { isByTimeOnly: true }),
     ...(omission.forgotten?.after && { after: formatSourcePosition(omission.forgotten.after) }),
   });
   return {
@@ -56,9 +57,13 @@ export function parseStandbyPosition(value: unknown): StandbyPosition | undefine
   return { ends, createdAtMs, arrivals: new Map(arrivals), ...stepBack };
 }
 
-function parseOmission({ position, withEarlierOf, after, beforeMs }: Readonly<Record<string, unknown>>): Omission {
+function parseOmission(stored: Readonly<Record<string, unknown>>): Omission {
+  const { position, withEarlierOf, after, beforeMs, isByTimeOnly } = stored;
+  const byTime = isByTimeOnly === true && { isByTimeOnly };
   const start = after !== undefined && { after: parseSourcePosition(String(after)) };
-  const forgotten = beforeMs !== undefined && { forgotten: { ...start, beforeMs: integer(beforeMs, 'beforeMs') } };
+  const forgotten = beforeMs !== undefined && {
+    forgotten: { ...start, ...byTime, beforeMs: integer(beforeMs, 'beforeMs') },
+  };
   const parsed = { ...parseSourcePosition(String(position)), ...forgotten };
   return withEarlierOf === undefined ? parsed : { ...parsed, withEarlierOf: integer(withEarlierOf, 'withEarlierOf') };
 }

@@ -17,6 +17,7 @@ type Checksums = Map<number, number>;
 /** The unacknowledged messages of one original entry. */
 interface Rest {
   messages: number;
+  readonly publishTimeMs: number;
   /** Absent if the whole entry is unacknowledged. */
   readonly checksums?: Checksums;
   /** The messages that the destination will deliver. Absent if there are none. */
@@ -44,11 +45,12 @@ export class Unacknowledged {
     const place = { cluster: this.cluster, position: delivered.position };
     const origin = this.isMove ? place : originOf(entry, place);
     const identity = identityOf(origin);
+    const { publishTimeMs } = entry.metadata;
     if (isWhole(delivered, origin)) {
-      this.rests.set(identity, { messages: countUnacknowledged(delivered) });
+      this.rests.set(identity, { messages: countUnacknowledged(delivered), publishTimeMs });
       return;
     }
-    const rest = this.rests.get(identity) ?? { messages: 0, checksums: new Map() };
+    const rest = this.rests.get(identity) ?? { messages: 0, publishTimeMs, checksums: new Map() };
     this.rests.set(identity, rest);
     if (rest.checksums !== undefined) rest.messages += merge(rest.checksums, this.checksumsOf(entry, delivered));
   }
@@ -67,6 +69,9 @@ export class Unacknowledged {
     const entry = parseEntry(delivered.bytes);
     const origin = originOf(entry, { cluster, position: delivered.position, segmentId });
     const rest = this.rests.get(identityOf(origin));
+    const isProven = hasArrived(this.cluster, this.replicated, entry, origin);
+    // A cluster that has forgotten an entry can give its position to another one.
+    if (!isProven && rest?.publishTimeMs !== entry.metadata.publishTimeMs) return 'unproven';
     if (rest !== undefined) {
       if (isWhole(delivered, origin)) rest.found = 'all';
       rest.found ??= new Map();
@@ -74,7 +79,7 @@ export class Unacknowledged {
     }
     const checksums = rest?.checksums;
     if (rest !== undefined && checksums === undefined) return 'all';
-    if (!hasArrived(this.cluster, this.replicated, entry, origin)) return 'unproven';
+    if (!isProven) return 'unproven';
     if (checksums === undefined) return 'none';
     const kept: boolean[] = [];
     eachMessage(entry, this.codecs, (checksum) => {

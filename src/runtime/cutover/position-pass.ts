@@ -16,8 +16,8 @@ import {
 import type { Progress } from '../audit/progress.js';
 import { TopicReader } from '../audit/reader.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';
-import { layoutOf } from '../subscriptions/arrival.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
+import { layoutOf } from '../subscriptions/layout.js';
 import { CountedCursors } from './counted-cursors.js';
 import { MAX_BOUNDS } from './preparation.js';
 import type { CutoverRun, MoveCursors } from './run.js';

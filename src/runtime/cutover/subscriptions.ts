@@ -2,8 +2,9 @@
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from '../../ports/index.js';
-import { layoutOf, waitForArrivals } from '../subscriptions/arrival.js';
+import { waitForArrivals } from '../subscriptions/arrival.js';
 import { withAttempts } from '../subscriptions/attempts.js';
+import { layoutOf } from '../subscriptions/layout.js';
 import { type PlannedTransfer, planTransfer } from '../subscriptions/transfer.js';
 import { CountedCursors } from './counted-cursors.js';
 import { planPositions, preparePositions } from './positions.js';

@@ -52,9 +52,11 @@ export class DeletedSegments {
     const removed = gone.filter((id) => id !== kept);
     const claims = gone.map(claimIdOf).filter((id) => records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
-    const hasForgotten = (id: number) => records.get(id)?.stepBack?.side === 'source';
+    // The cursor of segment 0 tells a switch when the topic was created.
+    const hasForgotten = (id: number) =>
+      (records.get(id)?.earlierStepBacks ?? records.get(id)?.stepBack)?.side === 'source';
     const complete = removed.filter(
-      (id) => !hasOmissions(records.get(id)) && !hasForgotten(id) && lossesOf(id).length === 0,
+      (id) => id !== 0 && !hasOmissions(records.get(id)) && !hasForgotten(id) && lossesOf(id).length === 0,
     );
     await this.ownership.cursors.write(new Map([...complete, ...claims].map((id) => [id, undefined])));
     for (const id of removed) if (lossesOf(id).length === 0) records.delete(id);

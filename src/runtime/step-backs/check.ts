@@ -17,6 +17,7 @@ import {
   recordOf,
   stepBack,
   withLoss,
+  withStepBack,
 } from '../../core/replication/index.js';
 import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
@@ -65,7 +66,7 @@ export class StepBackCheck {
     // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
     if (stored.drained && !this.signal.aborted && !(await this.hasEnded(stored))) {
       const step = stepBack('source', this.nowMs, stored.settled, stored.settled);
-      return own({ ...stored, drained: false, stepBack: step });
+      return own(withStepBack({ ...stored, drained: false }, step));
     }
     if (!withRemote) return new Map();
     const record = this.evidence.addTo(this.record());

@@ -11,6 +11,7 @@ import {
   lastReadOf,
   publishTimeOf,
   type StepBack,
+  withStepBack,
 } from '../../core/replication/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 
@@ -92,12 +93,15 @@ export class SegmentEvidence {
   addTo(record: CursorRecord): CursorRecord {
     const { lastRead, lastCopies, stepBack } = this;
     const { renamed } = this.record;
+    const { earlierStepBacks } =
+      stepBack && stepBack !== this.record.stepBack ? withStepBack(this.record, stepBack) : this.record;
     return {
       ...record,
       ...(lastRead?.checksum !== undefined && { lastRead }),
       ...(lastCopies.length > 0 && { lastCopies }),
       ...(renamed && { renamed }),
       ...(stepBack && { stepBack }),
+      ...(earlierStepBacks && { earlierStepBacks }),
     };
   }
 }

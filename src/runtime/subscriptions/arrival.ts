@@ -1,11 +1,13 @@
 /** Waits until the entries that the other clusters have now are replicated to a cluster. */
 import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+import type { Segment } from '../../core/layout/index.js';
 import { type CursorRecord, hasReached, recordOf } from '../../core/replication/index.js';
-import { type Arrivals, forgottenIn, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
+import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
+import { forgottenBy, withLostEntries } from './history.js';
+import { layoutOf } from './layout.js';
 import { cursorsOf, staleSegment } from './stale-cursors.js';
 
 /** One topic on all its clusters. */
@@ -21,8 +23,8 @@ export interface ArrivalOptions {
   readonly signal: AbortSignal;
   /** True for a move, in which copies from other clusters have to arrive too. */
   readonly isMove?: boolean;
-  /** The cluster whose copies the arrivals will judge. Its cursors show what the other cluster has forgotten. */
-  readonly judged?: string;
+  /** The cluster whose entries the arrivals will judge. They then omit all that the present history may never have had. */
+  readonly judged?: string | undefined;
   /** If true, the cursors are not compared with their source. A replicator that runs does that itself. */
   readonly trustsCursors?: boolean;
   /** Called repeatedly while entries are missing, with a sentence for operators. */
@@ -39,28 +41,20 @@ export function clusterOf(topic: SubscriptionTopic, name: string): SubscriptionC
   return cluster;
 }
 
-export async function layoutOf(cluster: SubscriptionCluster): Promise<Layout> {
-  const layout = await cluster.layout();
-  if (layout === undefined) throw new IsthmusError('invalidOperation', `${cluster.cluster} does not have the topic`);
-  return layout;
-}
-
 export async function waitForArrivals(to: string, options: ArrivalOptions): Promise<Arrivals> {
   const { topic } = options;
   const sources = topic.directions().flatMap(([from, other]) => (other === to ? [from] : []));
+  const judged = options.judged === undefined ? undefined : clusterOf(topic, options.judged);
   // The signal ends the other waits if one of them fails.
   return withSignals([options.signal], async (signal) => {
-    const waits = sources.map(async (from) => {
-      const omissions = await waitFor(clusterOf(topic, from), clusterOf(topic, to), { ...options, signal });
-      return omissions === undefined ? [] : [[from, omissions] as const];
+    const waits = sources.map(async (name) => {
+      const [from, destination] = [clusterOf(topic, name), clusterOf(topic, to)];
+      const wait = () => waitFor(from, destination, { ...options, signal });
+      const omissions = await (judged === undefined ? wait() : withLostEntries(from, destination, judged, wait));
+      return omissions === undefined ? [] : [[name, omissions] as const];
     });
     const arrivals = new Map((await Promise.all(waits)).flat());
-    const { judged } = options;
-    const isCopied = topic.directions().some(([from, other]) => from === to && other === judged);
-    const forgotten =
-      judged !== undefined && isCopied
-        ? forgottenIn(await cursorsOf(clusterOf(topic, to), clusterOf(topic, judged)))
-        : [];
+    const forgotten = judged === undefined ? [] : await forgottenBy(clusterOf(topic, to), judged);
     return forgotten.length === 0 ? arrivals : arrivals.set(to, forgotten);
   });
 }

@@ -1,16 +1,26 @@
 /** Counts the entries and messages that are appended to a topic, by reading them. A broker's statistics count only entries. */
 import { countMessages, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { hasReached, isReplaced, type StoredEntry } from '../../core/replication/index.js';
+import {
+  type Evidence,
+  entryChecksum,
+  hasReached,
+  isEarlierLayout,
+  isReplaced,
+  type StoredEntry,
+} from '../../core/replication/index.js';
 import type { SegmentTallies, SegmentTally } from '../../core/subscriptions/index.js';
 import type { SegmentReader, SubscriptionCluster } from '../../ports/index.js';
-import { layoutOf } from './arrival.js';
+import { layoutOf } from './layout.js';
+import { hasForgotten } from './stale-cursors.js';
 
 /** A larger gap between entry ids is not made of markers: `ends` may return a bound instead of the position of an entry. */
 const MAX_GAP = 2n ** 32n;
 
 /** The topic has changed in such a way that some of its messages can no longer be counted. */
 export class CountLost extends Error {}
+
+const wentBack = () => new CountLost('the topic has gone back in time');
 
 class CountedSegment {
   entries = 0;
@@ -19,6 +29,9 @@ class CountedSegment {
   reader: SegmentReader | undefined;
   /** True if the segment is sealed, and counted to its end. */
   isComplete = false;
+  /** The last entry at the latest snapshot. */
+  witness: Evidence | undefined;
+  private lastBytes: Uint8Array | undefined;
   /** The last position that is counted, as an entry or as hidden. */
   private passed: SourcePosition | undefined;
 
@@ -31,7 +44,13 @@ class CountedSegment {
     return { entries, messages, hidden, last };
   }
 
+  get evidence(): Evidence | undefined {
+    const { last: position, lastBytes } = this;
+    return position && { position, checksum: lastBytes && entryChecksum(lastBytes) };
+  }
+
   add({ position, bytes }: StoredEntry): void {
+    this.lastBytes = bytes;
     this.entries++;
     this.messages += countMessages(bytes);
     this.hidden += Math.max(0, this.pass(position) - 1);
@@ -73,13 +92,15 @@ export class MessageCounter {
 
   /**
    * Counts all entries that exist now, and returns the counts of the existing segments. Counting begins at the first call. If it
-   * rejects, entries may be uncounted, and the caller must close the counter.
+   * rejects, entries may be uncounted, and the caller must close the counter. It rejects if the topic has
+   * forgotten entries that were counted.
    */
   async snapshot(signal: AbortSignal): Promise<{ readonly layout: Layout; readonly tallies: SegmentTallies }> {
     const before = this.layout;
     const layout = await layoutOf(this.cluster);
     if (before !== undefined) this.checkNothingMissed(before, layout);
     this.layout = layout;
+    const counted = this.tallies;
     const ends = await this.cluster.ends();
     const counting = Array.from(layout.segments.values(), async ({ segmentId, state }) => {
       const end = ends.get(segmentId);
@@ -87,10 +108,14 @@ export class MessageCounter {
       this.segments.set(segmentId, segment);
       segment.isComplete ||= before === undefined && state === 'sealed';
       if (!segment.isComplete) {
+        if (!hasReached(end, counted.get(segmentId)?.last)) throw wentBack();
         segment.reader ??= await this.cluster.read(segmentId, segment.last, (entry) => segment.add(entry));
         if (end !== undefined) {
           await segment.reader.reach(end, signal);
           segment.reached(end);
+          const { witness } = segment;
+          segment.witness = segment.evidence;
+          if (witness && (await hasForgotten(this.cluster, segmentId, witness, end, signal))) throw wentBack();
         }
         segment.isComplete = state === 'sealed';
         if (segment.isComplete) await segment.reader.close();
@@ -108,6 +133,7 @@ export class MessageCounter {
 
   private checkNothingMissed(before: Layout, layout: Layout): void {
     if (isReplaced(before, layout)) throw new CountLost('the topic was deleted and created again');
+    if (isEarlierLayout(layout, before)) throw wentBack();
     const added = Array.from(
       { length: layout.nextSegmentId - before.nextSegmentId },
       (_, i) => before.nextSegmentId + i,

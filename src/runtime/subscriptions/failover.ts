@@ -10,8 +10,8 @@ import {
 } from '../../core/subscriptions/index.js';
 import { systemClock } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
-import { layoutOf } from './arrival.js';
 import { withAttempts, withLock } from './attempts.js';
+import { layoutOf } from './layout.js';
 import { applyPlan } from './transfer.js';
 
 /** The options of `failOverSubscription`. */

@@ -10,9 +10,10 @@ import {
 } from '../../core/subscriptions/index.js';
 import { withSignals } from '../../platform/index.js';
 import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '../../ports/index.js';
-import { clusterOf, layoutOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
+import { clusterOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
 import { CountLost, MessageCounter } from './counter.js';
 import { advanceStandby } from './failover.js';
+import { layoutOf } from './layout.js';
 import { cursorsOf } from './stale-cursors.js';
 
 /** The steps that can fail independently. */
@@ -126,7 +127,9 @@ export class FollowerSession {
       if (version === covered) continue;
       try {
         const before = this.counter.tallies;
-        const waiting = { topic, clock, signal, trustsCursors: true };
+        // A later step back of one of the two clusters ends the session, but that of a third cluster does not.
+        const trustsCursors = covered !== '' && new Set(topic.directions().flat()).size <= 2;
+        const waiting = { topic, clock, signal, trustsCursors };
         const stepBackMs = lastStepBackMs(await cursorsOf(this.from, this.to));
         if (!(await waitForArrivals(this.to.cluster, waiting)).has(this.from.cluster)) {
           throw new Error(`nothing is replicated from ${this.from.cluster} to ${this.to.cluster}`);
@@ -150,10 +153,15 @@ export class FollowerSession {
     const { clock } = this.options;
     for (let layout = first; ; ) {
       const { entries } = this.counter;
-      await this.forEach('observe', (followed) => this.observe(followed, layout));
+      const observations: (() => void)[] = [];
+      await this.forEach('observe', async (followed) => {
+        observations.push(await this.observe(followed, layout));
+      });
       const { prepared } = this;
       this.prepared = undefined;
       const snapshot = await this.counter.snapshot(signal);
+      // Only the snapshot shows that no restore and no new topic has emptied the backlog.
+      for (const accept of observations) accept();
       layout = snapshot.layout;
       this.layout = layout;
       const stored = await this.store.load();
@@ -172,15 +180,16 @@ export class FollowerSession {
     }
   }
 
-  private async observe(followed: Followed, layout: Layout): Promise<void> {
+  /** Returns a function that passes the observation to the tracker. */
+  private async observe(followed: Followed, layout: Layout): Promise<() => void> {
     const { clock } = this.options;
     const atMs = Math.floor(clock.timeOfDay?.() ?? clock.now());
     followed.observedAtMs = undefined;
     const counted = this.counter.tallies;
     const observed = await this.from.observe(followed.name);
-    followed.tracker.observe(layout, counted, observed);
     followed.hasBacklog = [...observed.values()].some(({ backlog }) => backlog > 0);
     followed.observedAtMs = atMs;
+    return () => followed.tracker.observe(layout, counted, observed);
   }
 
   /** Stores a record, and returns its number of repeats. The evidence of an earlier session stays true, so it is kept. */

@@ -14,7 +14,7 @@ export function cursorsOf(
   return from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster);
 }
 
-/** Returns a segment of `from` that lacks the entry which the replicator has read last. */
+/** Returns a segment of `from` that lacks the entry which the replicator has read last, or that is no longer sealed. */
 export async function staleSegment(
   from: SubscriptionCluster,
   to: SubscriptionCluster,
@@ -22,26 +22,28 @@ export async function staleSegment(
 ): Promise<number | undefined> {
   // The cursors are loaded first, because they could otherwise pass the ends.
   const records = await cursorsOf(from, to);
-  if ([...records.values()].every(({ lastRead }) => lastRead === undefined)) return undefined;
+  if ([...records.values()].every(({ lastRead, drained }) => lastRead === undefined && !drained)) return undefined;
   const [layout, ends] = [await from.layout(), await from.ends()];
   const checks = Array.from(layout?.segments.values() ?? [], async (segment) => {
     const { segmentId } = segment;
-    const [lastRead, end] = [recordOf(segment, records)?.lastRead, ends.get(segmentId)];
+    const [{ lastRead, drained = false } = {}, end] = [recordOf(segment, records), ends.get(segmentId)];
+    if (drained && segment.state === 'active') return [segmentId];
     if (lastRead === undefined || end === undefined) return [];
-    if (!hasReached(end, lastRead.position) || (await isReplaced(from, segmentId, lastRead, end, signal)))
-      return [segmentId];
-    return [];
+    return (await hasForgotten(from, segmentId, lastRead, end, signal)) ? [segmentId] : [];
   });
   return (await allEnded(checks)).flat()[0];
 }
 
-async function isReplaced(
+/** True if a segment ends before an entry that it has had, or has another one at its position. */
+export async function hasForgotten(
   from: SubscriptionCluster,
   segmentId: number,
   { position, checksum }: Evidence,
   end: SourcePosition,
   signal: AbortSignal,
 ): Promise<boolean> {
+  if (!hasReached(end, position)) return true;
+  if (checksum === undefined) return false;
   const first = deferred<StoredEntry>();
   const reader = await from.read(segmentId, positionBefore(position), first.resolve);
   try {

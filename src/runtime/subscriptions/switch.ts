@@ -4,8 +4,9 @@ import { IsthmusError, show } from '../../core/errors.js';
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
 import { systemClock, withSignals } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
-import { clusterOf, layoutOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
+import { clusterOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
 import { withAttempts, withLock } from './attempts.js';
+import { layoutOf } from './layout.js';
 import { type PlannedTransfer, planTransfer } from './transfer.js';
 
 /** The options of `switchSubscription`. */
@@ -81,7 +82,7 @@ async function attempt(
         signal,
         storedRanges: await destination.storedRanges?.(),
         arrived: (cluster) =>
-          waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : options.from }),
+          waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : undefined }),
         mayHaveDeletedUnread: async () =>
           mayHaveDeletedUnread(await layoutOf(source), await source.observe(subscription)),
         onReading: (cluster) => onWaiting(`reading the backlog of ${subscription} on ${cluster}`),

@@ -37,6 +37,8 @@ export class SimulatedCluster {
   /** The messages that this cluster has deleted unacknowledged, and those that replication will never bring. */
   readonly dropped = new Set<string>();
   readonly omitted = new Set<string>();
+  /** The unacknowledged messages that were deleted when the topic was created again. */
+  readonly forgotten = new Set<string>();
   private ledgers = 0n;
 
   constructor(
@@ -71,7 +73,7 @@ export class SimulatedCluster {
 
   publish(messages: readonly Message[], replicateTo: readonly string[]): void {
     for (const [segment, group] of this.route(messages)) {
-      segment.append({ bytes: encode(group, replicateTo), messages: group, isOriginal: true, replicateTo });
+      segment.append({ bytes: encode(group, replicateTo, this.now()), messages: group, isOriginal: true, replicateTo });
     }
   }
 
@@ -108,6 +110,17 @@ export class SimulatedCluster {
     this.layout = pruneSegment(this.layout, segment.segmentId);
   }
 
+  /** Deletes the topic and creates it again. An empty storage also loses the records, and gives out the same positions again. */
+  recreate(segments: number, isEmptyStorage: boolean): void {
+    if (isEmptyStorage) {
+      this.ledgers = 0n;
+      for (const records of [...this.cursors.values(), ...this.failovers.values()]) records.clear();
+    }
+    for (const name of this.unacknowledged) this.forgotten.add(name);
+    this.segments.clear();
+    this.change(createLayout({ segments, nowMs: this.now() }), true);
+  }
+
   private change(layout: Layout, isCovered = this.isInherited): void {
     this.layout = layout;
     for (const segmentId of layout.segments.keys()) {
@@ -117,11 +130,11 @@ export class SimulatedCluster {
   }
 }
 
-function encode(messages: readonly Message[], replicateTo: readonly string[]): Uint8Array {
+function encode(messages: readonly Message[], replicateTo: readonly string[], publishTimeMs: number): Uint8Array {
   const batch = messages.map(({ name, key }) => batchMessage({ payload: Buffer.from(name), partitionKey: key }));
   return joinBuffers(
     encodeBatch(batch, {
-      outer: { producerName: 'app', sequenceId: 0n, publishTimeMs: 0, replicateTo },
+      outer: { producerName: 'app', sequenceId: 0n, publishTimeMs, replicateTo },
       compression: 'none',
       codecs: {},
     }),

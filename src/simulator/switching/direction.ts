@@ -2,7 +2,9 @@
  * The replication from one simulated cluster to another: the production replicator, on ports that are slow and leave entries out.
  * The faults of its calls belong to the simulation of replication.
  */
+import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { joinBuffers, readEntry, type SourcePosition } from '../../core/entry/index.js';
+import { recordOf } from '../../core/replication/index.js';
 import { Notifier } from '../../platform/index.js';
 import type { Clock, CursorRecord, EntrySource, Random, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';
@@ -23,20 +25,30 @@ export class SimulatedDirection {
   private readonly refused = new Set<Stored>();
   private readonly steps = new Notifier();
   private limit = 0;
-  private readonly replicator: Replicator;
+  private replicator: Replicator | undefined;
 
   constructor(
     readonly from: SimulatedCluster,
     readonly to: SimulatedCluster,
-    timing: { readonly clock: Clock; readonly random: Random },
+    private readonly timing: { readonly clock: Clock; readonly random: Random },
   ) {
-    const { cursors } = this;
-    to.cursors.set(from.name, cursors);
+    to.cursors.set(from.name, this.cursors);
+    this.replicator = this.start();
+  }
+
+  /** Call this after `stop`, when the topic of a cluster was created again. The next step starts a new replicator. */
+  recreated(cluster: SimulatedCluster): void {
+    (cluster === this.from ? this.acknowledged : this.watermarks).clear();
+    this.replicator = undefined;
+  }
+
+  private start(): Replicator {
+    const { cursors, timing } = this;
     const write = async (changes: ReadonlyMap<number, CursorRecord | undefined>) => {
       for (const [id, record] of changes) record === undefined ? cursors.delete(id) : cursors.set(id, record);
       return { type: 'written' } as const;
     };
-    this.replicator = createReplicator(
+    const replicator = createReplicator(
       {
         source: this.source(),
         remote: this.remote(),
@@ -45,12 +57,14 @@ export class SimulatedDirection {
       },
       { codecs: {}, cursorDelayMs: 500, backlogDelayMs: 60_000 },
     );
-    this.replicator.start();
+    replicator.start();
+    return replicator;
   }
 
   /** Lets the replicator see the layouts, and read at most `limit` entries of each segment. */
   step(limit: number): void {
     if (this.from.isLost || this.to.isLost) return;
+    this.replicator ??= this.start();
     this.limit = limit;
     this.steps.wake();
     if (this.refused.size === 0) return;
@@ -60,9 +74,9 @@ export class SimulatedDirection {
   }
 
   /** Throws if a segment has stopped, because the simulation would then check little. */
-  stop(): Promise<void> {
-    const failed = this.replicator.status().segments.find(({ state }) => state === 'stopped');
-    if (failed === undefined) return this.replicator.stop();
+  async stop(): Promise<void> {
+    const failed = this.replicator?.status().segments.find(({ state }) => state === 'stopped');
+    if (failed === undefined) return this.replicator?.stop();
     throw new BrokenInvariant(
       `progress: segment ${failed.segmentId} of ${this.from.name} has stopped: ${failed.error}`,
     );
@@ -74,7 +88,8 @@ export class SimulatedDirection {
   }
 
   hasDrained({ segmentId }: SimulatedSegment): boolean {
-    return this.cursors.get(segmentId)?.drained ?? false;
+    const segment = this.from.layout.segments.get(segmentId);
+    return (segment && recordOf(segment, this.cursors)?.drained) ?? false;
   }
 
   private async *layoutsOf(cluster: SimulatedCluster, signal: AbortSignal) {
@@ -135,8 +150,8 @@ export class SimulatedDirection {
 
   private remote(): RemoteTopic {
     const { to, watermarks } = this;
-    const keyOf = (source: { readonly segmentId: number }, segmentId: number) => `${source.segmentId} ${segmentId}`;
-    const known = (source: { readonly segmentId: number }, segmentId: number) => {
+    const keyOf = (source: SegmentIdentity, segmentId: number) => `${producerKey(this.from.name, source)} ${segmentId}`;
+    const known = (source: SegmentIdentity, segmentId: number) => {
       const watermark = watermarks.get(keyOf(source, segmentId));
       return watermark && { watermark };
     };

@@ -1,6 +1,6 @@
 /**
  * Runs the follower, the planned switch and the failover on simulated clusters. Consumers share segments, acknowledge in any
- * order and hang. Layouts change, clusters delete messages, and calls fail. The invariants:
+ * order and hang. Layouts change, clusters delete messages or lose their topic, and calls fail. The invariants:
  *
  * - isthmus acknowledges only messages that consumers have processed (checked at each acknowledgement, in world.ts).
  * - A planned switch counts every message that consumers would miss, and no other.
@@ -29,9 +29,7 @@ export async function simulateSwitches(seed: number, count: (what: string) => vo
       await attach(world, true);
       await world.run(5_000 + world.pick(25_000));
     }
-    const to = world.oneOf(world.clusters.filter((cluster) => cluster !== world.home));
-    world.home.attachment = undefined;
-    await (world.chance(0.5) ? plannedSwitch(world, to) : failOver(world, to));
+    await moveConsumers(world);
   }
   world.isBusy = false;
   await attach(world, false);
@@ -40,9 +38,36 @@ export async function simulateSwitches(seed: number, count: (what: string) => vo
     await world.runWhile('the backlog of a standby', hasBacklog, LIMIT_MS);
     count('standbysEmptied');
   }
+  if (world.chance(0.6)) await moveAfterRecreation(world);
   await finish(world, 'stopping the followers', Promise.all(followers.map((follower) => follower.stop())));
   await finish(world, 'stopping the replicators', Promise.all(world.directions.map((direction) => direction.stop())));
   await world.runWhile('the last reader', () => world.readers.size > 0, LIMIT_MS);
+}
+
+async function moveConsumers(world: SwitchingWorld): Promise<void> {
+  const to = world.oneOf(world.clusters.filter((cluster) => cluster !== world.home));
+  world.home.attachment = undefined;
+  await (world.chance(0.5) ? plannedSwitch(world, to) : failOver(world, to));
+}
+
+/** A cluster loses its topic with unprocessed messages. Consumers move before or after the replicators have started again. */
+async function moveAfterRecreation(world: SwitchingWorld): Promise<void> {
+  world.isBusy = true;
+  await attach(world, true);
+  await world.run(5_000 + world.pick(15_000));
+  const cluster = world.chance(0.7) ? world.home : world.oneOf(world.clusters);
+  const directions = world.directions.filter(({ from, to }) => from === cluster || to === cluster);
+  await finish(world, 'stopping the replicators', Promise.all(directions.map((direction) => direction.stop())));
+  await world.runWhile('the lock on the subscription', () => cluster.isLocked, LIMIT_MS);
+  world.count(cluster === world.home ? 'homeRecreated' : 'otherRecreated');
+  cluster.recreate(1 << world.pick(3), world.chance(0.5));
+  for (const direction of directions) {
+    direction.recreated(cluster);
+    direction.resumesAtMs = world.clock.now() + world.pick(10_000);
+  }
+  await world.run(world.pick(4) ** 2 * 6_000);
+  await moveConsumers(world);
+  world.isBusy = false;
 }
 
 async function attach(world: SwitchingWorld, mayHang: boolean): Promise<void> {
@@ -55,7 +80,11 @@ async function plannedSwitch(world: SwitchingWorld, to: SimulatedCluster): Promi
   await world.run(world.pick(4) ** 2 * 1_500);
   world.keepsUnacknowledged = true;
   const unread = from.unacknowledged;
-  const isMissed = (name: string) => to.acknowledgedAtMs.has(name) || to.dropped.has(name) || to.omitted.has(name);
+  const isMissed = (name: string) =>
+    to.acknowledgedAtMs.has(name) ||
+    to.dropped.has(name) ||
+    to.omitted.has(name) ||
+    (to.forgotten.has(name) && !to.unacknowledged.includes(name));
   const isForced = world.chance(0.5);
   const options = { topic, clock, isForced, subscription: SUBSCRIPTION, from: from.name, to: to.name, codecs: {} };
   const checked = switchSubscription(options).then(({ notDelivered, unproven, divided, isApplied }) => {

@@ -23,6 +23,7 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
     lastCopies,
     renamed,
     stepBack,
+    earlierStepBacks,
     ...numbers
   } = record;
   return {
@@ -40,6 +41,7 @@ export function formatCursor(record: CursorRecord): { readonly session: number }
     ...(lastCopies && { lastCopies: lastCopies.map(formatFields) }),
     ...(renamed && { renamed: formatFields(renamed) }),
     ...(stepBack && { stepBack: formatFields(stepBack) }),
+    ...(earlierStepBacks && { earlierStepBacks: formatFields(earlierStepBacks) }),
   } as { readonly session: number };
 }
 
@@ -77,13 +79,14 @@ export function parseCursor(value: unknown): CursorRecord {
 }
 
 function parseStepBackFields(cursor: Readonly<Record<string, unknown>>): Partial<CursorRecord> {
-  const { lastRead, lastCopies, renamed, stepBack, acceptedUpToMs } = cursor;
+  const { lastRead, lastCopies, renamed, stepBack, earlierStepBacks, acceptedUpToMs } = cursor;
   if (lastCopies !== undefined && !Array.isArray(lastCopies)) refuse('lastCopies', lastCopies, 'must be a list');
   return {
     ...(lastRead !== undefined && { lastRead: parseLastRead(lastRead) }),
     ...(lastCopies !== undefined && { lastCopies: lastCopies.map(parseLastCopy) }),
     ...(renamed !== undefined && { renamed: parseRenamed(renamed) }),
     ...(stepBack !== undefined && { stepBack: parseStepBack(stepBack) }),
+    ...(earlierStepBacks !== undefined && { earlierStepBacks: parseStepBack(earlierStepBacks) }),
     ...(acceptedUpToMs !== undefined && { acceptedUpToMs: integer(acceptedUpToMs, 'acceptedUpToMs') }),
   };
 }

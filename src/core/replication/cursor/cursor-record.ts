@@ -114,6 +114,11 @@ export interface CursorRecord {
   readonly renamed?: { readonly atMs: number; readonly after?: SourcePosition };
   /** The latest step back of a cluster. If a store leaves the field out, the status forgets it at a restart. */
   readonly stepBack?: StepBack;
+  /**
+   * The step backs of the source before `stepBack`, joined into one. If a store leaves the field out, a switch can acknowledge the
+   * copies of the entries that the source has forgotten in them.
+   */
+  readonly earlierStepBacks?: StepBack;
   /** Only in the record that `acceptLosses` writes: reports up to this time are accepted, in milliseconds since the epoch. */
   readonly acceptedUpToMs?: number;
 }

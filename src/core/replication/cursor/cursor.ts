@@ -46,12 +46,25 @@ export function checkpointOf(remote: Segment, record: Checkpoints | undefined): 
   return createdAtMs === createdAtMsOf(remote) ? record?.checkpoints.get(remote.segmentId) : undefined;
 }
 
+type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies'>;
+
+/** The remote segments that a cursor record names. */
+export function remoteSegmentsOf(
+  record: RemoteEvidence,
+): readonly (readonly [segmentId: number, createdAtMs: number])[] {
+  return [
+    ...Object.entries(record.remoteCreatedAtMs ?? {}).map(([id, createdAtMs]) => [Number(id), createdAtMs] as const),
+    ...(record.lastCopies ?? []).map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs] as const),
+  ];
+}
+
 /** True if a cursor record shows that the remote topic was deleted and created again since. */
-export function isRemoteReplaced({ segments }: Pick<Layout, 'segments'>, record: Checkpoints): boolean {
-  return [...segments.values()].some((segment) => {
-    const { segmentId } = segment;
-    const knownMs = record.remoteCreatedAtMs?.[segmentId] ?? createdAtMsOf(segment);
-    return knownMs !== createdAtMsOf(segment) && !hasOlderSegment(segments, segmentId, knownMs);
+export function isRemoteReplaced({ segments }: Pick<Layout, 'segments'>, record: RemoteEvidence): boolean {
+  return remoteSegmentsOf(record).some(([segmentId, knownMs]) => {
+    const segment = segments.get(segmentId);
+    // Pruning never removes the segment with the highest id.
+    const isOther = segment ? createdAtMsOf(segment) !== knownMs : [...segments.keys()].every((id) => id < segmentId);
+    return isOther && !hasOlderSegment(segments, segmentId, knownMs);
   });
 }
 

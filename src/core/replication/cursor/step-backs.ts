@@ -17,6 +17,20 @@ export function stepBack(
   return { side, atMs, ...(from && { from }), ...(to && { to }) };
 }
 
+/** All step backs of the source that a record knows, joined into one that covers them. */
+export function sourceStepBacksOf({ stepBack: latest, earlierStepBacks: earlier }: CursorRecord): StepBack | undefined {
+  if (latest?.side !== 'source') return earlier;
+  if (earlier === undefined) return latest;
+  const to = hasReached(latest.to, earlier.to) ? latest.to : earlier.to;
+  return stepBack('source', Math.max(latest.atMs, earlier.atMs), earliest(latest.from, earlier.from), to);
+}
+
+/** Reports a step back in a record, which keeps what the source has forgotten before. */
+export function withStepBack(record: CursorRecord, step: StepBack): CursorRecord {
+  const earlierStepBacks = sourceStepBacksOf(record);
+  return { ...record, stepBack: step, ...(earlierStepBacks && { earlierStepBacks }) };
+}
+
 /** When the latest step back of a direction was found, in milliseconds since the epoch; 0 if there was none. */
 export function lastStepBackMs(records: ReadonlyMap<number, CursorRecord>): number {
   return [...records.values()].reduce((latest, { stepBack }) => Math.max(latest, stepBack?.atMs ?? 0), 0);
@@ -85,7 +99,7 @@ export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ..
 
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
   const { settled, settledAtMs, emptyUpTo, lastRead, ...rest } = withoutCheckpoints(record);
-  return { ...rest, ...(step.from && { settled: step.from }), drained: false, stepBack: step };
+  return withStepBack({ ...rest, ...(step.from && { settled: step.from }), drained: false }, step);
 }
 
 /** The earlier of two positions. Undefined is the start of the segment. */

@@ -1,0 +1,78 @@
+/** Collects the facts that show whether a cluster was restored, or its topic created again, also before a replicator has noticed. */
+import { segmentIdentity } from '../../core/dedup/index.js';
+import type { Layout } from '../../core/layout/index.js';
+import { type CursorRecord, fateOf, hasReached, type LastCopy } from '../../core/replication/index.js';
+import {
+  beginningOf,
+  deletedUnsent,
+  type History,
+  type Omission,
+  outsideOf,
+  sentToEarlierTopic,
+  settledBy,
+} from '../../core/subscriptions/index.js';
+import { allEnded } from '../../platform/index.js';
+import type { SubscriptionCluster } from '../../ports/index.js';
+import { layoutOf } from './layout.js';
+import { cursorsOf } from './stale-cursors.js';
+
+type Omissions = readonly Omission[];
+
+/** The copies on `judged` whose originals `from` may not have had in its present history. */
+export async function forgottenBy(from: SubscriptionCluster, judged: SubscriptionCluster): Promise<Omissions> {
+  return outsideOf(await historyOf(from, judged));
+}
+
+/**
+ * Runs the wait for the entries of `from` on `to`, and adds to its omissions the entries on `judged` that have arrived only in an
+ * earlier history of `to`, or belong to an earlier history of `from`.
+ */
+export async function withLostEntries(
+  from: SubscriptionCluster,
+  to: SubscriptionCluster,
+  judged: SubscriptionCluster,
+  wait: () => Promise<Omissions | undefined>,
+): Promise<Omissions | undefined> {
+  // This comes before the wait. If a replicator moved a cursor back after the wait, neither of them would show the loss.
+  const cursors = await cursorsOf(from, to);
+  const history = await historyOf(to, judged);
+  const beganAtMs = beginningOf(history);
+  const lost = await lostCopies(from.cluster, cursors, to, history.layout);
+  const waited = await wait();
+  if (waited === undefined) return undefined;
+  const omissions = [...waited, ...lost, ...sentToEarlierTopic(cursors, history.layout, beganAtMs)];
+  if (from.cluster === judged.cluster) return omissions;
+  const third = await historyOf(from, judged);
+  return [...omissions, ...outsideOf(third), ...deletedUnsent(await cursorsOf(from, to), third, beganAtMs)];
+}
+
+async function historyOf(from: SubscriptionCluster, to: SubscriptionCluster): Promise<History> {
+  const cursors = await cursorsOf(from, to);
+  return { cursors, layout: await layoutOf(from), ledgerIsSegment: from.ledgerIsSegment ?? false };
+}
+
+/** The entries of the source segments whose last copies `to` has lost. The cursors still say that they have arrived. */
+async function lostCopies(
+  source: string,
+  cursors: ReadonlyMap<number, CursorRecord>,
+  to: SubscriptionCluster,
+  { segments }: Layout,
+): Promise<Omissions> {
+  const isLost = async (sourceId: number, { renamed, createdAtMs = 0 }: CursorRecord, copy: LastCopy) => {
+    const fate = fateOf(copy, segments);
+    if (fate !== 'present') return fate === 'undone';
+    const result = await to.watermark?.(
+      source,
+      segmentIdentity(sourceId, renamed?.atMs ?? createdAtMs),
+      copy.segmentId,
+    );
+    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported') return false;
+    if (result.type !== 'known') throw new Error(`${to.cluster}, segment ${copy.segmentId}: ${result.reason}`);
+    return !hasReached(result.watermark, copy.position);
+  };
+  const checks = Array.from(cursors, async ([segmentId, record]) => {
+    const lost = await allEnded((record.lastCopies ?? []).map((copy) => isLost(segmentId, record, copy)));
+    return lost.includes(true) ? settledBy(segmentId, record) : [];
+  });
+  return (await allEnded(checks)).flat();
+}
