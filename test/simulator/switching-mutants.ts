@@ -1,6 +1,7 @@
 /** Deliberate errors in the code that moves consumers. The simulated consumers must notice each of them. */
 
 const TRACKER = 'core/subscriptions/standby-tracker.ts';
+const HISTORY = 'core/subscriptions/history.ts';
 
 const CHANGES = [
   {
@@ -63,6 +64,52 @@ const CHANGES = [
     from: 'return this.awaited === undefined;',
     to: 'return false;',
   },
+  {
+    what: 'the messages of a deleted topic count as stored on its cluster',
+    file: HISTORY,
+    from: '...publishedBefore(beginningOf(history)), ',
+    to: '',
+  },
+];
+
+/** Errors that only a restore shows, or a cluster that stores its own cursors. The simulator of switches has neither. */
+const HISTORY_CHANGES = [
+  {
+    what: 'copies after the cursor of a restored storage count as stored there',
+    file: HISTORY,
+    from: 'if (!ledgerIsSegment) return omissions;',
+    to: 'return omissions;',
+  },
+  {
+    what: 'copies that were sent to a deleted topic count as stored in the new one',
+    file: HISTORY,
+    from: 'return earlier.length === 0 ? []',
+    to: 'return true ? []',
+  },
+  {
+    what: 'copies that a restored cluster has lost count as stored until a replicator notices',
+    file: 'runtime/subscriptions/history.ts',
+    from: 'return !hasReached(result.watermark, copy.position);',
+    to: 'return false;',
+  },
+  {
+    what: 'the messages that a third cluster has forgotten count as sent',
+    file: 'runtime/subscriptions/history.ts',
+    from: '...outsideOf(third), ',
+    to: '',
+  },
+  {
+    what: 'a follower does not notice that other entries have the positions that it has counted',
+    file: 'runtime/subscriptions/counter.ts',
+    from: 'if (witness && (await',
+    to: 'if (false && (await',
+  },
+  {
+    what: 'the creation time of a topic is forgotten with its first segment',
+    file: 'runtime/replicator/deleted-segments.ts',
+    from: 'id !== 0 && ',
+    to: '',
+  },
 ];
 
 /** Errors in what the adapter for Pulsar reports. The simulator does not run that adapter. */
@@ -90,5 +137,6 @@ export const SWITCHING_MUTANTS = [
     test: 'runtime/arrival.test.ts',
   },
   ...CHANGES.map((change) => ({ ...change, test: 'simulator/switching.test.ts' })),
+  ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'adapters/storage-switch-history.test.ts' })),
   ...ADAPTER_CHANGES.map((change) => ({ ...change, test: 'adapters/pulsar/subscription-cluster.test.ts' })),
 ];

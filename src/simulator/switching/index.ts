@@ -80,11 +80,10 @@ async function plannedSwitch(world: SwitchingWorld, to: SimulatedCluster): Promi
   await world.run(world.pick(4) ** 2 * 1_500);
   world.keepsUnacknowledged = true;
   const unread = from.unacknowledged;
+  const isGone = (name: string) =>
+    world.clusters.some(({ forgotten }) => forgotten.has(name)) && !to.unacknowledged.includes(name);
   const isMissed = (name: string) =>
-    to.acknowledgedAtMs.has(name) ||
-    to.dropped.has(name) ||
-    to.omitted.has(name) ||
-    (to.forgotten.has(name) && !to.unacknowledged.includes(name));
+    to.acknowledgedAtMs.has(name) || to.dropped.has(name) || to.omitted.has(name) || isGone(name);
   const isForced = world.chance(0.5);
   const options = { topic, clock, isForced, subscription: SUBSCRIPTION, from: from.name, to: to.name, codecs: {} };
   const checked = switchSubscription(options).then(({ notDelivered, unproven, divided, isApplied }) => {
