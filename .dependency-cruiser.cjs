@@ -11,7 +11,7 @@ const CORE = {
   'core/convergence': ['core/ring', 'core/layout'],
   'core/replication': ['core/ring', 'core/entry', 'core/layout', 'core/dedup', 'core/routing'],
   'core/comparison': ['core/ring', 'core/entry', 'core/layout', 'core/routing', 'core/replication'],
-  'core/subscriptions': ['core/entry', 'core/dedup', 'core/replication', 'core/comparison'],
+  'core/subscriptions': ['core/layout', 'core/entry', 'core/dedup', 'core/replication', 'core/comparison'],
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],

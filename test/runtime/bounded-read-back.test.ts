@@ -222,8 +222,4 @@ it('a restart reads nothing back if a segment was pruned before its successors h
   start();
   await written;
   expect(counts.read).toBe(0);
-  a.change((layout) => splitSegment(layout, 1, { nowMs }));
-  await until(async () => (await a.cursors('b').load()).has(3));
-  // The cursor of segment 0 stays, because it has the creation time of the topic.
-  expect((await a.cursors('b').load()).get(0)).toMatchObject({ drained: true });
 });

@@ -88,7 +88,7 @@ it('a cursor that forgets old skips records the newest of them', () => {
   expect(written).toMatchObject({ incompleteUpTo: at(2), skipped: skipped.slice(3) });
 });
 
-it('the cursor of a pruned segment is kept if it lists omissions, and that of a later complete one is removed', async () => {
+it('the cursor of a pruned segment is kept only if it lists omissions', async () => {
   const [a, b] = clusters();
   write(a);
   a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));

@@ -52,7 +52,7 @@ export class DeletedSegments {
     const removed = gone.filter((id) => id !== kept);
     const claims = gone.map(claimIdOf).filter((id) => records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
-    // The cursor of segment 0 tells a switch when the topic was created.
+    // The cursor of segment 0 stays too, because a switch needs its creation time.
     const hasForgotten = (id: number) =>
       (records.get(id)?.earlierStepBacks ?? records.get(id)?.stepBack)?.side === 'source';
     const complete = removed.filter(
