@@ -86,7 +86,7 @@ function unchanged<Module>(entry: string): Promise<Module> {
   return originals.get(entry) as Promise<Module>;
 }
 
-async function buildModule<Module>(entry: string, change?: Omit<SourceChange, 'what'>): Promise<Module> {
+export async function buildModule<Module>(entry: string, change?: Omit<SourceChange, 'what'>): Promise<Module> {
   const output = await build({
     configFile: false,
     root,

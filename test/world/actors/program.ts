@@ -1,0 +1,80 @@
+/** One instance of `isthmus run`, under a service manager that starts it again. */
+import type { Supervisor, SupervisorStatus } from '../../../src/index.js';
+import { type Loop, Process } from '../machine/loop.js';
+import type { Mix } from '../plan/mix.js';
+import { supervisorOf } from './product.js';
+
+/** The service manager kills a process that has not stopped after this time. */
+const STOP_MS = 30_000;
+
+export class Program {
+  /** The times during which a process has run, or still runs. */
+  readonly lives: { readonly fromMs: number; untilMs: number }[] = [];
+  private process: Process | undefined;
+  private supervisor: Supervisor | undefined;
+  private isHungForEver = false;
+
+  constructor(
+    private readonly loop: Loop,
+    private readonly mix: Mix,
+    readonly name: string,
+  ) {}
+
+  start(): void {
+    const { loop, name } = this;
+    loop.trace(() => `${name} starts`);
+    this.lives.push({ fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY });
+    this.process = new Process(loop, name);
+    this.process.after(0, () => {
+      this.supervisor = supervisorOf(this.mix, name);
+      void this.log(this.supervisor);
+      this.supervisor.start();
+    });
+  }
+
+  /** Ends the process, and starts a new one `downMs` after its end. Does nothing while no process runs. */
+  restart(how: 'killed' | 'hostLost' | 'stopped', downMs: number): void {
+    const { loop, process, supervisor } = this;
+    if (process === undefined || this.isHungForEver) return;
+    this.process = undefined;
+    this.supervisor = undefined;
+    const life = this.lives.at(-1) ?? { untilMs: 0 };
+    const end = () => {
+      if (process.state === 'dead') return;
+      loop.trace(() => `${this.name} has ended`);
+      life.untilMs = loop.nowMs;
+      process.kill(how === 'hostLost');
+      loop.after(downMs, () => this.isHungForEver || this.start());
+    };
+    if (how !== 'stopped' || supervisor === undefined) return end();
+    process.after(0, () => void supervisor.stop().then(() => process.after(0, end)));
+    loop.after(STOP_MS, end);
+  }
+
+  suspend(ms: number): void {
+    const { process } = this;
+    process?.suspend();
+    if (ms === Number.POSITIVE_INFINITY) this.isHungForEver = true;
+    else this.loop.after(ms, () => this.isHungForEver || process?.resume());
+  }
+
+  /** Calls `onStatus` within the same millisecond, unless the process is down, stopping or suspended. */
+  askStatus(onStatus: (status: SupervisorStatus) => void): void {
+    const { process, supervisor } = this;
+    if (process?.state === 'running' && supervisor !== undefined) process.after(0, () => onStatus(supervisor.status()));
+  }
+
+  private async log(supervisor: Supervisor): Promise<void> {
+    for await (const event of supervisor) this.loop.trace(() => `${this.name} logs ${show(event)}`);
+  }
+}
+
+export function show(value: unknown): string {
+  const plain = (_: string, member: unknown) =>
+    typeof member === 'bigint' || member instanceof Error
+      ? String(member)
+      : member instanceof Map
+        ? [...member]
+        : member;
+  return JSON.stringify(value, plain).replaceAll('"', '');
+}

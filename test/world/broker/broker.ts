@@ -1,0 +1,150 @@
+/** A cluster of one broker: its process, which can be killed and started, and the topics that it has loaded. */
+import { Dice } from '../machine/dice.js';
+import type { Loop, Process } from '../machine/loop.js';
+import type { HttpAnswer, HttpRequest, Peer, Server } from '../machine/network.js';
+import { Connection } from './connection.js';
+import { Controller } from './controller.js';
+import { type Disk, type Entry, emptyDisk } from './disk.js';
+import { keepHouse } from './housekeeping.js';
+import { answerRest } from './rest.js';
+import { Topic } from './topic.js';
+
+export interface BrokerSettings {
+  readonly entriesPerLedger: number;
+  /** The interval of the checks for retention, expiry, compaction and pruning. */
+  readonly checkMs: number;
+  /** The longest time that a write, a read or an answer takes inside the broker. */
+  readonly workMs: number;
+  /** If false, the broker's own settings cannot be read. */
+  readonly hasSuperUser: boolean;
+}
+
+/** The moments at which a fault can be set off. */
+export const STEPS = ['subscribe', 'producer', 'send', 'ack', 'getLastMessageId', 'rest', 'terminated'] as const;
+
+export interface Step {
+  readonly step: (typeof STEPS)[number];
+  readonly topic?: string | undefined;
+  readonly process?: Process;
+}
+
+export interface Acknowledged {
+  readonly topic: string;
+  readonly subscription: string;
+  /** The messages that were unacknowledged before. */
+  readonly payloads: readonly string[];
+  readonly by: string;
+}
+
+export interface Observer {
+  onStep?(step: Step): void;
+  onAcknowledged?(acknowledged: Acknowledged): void;
+  /** Called with entries that the broker has deleted, with their ledger or their topic. */
+  onDeleted?(entries: readonly Entry[]): void;
+  /** Called for the events that a run of many worlds should have, such as `pruned`. */
+  onNote?(kind: string): void;
+}
+
+export class Broker implements Server {
+  disk: Disk = emptyDisk();
+  controller = new Controller(this);
+  readonly loaded = new Map<string, Topic>();
+  readonly connections = new Set<Connection>();
+  readonly dice: Dice;
+  isUp = true;
+  /** Rises with each kill, which ends all work in progress. */
+  life = 0;
+  private readonly unanswered = new Set<(answer: undefined) => void>();
+
+  constructor(
+    readonly loop: Loop,
+    readonly name: string,
+    readonly settings: BrokerSettings,
+    readonly observer: Observer = {},
+  ) {
+    this.dice = new Dice(loop.seed, `broker ${name}`);
+    loop.after(this.dice.int(0, settings.checkMs), () => {
+      loop.every(settings.checkMs, () => this.isUp && keepHouse(this));
+    });
+  }
+
+  /** Loads a topic if necessary. Undefined if it does not exist. */
+  topic(name: string): Topic | undefined {
+    return this.disk.topics.has(name) ? this.createTopic(name) : undefined;
+  }
+
+  /** Loads a topic, and creates it if it does not exist. */
+  createTopic(name: string): Topic {
+    const stored = this.disk.topics.get(name) ?? { ledgers: [], cursors: new Map(), activeAtMs: new Map() };
+    this.disk.topics.set(name, stored);
+    const topic = this.loaded.get(name) ?? new Topic(this, name, stored);
+    this.loaded.set(name, topic);
+    return topic;
+  }
+
+  deleteTopic(name: string): void {
+    this.loaded.get(name)?.producers.closeAll('stored');
+    this.unload(name);
+    this.observer.onDeleted?.(this.disk.topics.get(name)?.ledgers.flatMap(({ entries }) => entries) ?? []);
+    this.disk.topics.delete(name);
+  }
+
+  unload(name: string): void {
+    const topic = this.loaded.get(name);
+    if (topic === undefined) return;
+    this.trace(() => `unloads ${name}`);
+    topic.closeClients();
+    topic.storeCursors();
+    this.loaded.delete(name);
+  }
+
+  /** A killed broker loses the acknowledgements that it has not stored. One that is stopped unloads its topics first. */
+  end(how: 'killed' | 'stopped'): void {
+    if (how === 'stopped') for (const name of [...this.loaded.keys()]) this.unload(name);
+    this.isUp = false;
+    this.life++;
+    for (const topic of this.loaded.values()) topic.closeClients();
+    this.loaded.clear();
+    for (const connection of [...this.connections]) connection.close();
+    for (const answer of this.unanswered) answer(undefined);
+    this.controller = new Controller(this);
+  }
+
+  start(): void {
+    this.isUp = true;
+  }
+
+  accept(client: Peer, process: Process): Peer {
+    return new Connection(this, client, process);
+  }
+
+  serve(request: HttpRequest, process: Process, answer: (answer: HttpAnswer | undefined) => void): void {
+    const once = (result: HttpAnswer | undefined) => {
+      this.unanswered.delete(once);
+      this.trace(() => `${process.name}: ${request.method} ${request.url.pathname}: ${result?.status ?? 'no answer'}`);
+      answer(result);
+    };
+    this.unanswered.add(once);
+    if (request.method !== 'GET') this.observer.onStep?.({ step: 'rest', process });
+    this.soon(() => answerRest(this, request, (result) => this.soon(() => once(result))));
+  }
+
+  /** Runs a step of the broker later, unless the broker has ended by then. */
+  later(ms: number, run: () => void): void {
+    const { life } = this;
+    this.loop.after(ms, () => this.life === life && run());
+  }
+
+  soon(run: () => void): void {
+    this.later(this.dice.int(1, this.settings.workMs), run);
+  }
+
+  trace(text: () => string): void {
+    this.loop.trace(() => `${this.name} ${text()}`);
+  }
+
+  note(kind: string, text: () => string): void {
+    this.observer.onNote?.(kind);
+    this.trace(text);
+  }
+}

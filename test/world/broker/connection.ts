@@ -1,0 +1,137 @@
+/** The broker's end of a connection of the binary protocol: frames, the handshake, pings and look-ups. */
+import {
+  type BaseCommand,
+  type Command,
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/adapters/pulsar/protocol/commands.js';
+import type { Process } from '../machine/loop.js';
+import { hostOf, type Peer } from '../machine/network.js';
+import type { Broker, Step } from './broker.js';
+import { ConsumerCommands } from './consumer-commands.js';
+import { ProducerCommands } from './producer-commands.js';
+import { CODE, NotModelled, Refusal } from './refusal.js';
+import { WatchCommands } from './watch-commands.js';
+
+export type Body<Name extends keyof BaseCommand> = NonNullable<BaseCommand[Name]>;
+
+/** The request id of a command that the broker sends by itself. */
+export const NO_REQUEST = 2n ** 64n - 1n;
+/** A connection is closed if nothing arrives between two pings. */
+const KEEP_ALIVE_MS = 30_000;
+const NOTHING = new Uint8Array(0);
+
+export const serviceUrlOf = (cluster: string): string => `pulsar://${hostOf(cluster)}:6650`;
+
+export class Connection implements Peer {
+  clientVersion = '';
+  private readonly producers = new ProducerCommands(this);
+  private readonly consumers = new ConsumerCommands(this);
+  private readonly watches = new WatchCommands(this);
+  private unread: Buffer = Buffer.alloc(0);
+  private wasHeard = true;
+
+  constructor(
+    readonly broker: Broker,
+    private readonly client: Peer,
+    readonly process: Process,
+  ) {
+    broker.connections.add(this);
+    this.keepAlive();
+  }
+
+  get isOpen(): boolean {
+    return this.broker.connections.has(this);
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    this.wasHeard = true;
+    let rest = Buffer.concat([this.unread, bytes]);
+    while (this.isOpen && rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE(0)) {
+      const [end, commandEnd] = [4 + rest.readUInt32BE(0), 8 + rest.readUInt32BE(4)];
+      this.receive(decodeCommand(rest.subarray(8, commandEnd)), rest.subarray(commandEnd, end));
+      rest = rest.subarray(end);
+    }
+    this.unread = rest;
+  }
+
+  onClose(): void {
+    if (!this.broker.connections.delete(this)) return;
+    for (const commands of [this.producers, this.consumers, this.watches]) commands.closeAll();
+  }
+
+  close(): void {
+    this.onClose();
+    this.client.onClose();
+  }
+
+  write(command: Command, entry: Uint8Array = NOTHING): void {
+    if (!this.isOpen || !this.broker.isUp) return;
+    const bytes = encodeCommand(command);
+    const frame = Buffer.allocUnsafe(8 + bytes.length + entry.length);
+    frame.writeUInt32BE(frame.length - 4, 0);
+    frame.writeUInt32BE(bytes.length, 4);
+    frame.set(bytes, 8);
+    frame.set(entry, 8 + bytes.length);
+    this.client.onBytes(frame);
+  }
+
+  refuse(requestId: bigint, { code, message }: Refusal): void {
+    this.trace(() => `is refused: ${message}`);
+    this.write({ error: { requestId, error: code, message } });
+  }
+
+  trace(text: () => string): void {
+    this.broker.trace(() => `${this.process.name} ${text()}`);
+  }
+
+  step(step: Step['step'], topic: string): void {
+    this.broker.observer.onStep?.({ step, topic, process: this.process });
+  }
+
+  private receive(command: BaseCommand, entry: Uint8Array): void {
+    const { producers, consumers, watches } = this;
+    if (command.ping) this.write({ pong: {} });
+    else if (command.connect) this.connect(command.connect);
+    else if (command.lookup) this.lookUp(command.lookup);
+    else if (command.producer) producers.open(command.producer);
+    else if (command.send) producers.send(command.send, entry);
+    else if (command.closeProducer) producers.close(command.closeProducer);
+    else if (command.subscribe) consumers.open(command.subscribe);
+    else if (command.flow) consumers.flow(command.flow);
+    else if (command.ack) consumers.acknowledge(command.ack);
+    else if (command.getLastMessageId) consumers.tellLast(command.getLastMessageId);
+    else if (command.closeConsumer) consumers.close(command.closeConsumer);
+    else if (command.layoutLookup) watches.watchLayout(command.layoutLookup);
+    else if (command.layoutClose) watches.close(command.layoutClose.sessionId);
+    else if (command.watchTopics) watches.watchTopics(command.watchTopics);
+    else if (command.watchTopicsClose) watches.close(command.watchTopicsClose.watchId);
+    else if (command.getSchema) {
+      const { requestId } = command.getSchema;
+      this.write({ getSchemaResponse: { requestId, errorCode: CODE.topicNotFound, errorMessage: 'No schema' } });
+    } else if (command.findCoordinator) {
+      this.refuse(command.findCoordinator.requestId, new Refusal(CODE.notAllowed, 'Transactions are not enabled.'));
+    } else if (!command.pong) throw new NotModelled(`the command ${command.type}`);
+  }
+
+  private connect({ clientVersion }: Body<'connect'>): void {
+    this.clientVersion = clientVersion;
+    const featureFlags = { supportsScalableTopics: true };
+    this.write({ connected: { serverVersion: 'Pulsar Server5.0.1', protocolVersion: 21, featureFlags } });
+  }
+
+  private lookUp({ requestId }: Body<'lookup'>): void {
+    const brokerServiceUrl = serviceUrlOf(this.broker.name);
+    this.write({ lookupResponse: { requestId, response: 1, brokerServiceUrl, proxyThroughServiceUrl: true } });
+  }
+
+  private keepAlive(): void {
+    if (!this.isOpen) return;
+    if (!this.wasHeard) return this.close();
+    this.wasHeard = false;
+    this.broker.later(KEEP_ALIVE_MS, () => {
+      this.write({ ping: {} });
+      this.keepAlive();
+    });
+  }
+}

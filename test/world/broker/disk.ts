@@ -1,0 +1,112 @@
+/** All that outlasts a broker's process. It is plain data, so that a backup is a copy of it. */
+import type { Content } from './entries.js';
+import type { Position } from './position.js';
+
+export interface Entry extends Content {
+  readonly position: Position;
+}
+
+export interface Ledger {
+  readonly id: number;
+  readonly entries: Entry[];
+  /** Undefined while the ledger takes writes. */
+  closedAtMs?: number;
+}
+
+export interface Cursor {
+  /** All entries up to this position are acknowledged. */
+  markDelete: Position;
+  /** The later entries with acknowledged messages. Each has one bit for each message that is still unacknowledged. */
+  readonly later: Map<Position, bigint>;
+}
+
+/** A classic topic, or the topic that stores a segment. */
+export interface StoredTopic {
+  ledgers: Ledger[];
+  readonly cursors: Map<string, Cursor>;
+  /** When each subscription last had a consumer. */
+  readonly activeAtMs: Map<string, number>;
+  terminatedAt?: Position;
+  /** The number of the last producer with exclusive access. */
+  epoch?: number;
+  /** The last entry of each key, up to a position. */
+  compacted?: { readonly horizon: Position; readonly entries: readonly Entry[] };
+}
+
+/** The members have the names of Pulsar's own record. */
+export interface Segment {
+  readonly segmentId: number;
+  readonly hashRange: { readonly start: number; readonly end: number };
+  readonly entryBucketSplits: readonly number[];
+  readonly createdAtEpoch: number;
+  readonly createdAtMs: number;
+  state: 'ACTIVE' | 'SEALED';
+  parentIds: readonly number[];
+  childIds: readonly number[];
+  sealedAtEpoch: number;
+  sealedAtMs: number;
+}
+
+export interface Scalable {
+  epoch: number;
+  nextSegmentId: number;
+  readonly segments: Map<number, Segment>;
+  readonly properties: object;
+  /** The subscriptions that are registered on the topic, with their types. New segments get them. */
+  readonly subscriptions: Map<string, string>;
+  /** For the judges: the names of all subscriptions that were ever registered. */
+  everSubscribed: ReadonlySet<string>;
+  autoScalePolicy?: object | undefined;
+}
+
+/** The policies of a namespace, by their names in the paths of the admin REST API. */
+export interface Policies {
+  messageTTL?: number;
+  subscriptionExpirationTime?: number;
+  compactionThreshold?: number;
+  deduplication?: boolean;
+  retention?: { readonly retentionTimeInMinutes: number; readonly retentionSizeInMB: number };
+}
+
+/** An entry of a scalable topic, in the order in which the cluster stored it. */
+export interface Written {
+  readonly topic: string;
+  readonly segmentId: number;
+  readonly entry: Entry;
+}
+
+export interface Disk {
+  nextLedgerId: number;
+  readonly namespaces: Map<string, Policies>;
+  /** By full name, with `persistent://` or `segment://`. */
+  readonly topics: Map<string, StoredTopic>;
+  /** By `tenant/namespace/name`. */
+  readonly scalables: Map<string, Scalable>;
+  /** For the judges: what a consumer that misses nothing has got from the topics that exist now. A broker has no such list. */
+  history: Written[];
+}
+
+export function emptyDisk(): Disk {
+  const namespaces = new Map([['public/default', {}]]);
+  return { nextLedgerId: 1, namespaces, topics: new Map(), scalables: new Map(), history: [] };
+}
+
+export function segmentName(topic: string, { hashRange, segmentId }: Segment): string {
+  const hex = (hash: number) => hash.toString(16).padStart(4, '0');
+  return `segment://${topic}/${hex(hashRange.start)}-${hex(hashRange.end)}-${segmentId}`;
+}
+
+/** Takes a full name apart. `topic` is `tenant/namespace/name`. Only the name of a segment has a `segmentId`. */
+export function partsOf(name: string): { namespace: string; topic: string; segmentId: number | undefined } {
+  const [tenant, namespace, local, segment] = name.replace(/^\w+:\/\//, '').split('/');
+  return {
+    namespace: `${tenant}/${namespace}`,
+    topic: `${tenant}/${namespace}/${local}`,
+    segmentId: segment === undefined ? undefined : Number(segment.split('-')[2]),
+  };
+}
+
+export function activeOf({ segments }: Scalable): Segment[] {
+  const active = [...segments.values()].filter(({ state }) => state === 'ACTIVE');
+  return active.sort((a, b) => a.hashRange.start - b.hashRange.start);
+}

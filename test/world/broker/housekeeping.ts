@@ -1,0 +1,26 @@
+/** The periodic checks of a broker. They reach only the topics that it has loaded. */
+import type { Broker } from './broker.js';
+import type { Topic } from './topic.js';
+
+export function keepHouse(broker: Broker): void {
+  for (const topic of broker.loaded.values()) {
+    const { messageTTL = 0, compactionThreshold = 0 } = topic.policies;
+    if (messageTTL > 0) topic.expire(broker.loop.nowMs - messageTTL * 1_000);
+    // The state topic of a world stays below the threshold, so it is compacted by chance.
+    if (compactionThreshold > 0 && broker.dice.chance(0.3)) topic.compact();
+    expireSubscriptions(topic);
+    topic.storeCursors();
+    topic.trim();
+  }
+  for (const [name, layout] of broker.disk.scalables) broker.controller.prune(name, layout);
+}
+
+function expireSubscriptions(topic: Topic): void {
+  const { broker, policies, stored } = topic;
+  const minutes = policies.subscriptionExpirationTime ?? 0;
+  if (minutes === 0) return;
+  for (const [name, atMs] of stored.activeAtMs) {
+    if (broker.loop.nowMs - atMs <= minutes * 60_000 || !topic.unsubscribe(name)) continue;
+    broker.note('subscriptionExpired', () => `deletes the idle subscription ${name} of ${topic.name}`);
+  }
+}

@@ -1,0 +1,117 @@
+/** The producers of a loaded topic: their names, exclusive access, writes in flight, and deduplication. */
+import type { Content } from './entries.js';
+import type { Position } from './position.js';
+import { CODE, NotModelled, Refusal } from './refusal.js';
+import type { Topic } from './topic.js';
+
+export const ACCESS = { shared: 0, exclusive: 1, waitForExclusive: 2 } as const;
+
+export interface Producer {
+  readonly name: string;
+  readonly access: number;
+  /** The epoch that a returning holder of exclusive access had. */
+  readonly epoch: number | undefined;
+  /** Called when the producer may send. Only one with exclusive access gets an epoch. */
+  onReady(epoch: number | undefined): void;
+  onWaiting(): void;
+  /** The position is undefined for a duplicate. */
+  onReceipt(sequenceId: bigint, position: Position | undefined): void;
+  onSendError(sequenceId: bigint, refusal: Refusal): void;
+  onClosed(): void;
+}
+
+interface Write {
+  readonly producer: Producer;
+  readonly sequenceId: bigint;
+  readonly content: Content;
+}
+
+export class Producers {
+  private readonly connected = new Map<string, Producer>();
+  private waiting: Producer[] = [];
+  private readonly writes: Write[] = [];
+  /** The highest sequence id of each name. A load takes them from the metadata of the entries, not from the commands. */
+  private readonly sequenceIds = new Map<string, bigint>();
+
+  constructor(private readonly topic: Topic) {
+    if (!topic.policies.deduplication) return;
+    for (const { producerName, sequenceId } of topic.ledgers.entries) this.note(producerName, BigInt(sequenceId));
+  }
+
+  get size(): number {
+    return this.connected.size;
+  }
+
+  lastSequenceId(name: string): bigint {
+    return this.topic.policies.deduplication ? (this.sequenceIds.get(name) ?? -1n) : -1n;
+  }
+
+  add(producer: Producer): Refusal | undefined {
+    const { name, access, epoch } = producer;
+    const { stored, isTerminated } = this.topic;
+    const isLocked = [...this.connected.values()].some((one) => one.access !== ACCESS.shared);
+    if (access > ACCESS.waitForExclusive) throw new NotModelled('producers that fence others');
+    if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
+    if (access === ACCESS.waitForExclusive && this.size > 0) {
+      this.waiting.push(producer);
+      producer.onWaiting();
+      return undefined;
+    }
+    if (access === ACCESS.shared ? isLocked : this.size > 0) {
+      const code = access === ACCESS.shared ? CODE.producerBusy : CODE.producerFenced;
+      return new Refusal(code, 'Topic has an existing exclusive producer');
+    }
+    if (epoch !== undefined && epoch < (stored.epoch ?? -1)) {
+      return new Refusal(CODE.producerFenced, 'Topic epoch has already moved');
+    }
+    if (this.connected.has(name)) {
+      return new Refusal(CODE.producerBusy, `Producer with name '${name}' is already connected to topic`);
+    }
+    this.connected.set(name, producer);
+    if (access !== ACCESS.shared) stored.epoch = epoch ?? (stored.epoch ?? -1) + 1;
+    producer.onReady(access === ACCESS.shared ? undefined : stored.epoch);
+    return undefined;
+  }
+
+  /** The name is free only when the writes of the producer have ended. */
+  remove(producer: Producer): void {
+    this.waiting = this.waiting.filter((one) => one !== producer);
+    if (this.connected.get(producer.name) !== producer) return;
+    this.store(this.writes.findLastIndex((write) => write.producer === producer) + 1);
+    this.connected.delete(producer.name);
+    const next = this.size === 0 ? this.waiting.shift() : undefined;
+    if (next !== undefined) this.add(next);
+  }
+
+  send(producer: Producer, sequenceId: bigint, content: Content): void {
+    const write = { producer, sequenceId, content };
+    this.writes.push(write);
+    this.topic.broker.soon(() => this.store(this.writes.indexOf(write) + 1));
+  }
+
+  /** Ends all producers. Of the writes in flight, `fate` says whether all are stored with receipts, or only the first ones without. */
+  closeAll(fate: 'stored' | 'uncertain'): void {
+    if (fate === 'stored') this.store(this.writes.length);
+    const unanswered = this.writes.splice(0);
+    const storedCount = this.topic.broker.dice.int(0, unanswered.length);
+    for (const [i, { producer, sequenceId, content }] of unanswered.entries()) {
+      if (i < storedCount) this.topic.append(content);
+      producer.onSendError(sequenceId, new Refusal(CODE.persistence, 'Attempted to use a fenced managed ledger'));
+    }
+    const all = [...this.connected.values(), ...this.waiting.splice(0)];
+    this.connected.clear();
+    for (const producer of all) producer.onClosed();
+  }
+
+  private store(count: number): void {
+    for (const { producer, sequenceId, content } of this.writes.splice(0, count)) {
+      const isDuplicate = !content.isMarker && sequenceId <= this.lastSequenceId(producer.name);
+      if (!content.isMarker) this.note(producer.name, sequenceId);
+      producer.onReceipt(sequenceId, isDuplicate ? undefined : this.topic.append(content).position);
+    }
+  }
+
+  private note(name: string, sequenceId: bigint): void {
+    if (sequenceId > (this.sequenceIds.get(name) ?? -1n)) this.sequenceIds.set(name, sequenceId);
+  }
+}

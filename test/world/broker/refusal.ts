@@ -1,0 +1,27 @@
+/** The error codes of the binary protocol. */
+export const CODE = {
+  unknown: 0,
+  metadata: 1,
+  persistence: 2,
+  consumerBusy: 5,
+  serviceNotReady: 6,
+  topicNotFound: 11,
+  topicTerminated: 15,
+  producerBusy: 16,
+  notAllowed: 22,
+  producerFenced: 25,
+} as const;
+
+export class Refusal {
+  constructor(
+    readonly code: number,
+    readonly message: string,
+  ) {}
+}
+
+/** The product has asked for something that the model lacks. The world fails, so that no request gets an invented answer. */
+export class NotModelled extends Error {
+  constructor(what: string) {
+    super(`the model of the broker lacks ${what}`);
+  }
+}

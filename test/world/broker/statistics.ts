@@ -1,0 +1,75 @@
+/** The statistics of the admin REST API, with the members that the product reads. Asking for them loads the topics. */
+import type { Broker } from './broker.js';
+import { type Scalable, segmentName } from './disk.js';
+import { bucketsOf } from './layouts.js';
+import type { Subscription } from './subscription.js';
+import type { Topic } from './topic.js';
+
+/** The defaults of Pulsar. The model never splits or merges by itself. */
+const AUTO_SCALE_POLICY = {
+  ...{ enabled: true, maxSegments: 64, minSegments: 1, maxDagDepth: 10, splitVsRebucketMinMsgRateInThreshold: 1e3 },
+  ...{ splitCooldownSeconds: 60, mergeCooldownSeconds: 300, rebucketCooldownSeconds: 60, mergeWindowSeconds: 300 },
+  ...{ splitMsgRateInThreshold: 1e4, splitBytesRateInThreshold: 5e7 },
+  ...{ splitMsgRateOutThreshold: 5e4, splitBytesRateOutThreshold: 25e7 },
+  ...{ mergeMsgRateInThreshold: 1e3, mergeBytesRateInThreshold: 5e6 },
+  ...{ mergeMsgRateOutThreshold: 5e3, mergeBytesRateOutThreshold: 25e6 },
+};
+
+export function scalableStatistics(broker: Broker, name: string, layout: Scalable): object {
+  const all = [...layout.segments.values()].map((segment) => ({
+    segment,
+    topic: broker.topic(segmentName(name, segment)),
+  }));
+  const segments = all.map(({ segment, topic }) => [
+    segment.segmentId,
+    {
+      state: segment.state,
+      createdAt: new Date(segment.createdAtMs).toISOString(),
+      entryBuckets: bucketsOf(segment),
+      ...(topic && { terminated: topic.isTerminated, ownerBroker: broker.name }),
+    },
+  ]);
+  const names = [
+    ...layout.subscriptions.keys(),
+    ...all.flatMap(({ topic }) => [...(topic?.subscriptions.keys() ?? [])]),
+  ];
+  const subscriptionOf = (key: string) => {
+    const found = all.flatMap(({ segment, topic }) => {
+      const subscription = topic?.subscriptions.get(key);
+      return subscription === undefined ? [] : { segmentId: segment.segmentId, subscription };
+    });
+    const lacking = all.filter(
+      ({ segment, topic }) => segment.state === 'ACTIVE' && topic?.subscriptions.has(key) === false,
+    );
+    return {
+      type: layout.subscriptions.get(key) ?? 'QUEUE',
+      uncoveredSegmentIds: lacking.map(({ segment }) => segment.segmentId),
+      segments: Object.fromEntries(found.map((one) => [one.segmentId, { msgBacklog: one.subscription.backlog }])),
+      consumers: found.flatMap(({ subscription }) => consumersOf(subscription)),
+    };
+  };
+  return {
+    controllerBroker: broker.name,
+    autoScale: { policy: { ...AUTO_SCALE_POLICY, ...layout.autoScalePolicy } },
+    layout: { epoch: layout.epoch, segments: Object.fromEntries(segments) },
+    subscriptions: Object.fromEntries([...new Set(names)].map((key) => [key, subscriptionOf(key)])),
+  };
+}
+
+export function topicStatistics(topic: Topic): object {
+  const subscriptions = [...topic.subscriptions].map(([name, one]) => [
+    name,
+    { type: one.type ?? 'None', durable: one.isDurable, msgBacklog: one.backlog, consumers: consumersOf(one) },
+  ]);
+  return {
+    msgInCount: topic.messagesIn,
+    storageSize: topic.ledgers.entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
+    subscriptions: Object.fromEntries(subscriptions),
+  };
+}
+
+function consumersOf({ consumers }: Subscription): object[] {
+  return [...consumers].map(({ clientVersion, address }) => {
+    return { consumerName: '', connected: true, clientVersion, address, connectedSince: address };
+  });
+}

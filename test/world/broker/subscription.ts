@@ -1,0 +1,163 @@
+/** A subscription of a loaded topic: its cursor, its consumers, and the delivery to them. A reader has one that is not durable. */
+import type { Cursor, Entry } from './disk.js';
+import type { Position } from './position.js';
+import type { Topic } from './topic.js';
+
+export interface Consumer {
+  /** `isthmus` for the product, as in the statistics of a real broker. */
+  readonly clientVersion: string;
+  /** Differs for each connection. */
+  readonly address: string;
+  permits: number;
+  /** `open` has the bits of the unacknowledged messages, if some messages of a batch are acknowledged. */
+  onEntry(entry: Entry, open: bigint | undefined): void;
+  onEndOfTopic(): void;
+  onClosed(): void;
+}
+
+/** Who has acknowledged a message: the `clientVersion` of a consumer, or the broker for a time to live. */
+export const BY_EXPIRY = 'expiry';
+
+/** A broker stores a cursor at most once in this time. It stores a later change at the next flush. */
+const STORE_MS = 1_000;
+
+export class Subscription {
+  readonly consumers = new Set<Consumer>();
+  type: 'Exclusive' | 'Shared' | undefined;
+  readsCompacted = false;
+  /** The position of the last entry that was read for the consumers. */
+  private read: Position;
+  private storedAtMs = 0;
+  private willDeliver = false;
+
+  constructor(
+    private readonly topic: Topic,
+    readonly name: string,
+    readonly cursor: Cursor,
+    readonly isDurable: boolean,
+  ) {
+    this.read = cursor.markDelete;
+  }
+
+  get backlog(): number {
+    const { markDelete, later } = this.cursor;
+    return this.topic.ledgers.countAfter(markDelete) - [...later.values()].filter((open) => open === 0n).length;
+  }
+
+  add(consumer: Consumer, type: 'Exclusive' | 'Shared'): void {
+    if (this.consumers.size === 0) this.read = this.cursor.markDelete;
+    this.type = type;
+    this.consumers.add(consumer);
+  }
+
+  remove(consumer: Consumer): void {
+    if (!this.consumers.delete(consumer)) return;
+    if (this.isDurable) this.topic.stored.activeAtMs.set(this.name, this.topic.broker.loop.nowMs);
+    else this.topic.subscriptions.delete(this.name);
+  }
+
+  closeConsumers(): void {
+    for (const consumer of [...this.consumers]) {
+      this.remove(consumer);
+      consumer.onClosed();
+    }
+  }
+
+  /** Returns why the broker refuses the position, or undefined. */
+  acknowledgeUpTo(position: Position, by: string): string | undefined {
+    const { ledgers } = this.topic;
+    if (position < this.cursor.markDelete) return 'Mark deleting an already mark-deleted position';
+    if (position > ledgers.last && position !== ledgers.passed(ledgers.last)) return 'Invalid mark deleted position';
+    let entry = ledgers.after(this.cursor.markDelete);
+    for (; entry !== undefined && entry.position <= position; entry = ledgers.after(entry.position)) {
+      this.mark(entry, 0n, by);
+    }
+    this.moveTo(position);
+    this.changed();
+    return undefined;
+  }
+
+  /** `open` has one bit for each message of a batch that stays unacknowledged. */
+  acknowledge(position: Position, by: string, open = 0n): void {
+    const entry = this.topic.ledgers.after(position - 1);
+    if (entry?.position !== position || position <= this.cursor.markDelete) return;
+    this.mark(entry, open, by);
+    this.moveTo(this.cursor.markDelete);
+    this.changed();
+  }
+
+  /** Moves the cursor forward, and on over the entries that are acknowledged one by one. */
+  moveTo(position: Position): void {
+    const { cursor, topic } = this;
+    cursor.markDelete = Math.max(cursor.markDelete, position);
+    let next = topic.ledgers.after(cursor.markDelete);
+    for (; next !== undefined && cursor.later.get(next.position) === 0n; next = topic.ledgers.after(next.position)) {
+      cursor.markDelete = next.position;
+    }
+    for (const key of cursor.later.keys()) if (key <= cursor.markDelete) cursor.later.delete(key);
+    this.read = Math.max(this.read, cursor.markDelete);
+  }
+
+  store(): void {
+    const { topic, cursor } = this;
+    if (!this.isDurable) return;
+    this.storedAtMs = topic.broker.loop.nowMs;
+    topic.stored.cursors.set(this.name, { markDelete: cursor.markDelete, later: new Map(cursor.later) });
+  }
+
+  deliverSoon(): void {
+    if (this.willDeliver || this.ready() === undefined) return;
+    this.willDeliver = true;
+    this.topic.broker.soon(() => {
+      this.willDeliver = false;
+      this.deliver();
+    });
+  }
+
+  /** A terminated topic reports its end when all entries are acknowledged. */
+  tellEnd(): void {
+    if (!this.topic.isTerminated || this.backlog > 0) return;
+    for (const consumer of this.consumers) consumer.onEndOfTopic();
+  }
+
+  private ready(): Consumer | undefined {
+    for (const consumer of this.consumers) if (consumer.permits > 0) return consumer;
+    return undefined;
+  }
+
+  /** The broker acknowledges markers itself, but it reads them only for a consumer with permits. */
+  private deliver(): void {
+    for (let consumer = this.ready(); consumer !== undefined; consumer = this.ready()) {
+      const entry = this.next();
+      if (entry === undefined) return this.tellEnd();
+      this.read = entry.position;
+      const open = this.cursor.later.get(entry.position);
+      if (entry.isMarker) this.acknowledge(entry.position, 'broker');
+      else if (open !== 0n) {
+        consumer.permits -= entry.payloads.length;
+        consumer.onEntry(entry, open);
+      }
+    }
+  }
+
+  private next(): Entry | undefined {
+    const { ledgers, stored } = this.topic;
+    const { horizon = 0, entries = [] } = (this.readsCompacted && stored.compacted) || {};
+    const compacted = this.read < horizon ? entries.find(({ position }) => position > this.read) : undefined;
+    return compacted ?? ledgers.after(Math.max(this.read, horizon));
+  }
+
+  private mark(entry: Entry, open: bigint, by: string): void {
+    const { topic, cursor } = this;
+    const before = cursor.later.get(entry.position) ?? (1n << BigInt(entry.payloads.length)) - 1n;
+    cursor.later.set(entry.position, before & open);
+    if (!this.isDurable || entry.isMarker) return;
+    const payloads = entry.payloads.filter((_, i) => ((before & ~open) >> BigInt(i)) & 1n);
+    topic.broker.observer.onAcknowledged?.({ topic: topic.name, subscription: this.name, payloads, by });
+  }
+
+  private changed(): void {
+    if (this.topic.broker.loop.nowMs - this.storedAtMs >= STORE_MS) this.store();
+    this.tellEnd();
+  }
+}

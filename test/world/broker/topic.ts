@@ -1,0 +1,169 @@
+/** A loaded topic: a classic one, or the one that stores a segment. An unload ends the object. */
+import type { Broker } from './broker.js';
+import { type Entry, type Policies, partsOf, type StoredTopic } from './disk.js';
+import type { Content } from './entries.js';
+import { Ledgers } from './ledgers.js';
+import { type Position, showPosition } from './position.js';
+import { Producers } from './producers.js';
+import { BY_EXPIRY, Subscription } from './subscription.js';
+
+const COMPACTION = '__compaction';
+
+export class Topic {
+  readonly ledgers: Ledgers;
+  readonly producers: Producers;
+  readonly subscriptions = new Map<string, Subscription>();
+  /** The names whose cursors have failed to open. Each later request for such a name waits for ever. */
+  readonly blocked = new Set<string>();
+  isTerminated: boolean;
+  /** The number of messages since the load. */
+  messagesIn = 0;
+  private readonly parts: ReturnType<typeof partsOf>;
+
+  constructor(
+    readonly broker: Broker,
+    readonly name: string,
+    readonly stored: StoredTopic,
+  ) {
+    this.parts = partsOf(name);
+    this.isTerminated = stored.terminatedAt !== undefined;
+    this.ledgers = new Ledgers(stored, () => broker.disk.nextLedgerId++, broker.loop.nowMs);
+    this.producers = new Producers(this);
+    for (const [key, { markDelete, later }] of stored.cursors) {
+      const cursor = { markDelete: this.ledgers.recovered(markDelete), later: new Map(later) };
+      this.subscriptions.set(key, new Subscription(this, key, cursor, true));
+    }
+    if (this.policies.compactionThreshold) this.subscribe(COMPACTION, 'earliest');
+    this.ledgerBegan();
+  }
+
+  get policies(): Policies {
+    return this.broker.disk.namespaces.get(this.parts.namespace) ?? {};
+  }
+
+  get hasClients(): boolean {
+    return this.producers.size > 0 || [...this.subscriptions.values()].some(({ consumers }) => consumers.size > 0);
+  }
+
+  /** Finds or creates a durable subscription. A terminated topic that was loaded without entries fails to find its earliest position. */
+  subscribe(name: string, at: 'earliest' | 'latest'): Subscription | 'failed' | 'blocked' {
+    const known = this.subscriptions.get(name);
+    if (known !== undefined) return known;
+    if (this.blocked.has(name)) return 'blocked';
+    if (at === 'earliest' && this.ledgers.isEmpty) {
+      this.broker.note('cursorBlocked', () => `the cursor ${name} of ${this.name} fails to open`);
+      this.blocked.add(name);
+      return 'failed';
+    }
+    this.stored.activeAtMs.set(name, this.broker.loop.nowMs);
+    return this.add(name, at === 'earliest' ? this.ledgers.first : this.ledgers.last, true);
+  }
+
+  addReader(name: string, start: Position, readsCompacted: boolean): Subscription {
+    const isInCompacted = readsCompacted && start <= (this.stored.compacted?.horizon ?? 0);
+    const reader = this.add(name, isInCompacted ? start - 1 : this.ledgers.before(start), false);
+    reader.readsCompacted = readsCompacted;
+    return reader;
+  }
+
+  /** Returns false if the subscription stays, because a consumer is connected. */
+  unsubscribe(name: string): boolean {
+    if (this.subscriptions.get(name)?.consumers.size) return false;
+    for (const known of [this.subscriptions, this.stored.cursors, this.stored.activeAtMs]) known.delete(name);
+    return true;
+  }
+
+  append(content: Content): Entry {
+    const { broker, ledgers } = this;
+    const { topic, segmentId } = this.parts;
+    const entry = ledgers.append(content);
+    this.messagesIn += content.payloads.length;
+    if (segmentId !== undefined) {
+      const what = () => (entry.isMarker ? 'a marker' : entry.payloads.join(' '));
+      broker.trace(() => `stores ${what()} at ${showPosition(entry.position)} of ${this.name}`);
+      if (!entry.isMarker) broker.disk.history.push({ topic, segmentId, entry });
+    }
+    for (const subscription of this.subscriptions.values()) subscription.deliverSoon();
+    if (ledgers.current.entries.length >= broker.settings.entriesPerLedger) this.roll();
+    return entry;
+  }
+
+  /** Begins a new ledger, unless the current one is empty. */
+  roll(): void {
+    if (this.isTerminated || this.ledgers.current.entries.length === 0) return;
+    this.ledgers.begin(this.broker.loop.nowMs);
+    this.ledgerBegan();
+  }
+
+  /** Readers learn of the end first. The writes in flight are stored after that. */
+  terminate(): void {
+    if (this.isTerminated) return;
+    this.isTerminated = true;
+    for (const subscription of this.subscriptions.values()) subscription.tellEnd();
+    this.producers.closeAll('stored');
+    this.ledgers.terminate();
+  }
+
+  /** Readers keep no ledger. They are moved past the deleted entries without a message. */
+  trim(): void {
+    const all = [...this.subscriptions.values()];
+    const slowest = Math.min(...all.flatMap(({ isDurable, cursor }) => (isDurable ? cursor.markDelete : [])));
+    const deleted = this.ledgers.trim(slowest, this.broker.loop.nowMs - retentionMs(this.policies));
+    const last = deleted.at(-1);
+    if (last === undefined) return;
+    this.broker.observer.onDeleted?.(deleted);
+    this.broker.note('trimmed', () => `deletes the entries of ${this.name} up to ${showPosition(last.position)}`);
+    for (const one of all) if (!one.isDurable && !one.readsCompacted) one.moveTo(last.position);
+  }
+
+  /** Acknowledges the entries that were published before a time, for all subscriptions and readers. */
+  expire(beforeMs: number): void {
+    const { entries } = this.ledgers;
+    const young = entries.findIndex(({ publishedAtMs }) => publishedAtMs >= beforeMs);
+    const last = entries[(young < 0 ? entries.length : young) - 1];
+    if (last === undefined) return;
+    for (const [name, subscription] of this.subscriptions) {
+      if (name === COMPACTION || subscription.cursor.markDelete >= last.position) continue;
+      this.broker.note('expired', () => `expires ${name} of ${this.name} up to ${showPosition(last.position)}`);
+      subscription.acknowledgeUpTo(last.position, BY_EXPIRY);
+    }
+  }
+
+  compact(): void {
+    const { stored, ledgers } = this;
+    const horizon = stored.compacted?.horizon ?? 0;
+    const all = [...(stored.compacted?.entries ?? []), ...ledgers.entries.filter(({ position }) => position > horizon)];
+    const newest = new Map(all.map((entry) => [entry.key, entry]));
+    const entries = all.filter((entry) => newest.get(entry.key) === entry && entry.payloads[0] !== '');
+    stored.compacted = { horizon: Math.max(horizon, ledgers.last), entries };
+    this.subscriptions.get(COMPACTION)?.moveTo(ledgers.last);
+    this.storeCursors();
+  }
+
+  storeCursors(): void {
+    for (const subscription of this.subscriptions.values()) subscription.store();
+  }
+
+  closeClients(): void {
+    this.producers.closeAll('uncertain');
+    for (const subscription of [...this.subscriptions.values()]) subscription.closeConsumers();
+  }
+
+  private add(name: string, markDelete: Position, isDurable: boolean): Subscription {
+    const subscription = new Subscription(this, name, { markDelete, later: new Map() }, isDurable);
+    this.subscriptions.set(name, subscription);
+    subscription.store();
+    return subscription;
+  }
+
+  private ledgerBegan(): void {
+    for (const one of this.subscriptions.values()) one.moveTo(this.ledgers.passed(one.cursor.markDelete));
+    this.storeCursors();
+    this.trim();
+  }
+}
+
+export function retentionMs({ retention }: Policies): number {
+  const minutes = retention?.retentionTimeInMinutes ?? 0;
+  return minutes < 0 ? Number.POSITIVE_INFINITY : minutes * 60_000;
+}

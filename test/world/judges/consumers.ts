@@ -1,0 +1,21 @@
+/** The judge of consumers: isthmus acknowledges no message for an application that no consumer has processed. */
+import type { Acknowledged } from '../broker/broker.js';
+import { BY_EXPIRY } from '../broker/subscription.js';
+import { BILLING } from '../plan/mix.js';
+import type { Record } from './record.js';
+import type { Violation } from './violation.js';
+
+export function judgeAcknowledgement(
+  record: Record,
+  cluster: string,
+  { topic, subscription, payloads, by }: Acknowledged,
+): Violation | undefined {
+  if (subscription !== BILLING) return undefined;
+  // The manual: a message that the old cluster drops from the subscription counts as acknowledged.
+  if (by === BY_EXPIRY) for (const payload of payloads) record.processed.add(payload);
+  if (by === 'isthmus') record.count('acknowledgedForApplication');
+  const unprocessed = payloads.filter((payload) => !record.processed.has(payload));
+  if (unprocessed.length === 0) return undefined;
+  const text = `${by} has acknowledged ${unprocessed.join(' ')} for ${BILLING} of ${topic} on ${cluster}`;
+  return { rule: 'consumers: unprocessed', text };
+}

@@ -1,0 +1,23 @@
+/** The rules of the judges, each as `judge: what went wrong`. */
+export type Rule =
+  | 'messages: duplicate'
+  | 'messages: order'
+  | 'messages: unknown'
+  | 'messages: lost'
+  | 'consumers: unprocessed'
+  | 'truth: green'
+  | 'truth: silent loss'
+  | 'truth: false alarm'
+  | 'truth: false loss'
+  | 'truth: false difference'
+  | 'progress: stuck'
+  | 'progress: layouts'
+  | 'progress: unnamed'
+  | 'progress: problem stays'
+  | 'leftovers: backlog'
+  | 'crash';
+
+export interface Violation {
+  readonly rule: Rule;
+  readonly text: string;
+}

@@ -1,0 +1,72 @@
+/**
+ * Replaces Node's clocks, timers, random numbers, sockets and HTTP requests for the code of simulated processes. All other code
+ * keeps the real ones. So the product needs no option for tests, and runs with the defaults that users get.
+ */
+import crypto from 'node:crypto';
+import http from 'node:http';
+import { syncBuiltinESMExports } from 'node:module';
+import net from 'node:net';
+import timers from 'node:timers/promises';
+import { LoopEvent, type Process, runningProcess } from './loop.js';
+import type { Network } from './network.js';
+import { SimulatedRequest } from './request.js';
+import { SimulatedSocket } from './socket.js';
+
+type Call = (...args: never[]) => unknown;
+
+/** Runs `work` with the replacements. Only one call may be in progress. */
+export async function withSimulatedNode<T>(network: Network, work: () => Promise<T>): Promise<T> {
+  const undo: (() => void)[] = [];
+  const replace = (owner: object, name: string, simulated: (process: Process, ...args: never[]) => unknown) => {
+    const members = owner as Record<string, Call>;
+    const real = members[name] as Call;
+    members[name] = (...args) => {
+      const process = runningProcess();
+      return process === undefined ? real.apply(owner, args) : simulated(process, ...args);
+    };
+    undo.push(() => {
+      members[name] = real;
+    });
+  };
+  const cancel = (_: Process, timer: unknown) => {
+    if (timer instanceof LoopEvent) timer.run = undefined;
+  };
+
+  replace(Date, 'now', ({ loop }) => loop.nowMs);
+  // The half keeps the sum of both numbers from being rounded down to the millisecond before.
+  const { timeOrigin } = performance;
+  replace(performance, 'now', ({ loop }) => loop.nowMs + 0.5 - timeOrigin);
+  replace(globalThis, 'setTimeout', (process, run: () => void, ms: number) => process.after(delayOf(ms), run));
+  replace(globalThis, 'setImmediate', (process, run: () => void) => process.after(0, run));
+  replace(globalThis, 'clearTimeout', cancel);
+  replace(globalThis, 'clearImmediate', cancel);
+  replace(timers, 'setTimeout', (process, ms: number) => new Promise<void>((end) => process.after(delayOf(ms), end)));
+  replace(AbortSignal, 'timeout', (process, ms: number) => {
+    const late = new AbortController();
+    process.after(ms, () => late.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')));
+    return late.signal;
+  });
+  replace(Math, 'random', ({ dice }) => dice.next());
+  replace(crypto, 'randomUUID', ({ dice }) =>
+    'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () => dice.int(0, 15).toString(16)),
+  );
+  replace(net, 'connect', (process, options) => new SimulatedSocket(network, process, options));
+  replace(
+    http,
+    'request',
+    (process, url: URL, { method }: { method: string }, onResponse) =>
+      new SimulatedRequest(network, process, { url, method }, onResponse),
+  );
+  syncBuiltinESMExports();
+  try {
+    return await work();
+  } finally {
+    for (const restore of undo) restore();
+    syncBuiltinESMExports();
+  }
+}
+
+/** Node waits for 1 ms if a delay is out of its range. */
+function delayOf(ms: number): number {
+  return ms >= 1 && ms < 2 ** 31 ? Math.ceil(ms) : 1;
+}

@@ -1,0 +1,51 @@
+/** Draws the plan of a world from its seed: the mix, and the schedule of its happenings. */
+import { STEPS } from '../broker/broker.js';
+import { Dice } from '../machine/dice.js';
+import { FAULTS, LASTING_FAULTS } from './faults.js';
+import type { Happening, Kind } from './happening.js';
+import { LOSSES } from './losses.js';
+import { drawMix, type Mix } from './mix.js';
+import { WORK } from './work.js';
+
+export interface Plan {
+  readonly seed: number;
+  readonly mix: Mix;
+  readonly happenings: readonly Happening[];
+}
+
+export const KINDS: ReadonlyMap<string, Kind> = new Map(
+  Object.entries<Kind>({ ...WORK, ...FAULTS, ...LOSSES, ...LASTING_FAULTS }),
+);
+
+export function drawPlan(seed: number): Plan {
+  const mix = drawMix(new Dice(seed, 'mix'));
+  const lengthMs = new Dice(seed, 'length').span(30_000, 240_000);
+  const happenings = Object.keys({ ...WORK, ...FAULTS, ...LOSSES }).flatMap((name) => {
+    const most = name === 'produce' ? 30 : name in LOSSES ? 3 : 6;
+    return draw(seed, mix, name, lengthMs, most);
+  });
+  const lasting = Object.keys(LASTING_FAULTS).flatMap((name) => draw(seed, mix, name, lengthMs, 1));
+  return { seed, mix, happenings: [...happenings, ...lasting.slice(0, 1)].sort((a, b) => a.atMs - b.atMs) };
+}
+
+/** Each kind has its own dice, so a new kind changes only the seeds in which it is turned on. */
+function draw(seed: number, mix: Mix, name: string, lengthMs: number, most: number): Happening[] {
+  const dice = new Dice(seed, name);
+  const { share, ms, isSudden, fits, clusters } = KINDS.get(name) as Kind;
+  if (!dice.chance(share) || fits?.(mix) === false) return [];
+  return Array.from({ length: dice.int(Math.ceil(most / 6), most) }, () => ({
+    atMs: dice.int(0, lengthMs),
+    kind: name,
+    cluster: dice.pick(clusters?.(mix) ?? mix.clusters),
+    topic: dice.pick(mix.topics),
+    process: dice.pick(mix.processes),
+    ms: ms === undefined ? 0 : dice.span(...ms),
+    choice: dice.int(0, 99_999),
+    ...(isSudden && dice.chance(0.5) && { trigger: dice.pick([...STEPS, 'subscribe', 'send'] as const) }),
+  }));
+}
+
+export function describeHappening({ atMs, kind, cluster, topic, process, ms, choice, trigger }: Happening): string {
+  const place = trigger === undefined ? `${cluster} ${topic} ${process}` : `at the next step "${trigger}"`;
+  return `${(atMs / 1_000).toFixed(1).padStart(6)} s ${kind} ${place}${ms > 0 ? ` for ${ms} ms` : ''} (${choice})`;
+}

@@ -1,0 +1,96 @@
+/** Runs one world: a start, the happenings, a last message in each segment, and the time in which all must settle. */
+import type { SupervisorStatus } from '../../src/index.js';
+import { leftovers } from './judges/leftovers.js';
+import { judgeMessages } from './judges/messages.js';
+import { unfinishedWork } from './judges/progress.js';
+import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
+import type { Violation } from './judges/violation.js';
+import { Loop } from './machine/loop.js';
+import { withSimulatedNode } from './machine/replace-node.js';
+import { KINDS, type Plan } from './plan/plan.js';
+import { sourcesOf } from './plan/work.js';
+import { World } from './world.js';
+
+export interface Outcome {
+  /** The first violation of each rule, the earliest first. */
+  readonly violations: readonly Violation[];
+  /** How often each notable event has occurred. */
+  readonly counts: ReadonlyMap<string, number>;
+  readonly events: number;
+}
+
+const JUDGE_MS = 10_000;
+/** The time for a start, and for the first cursors to be stored. */
+const WARM_UP_MS = 20_000;
+/** Restarts of brokers and processes end at most this long after their happening. */
+const RESTART_MS = 35_000;
+/** The time after the last fault within which all must settle. It is twice the five minutes for which a pin is kept. */
+const SETTLE_MS = 600_000;
+
+export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
+  const world = new World(new Loop(plan.seed, onLine), plan.mix);
+  const crash = (error: unknown) => {
+    world.report([{ rule: 'crash', text: error instanceof Error ? (error.stack ?? error.message) : String(error) }]);
+  };
+  // Stack traces take a large part of the time, so only a traced run has them.
+  const { stackTraceLimit } = Error;
+  if (onLine === undefined) Error.stackTraceLimit = 0;
+  process.on('unhandledRejection', crash);
+  await withSimulatedNode(world.network, () => live(world, plan)).catch(crash);
+  await new Promise(setImmediate);
+  process.off('unhandledRejection', crash);
+  Error.stackTraceLimit = stackTraceLimit;
+  return { violations: [...world.violations.values()], counts: world.record.counts, events: world.loop.events };
+}
+
+async function live(world: World, { mix, happenings }: Plan): Promise<void> {
+  const { loop } = world;
+  const sendToEachSegment = () => {
+    for (const cluster of sourcesOf(mix))
+      for (const topic of mix.topics) world.producer(cluster).sendToEachSegment(topic);
+  };
+  for (const program of world.programs) program.start();
+  // The manual promises no report for what is deleted before a direction has read its segments for the first time.
+  if (happenings.some(({ kind }) => KINDS.get(kind)?.destroys)) {
+    await loop.run(WARM_UP_MS / 2);
+    sendToEachSegment();
+    await loop.run(WARM_UP_MS / 2);
+  }
+  for (const happening of happenings) loop.after(happening.atMs, () => world.happen(happening));
+  const lastAtMs = loop.nowMs + (happenings.at(-1)?.atMs ?? 0);
+  while (loop.nowMs < lastAtMs + JUDGE_MS) await observe(world);
+  world.waiting = [];
+  while (loop.nowMs < world.calmAtMs + RESTART_MS || world.operator.running > 0) await observe(world);
+  // A new message can hide that a direction had stopped, and its absence that a direction cannot send. So seeds differ in that.
+  if (loop.seed % 2 === 0) sendToEachSegment();
+  await settle(world);
+  if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
+  while (world.operator.running > 0) await observe(world);
+  world.report(judgeVerdicts(world));
+}
+
+/** Waits until no demand is left twice in a row, and reports those that are left at the time limit. */
+async function settle(world: World): Promise<void> {
+  const endMs = world.loop.nowMs + SETTLE_MS;
+  for (let calm = 0; calm < 2; ) {
+    const statuses = await observe(world);
+    const left = [...unfinishedWork(world, statuses), ...unreportedLosses(world, statuses), ...leftovers(world)];
+    calm = left.length === 0 ? calm + 1 : 0;
+    if (world.loop.nowMs >= endMs) return world.report(left.slice(0, 1));
+  }
+}
+
+/** Lets time pass, and judges what must always hold. Returns the status of each process that has no lasting fault. */
+async function observe(world: World): Promise<readonly SupervisorStatus[]> {
+  const statuses: SupervisorStatus[] = [];
+  await world.loop.run(JUDGE_MS);
+  for (const program of world.programs) {
+    program.askStatus((status) => {
+      world.report(judgeStatus(world, program.name, status));
+      if (!world.broken.has(program.name)) statuses.push(status);
+    });
+  }
+  await world.loop.run(0);
+  world.report(judgeMessages(world));
+  return statuses;
+}

@@ -1,0 +1,32 @@
+/** Runs the worlds of many seeds. */
+import { knownFault } from './known-faults.js';
+import { drawPlan } from './plan/plan.js';
+import { runWorld } from './run.js';
+import type { Failure } from './shrink.js';
+
+export { drawPlan } from './plan/plan.js';
+export { runWorld } from './run.js';
+export { describeFailure, shrink } from './shrink.js';
+
+export interface Result {
+  readonly seed: number;
+  /** The first violation that no known fault explains. */
+  readonly failure: Failure | undefined;
+  /** How often each notable event has occurred, and each known fault. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+/** With `isStrict`, known faults are failures too. */
+export async function* search(first: number, seeds: number, isStrict = false): AsyncIterable<Result> {
+  for (let seed = first; seed < first + seeds; seed++) {
+    const plan = drawPlan(seed);
+    const { violations, counts } = await runWorld(plan);
+    const known = violations.flatMap(({ rule }) => knownFault(plan, rule) ?? []);
+    const violation = violations.find(({ rule }) => isStrict || knownFault(plan, rule) === undefined);
+    yield {
+      seed,
+      failure: violation && { plan, violation },
+      counts: new Map([...counts, ...known.map(({ what }) => [`known fault: ${what}`, 1] as const)]),
+    };
+  }
+}

@@ -1,0 +1,133 @@
+/** The parts of one world: its loop and network, its brokers, the processes of isthmus, the applications and the operator. */
+import { Consumer } from './actors/consumer.js';
+import { Operator } from './actors/operator.js';
+import { Producer } from './actors/producer.js';
+import { Program } from './actors/program.js';
+import { Broker, type Step } from './broker/broker.js';
+import { partsOf } from './broker/disk.js';
+import { judgeAcknowledgement } from './judges/consumers.js';
+import { type Direction, Record } from './judges/record.js';
+import type { Rule, Violation } from './judges/violation.js';
+import type { Loop } from './machine/loop.js';
+import { Network } from './machine/network.js';
+import type { Happening } from './plan/happening.js';
+import { BILLING, type Mix, NAMESPACE } from './plan/mix.js';
+import { describeHappening, KINDS } from './plan/plan.js';
+
+export class World {
+  readonly network: Network;
+  readonly record: Record;
+  readonly brokers: readonly Broker[];
+  readonly programs: readonly Program[];
+  /** By topic. */
+  readonly consumers = new Map<string, Consumer>();
+  readonly operator = new Operator(this);
+  readonly directions: readonly Direction[];
+  /** The names of the clusters and processes that have a fault for ever. */
+  readonly broken = new Set<string>();
+  /** The first violation of each rule. */
+  readonly violations = new Map<Rule, Violation>();
+  /** The happenings that wait for a step of a broker. */
+  waiting: Happening[] = [];
+  /** The time by which all happenings so far have ended. */
+  calmAtMs = 0;
+  private readonly producers: ReadonlyMap<string, Producer>;
+
+  constructor(
+    readonly loop: Loop,
+    readonly mix: Mix,
+  ) {
+    this.network = new Network(loop, mix.latencyMs);
+    this.record = new Record(loop);
+    this.brokers = mix.clusters.map((name) => this.addBroker(name));
+    this.producers = new Map(this.brokers.map((broker) => [broker.name, new Producer(broker, this.record)]));
+    this.programs = mix.processes.map((name) => new Program(loop, mix, name));
+    this.directions = mix.topics.flatMap((topic) => mix.directions.map(([from, to]) => ({ topic, from, to })));
+    for (const topic of mix.topics) {
+      if (mix.consumer) this.consumers.set(topic, new Consumer(this.broker('a'), topic, mix.consumer, this.record));
+    }
+  }
+
+  get workingDirections(): readonly Direction[] {
+    return this.directions.filter(({ from, to }) => !this.broken.has(from) && !this.broken.has(to));
+  }
+
+  broker(name: string): Broker {
+    return this.brokers[this.mix.clusters.indexOf(name)] as Broker;
+  }
+
+  program(name: string): Program {
+    return this.programs[this.mix.processes.indexOf(name)] as Program;
+  }
+
+  producer(cluster: string): Producer {
+    return this.producers.get(cluster) as Producer;
+  }
+
+  report(violations: Iterable<Violation>): void {
+    for (const violation of violations) {
+      if (this.violations.has(violation.rule)) continue;
+      this.loop.trace(() => `VIOLATION ${violation.rule}: ${violation.text}`);
+      this.violations.set(violation.rule, violation);
+    }
+  }
+
+  happen(happening: Happening): void {
+    const { trigger, kind, cluster, ms } = happening;
+    if (trigger !== undefined) return void this.waiting.push(happening);
+    this.loop.trace(() => `HAPPENS ${describeHappening(happening).trim()}`);
+    this.record.count(kind);
+    this.calmAtMs = Math.max(this.calmAtMs, this.loop.nowMs + ms);
+    KINDS.get(kind)?.apply(this, happening, this.broker(cluster));
+  }
+
+  /** Ends a broker, and starts it again. */
+  interrupt(broker: Broker, how: 'killed' | 'stopped', downMs: number): void {
+    broker.end(how);
+    const { life } = broker;
+    this.loop.after(downMs, () => broker.life === life && !this.broken.has(broker.name) && broker.start());
+  }
+
+  /** Creates a topic with the subscription of the application, before its first message. */
+  createTopic({ controller, disk }: Broker, topic: string, segments: number): void {
+    controller.create(topic, segments);
+    const layout = disk.scalables.get(topic);
+    if (layout && this.mix.consumer) controller.subscribe(topic, layout, BILLING, this.mix.consumer.toUpperCase());
+  }
+
+  private addBroker(name: string): Broker {
+    const { mix, record, loop } = this;
+    const broker = new Broker(loop, name, mix.broker, {
+      onNote: (kind) => record.count(`broker:${kind}`),
+      onStep: (step) => this.trigger(name, step),
+      onAcknowledged: (acknowledged) => this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat()),
+      onDeleted(entries) {
+        for (const payload of entries.flatMap(({ payloads }) => payloads)) {
+          const message = record.messages.get(payload);
+          if (message?.origin === name) message.deletedAtMs = loop.nowMs;
+        }
+      },
+    });
+    this.network.add(broker);
+    broker.disk.namespaces.set(NAMESPACE, { ...mix.policies });
+    const segments = mix.segments[name] ?? 0;
+    for (const topic of segments > 0 ? mix.topics : []) this.createTopic(broker, topic, segments);
+    return broker;
+  }
+
+  /** Sets off the first happening that waits for this step. The traffic of the state topics sets off only a few. */
+  private trigger(cluster: string, { step, topic: name, process }: Step): void {
+    const index = this.waiting.findIndex(({ trigger }) => trigger === step);
+    const waiting = this.waiting[index];
+    if (waiting === undefined) return;
+    const topic = name === undefined ? waiting.topic : partsOf(name).topic;
+    const isSelected = this.mix.topics.includes(topic);
+    // Half of the steps are let through, so that the later steps of a sequence are hit too.
+    if (!this.broker(cluster).dice.chance(isSelected ? 0.5 : 0.02)) return;
+    this.waiting.splice(index, 1);
+    const { trigger: _, ...happening } = waiting;
+    const isProgram = process !== undefined && this.mix.processes.includes(process.name);
+    const hit = { ...happening, cluster, ...(isSelected && { topic }), ...(isProgram && { process: process.name }) };
+    this.loop.after(0, () => this.happen(hit));
+  }
+}
