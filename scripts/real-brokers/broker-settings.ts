@@ -102,7 +102,7 @@ export function brokerSettings(
     webServicePort: ports.web,
     // Requests that arrive during the start block a thread each. With the 8 threads of a small machine, a slow start never ends.
     numHttpServerThreads: 32,
-    // A redirection of four partitions needs so many.
+    // Version 0.3.0 needs so many to redirect four partitions, as it does in the tests of an upgrade.
     numExecutorThreadPoolSize: 16,
     managedLedgerDefaultEnsembleSize: 1,
     managedLedgerDefaultWriteQuorum: 1,

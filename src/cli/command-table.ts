@@ -69,7 +69,7 @@ export const OPTIONS = {
   redirect: {
     type: 'string',
     value: 'URL',
-    help: 'Java clients keep running, and the brokers of the source send them to this service URL',
+    help: 'deprecated: an ordinary cut-over, after which you restart the clients with this service URL',
   },
   'switch-address': {
     type: 'string',

@@ -12,7 +12,7 @@ export interface GroupRecord extends NonNullable<OpenedMove['group']> {
 /** The producers, consumers and readers of applications. */
 export interface RunningClients {
   /** Returns what each connected client will do when it is sent to the destination. Rejects if no client can follow. */
-  plan(isRedirected?: boolean): Promise<readonly InventoryItem[]>;
+  plan(): Promise<readonly InventoryItem[]>;
   /** Returns a description of each connected client. */
   connectedTo(end: 'source' | 'destination'): Promise<readonly string[]>;
   /** Makes the clients of the source look their topic up again. */
@@ -34,15 +34,3 @@ export interface GroupMember {
  * The call is safe to repeat.
  */
 export type SwitchAddress = (to: 'closed' | 'source' | 'destination') => Promise<void>;
-
-/** Lets the brokers of the source send the clients of a group to the destination. Each call is safe to repeat. */
-export interface Redirection {
-  /** Rejects if the brokers cannot do it, or would also send the clients of other topics. */
-  check(): Promise<void>;
-  /** Records which clients have to follow. Called before the fence. */
-  begin(): Promise<void>;
-  /** Resolves when the recorded clients have followed. Called when all topics are cut over. */
-  send(): Promise<void>;
-  /** Undoes `begin`. */
-  cancel(): Promise<void>;
-}

@@ -8,8 +8,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { installedIn } from '../../scripts/real-brokers/replicator.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
-import { ensureNamespace } from './judge/index.js';
-import { expectCall, settingsOf, startMoves, useJudge } from './move-stage.js';
+import { programOf } from '../../scripts/releases.js';
+import { type Application, ensureNamespace } from './judge/index.js';
+import { expectCall, settingsOf, startMoves, untilFenced, useJudge } from './move-stage.js';
 import { openAddress } from './running/address.js';
 import { LANGUAGES, RunningApplication } from './running/index.js';
 
@@ -45,6 +46,8 @@ async function open(count: number, ahead: Cluster, move: object = {}) {
   const address = await openAddress(way.from, way.to);
   const configure = (changed: object) => isthmus.configure(settingsOf(source, destination, { '*': changed }).more);
   return {
+    source,
+    destination,
     topics,
     isthmus,
     address,
@@ -140,12 +143,6 @@ it('an operator at a terminal switches the address by hand, after declining once
 it('unloads of busy sources without retention leave no doubt that would stop a cut-over', async () => {
   const { topics, isthmus, address, command } = await open(6, way.to);
   const application = await RunningApplication.start('go', address.url, topics, ['Shared']);
-  await expectCall(
-    isthmus,
-    ['cutover', '--all', '--redirect', way.to.serviceUrl],
-    1,
-    'with fewer than 32, a redirection',
-  );
   const unloads = 5;
   for (let i = 0; i < unloads; i++) {
     await untilReceived(application, 20);
@@ -176,41 +173,76 @@ it('a cut-over stops at a consumer that may acknowledge cumulatively, because it
   await expect.poll(async () => (await delivered()) - (cumulative.progress - before), LONG).toBeGreaterThan(60);
 });
 
-it('the brokers redirect Java clients, but not a part of a namespace, and no other library', async () => {
-  const { topics, isthmus, command } = await open(3, way.to);
-  const redirect = ['--redirect', way.to.serviceUrl];
-  const whole = [...command.slice(0, 2), ...redirect];
-  const application = await RunningApplication.start('java', way.from.serviceUrl, topics);
-  await untilReceived(application, 40);
-  await expectCall(isthmus, ['cutover', `${topics[0]}`, ...redirect], 1, `the group lacks ${topics[1]}`);
-  await expectCall(isthmus, [...whole, '--dry-run'], 0, 'it follows a redirection');
-  await expectCall(isthmus, whole, 0, '3 topics: 3 done');
-  await expectExact(application, 'redirected');
-  await isthmus.until('the source is fenced again', ({ problems = [] }) => problems.length === 0, LONG.timeout);
-  expect(await expectCall(isthmus, 'cutover --all --terminate', 0, '3 topics: 3 done')).not.toContain('after it');
+/** The application is stopped. Each subscription must get all that it lacks from `next`, and a message that is sent there. */
+async function expectNoLoss(stopped: RunningApplication, next: Application, subscriptions: readonly string[]) {
+  await next.send('t0', [{ value: 'last' }]);
+  for (const subscription of subscriptions) {
+    const lacking = stopped.lacking(next.nameOf('t0'), subscription).map(String);
+    const seen = await next.consume('t0', subscription, { atLeast: lacking.length + 1 });
+    expect(seen.map(({ value }) => value)).toEqual(expect.arrayContaining([...lacking, 'last']));
+  }
+}
 
-  const other = await open(1, way.to);
-  await untilReceived(await RunningApplication.start('python', way.from.serviceUrl, other.topics), 1);
-  await expectCall(other.isthmus, ['cutover', '--all', ...redirect], 1, /CPP.*not known to follow a redirection/);
+async function isMarked({ place }: Application): Promise<boolean> {
+  return ((await rest(place.cluster, 'GET', `namespaces/${place.namespace}`)) as { migrated: boolean }).migrated;
+}
+
+it('--redirect waits until the consumers have stopped, and leaves the source fenced and without a mark', async () => {
+  const { source, destination, topics, isthmus } = await open(1, way.to);
+  const subscriptions = ['Cumulative', 'Shared'];
+  const application = await RunningApplication.start('java', way.from.serviceUrl, topics, subscriptions);
+  await untilReceived(application, 20);
+  let progress = '';
+  const call = isthmus.callWatching((text) => (progress += text), 'cutover', '--all', '--redirect', way.to.serviceUrl);
+  await expect.poll(() => progress, LONG).toMatch(/--redirect is deprecated.*stop the consumers of/s);
+  await untilReceived(application, 10);
+  application.stop();
+  expect(await call).toMatchObject({ code: 0, output: expect.stringContaining('Start producers and consumers on') });
+  await expect(source.send('t0', [{ value: 'late' }], { timeoutMs: 3_000 })).rejects.toThrow();
+  expect(await isMarked(source)).toBe(false);
+  await expectNoLoss(application, destination, subscriptions);
 });
 
-it('a redirection stays while its clients cannot reach the destination, and a repeated command completes it', async () => {
-  const { topics, isthmus, address } = await open(2, way.to);
-  await rest(way.from, 'POST', `clusters/${way.from.name}/migrate?migrated=false`, {
-    brokerServiceUrl: 'pulsar://other.invalid:1',
-  });
-  const command = ['cutover', '--all', '--redirect', address.url];
-  await expectCall(isthmus, command, 1, 'redirects migrated namespaces to pulsar://other.invalid:1');
-  await rest(way.from, 'POST', `clusters/${way.from.name}/migrate?migrated=false`, {});
-  const application = await RunningApplication.start('java', way.from.serviceUrl, topics, ['Failover']);
-  await untilReceived(application, 40);
-  await promisify(execFile)(address.program, ['closed']);
-  await expectCall(isthmus, command, 1, 'have not reached the destination, so the redirection stays');
-  await expectCall(isthmus, 'cutover --all', 1, 'Repeat it with --redirect');
-  await promisify(execFile)(address.program, ['destination']);
-  await expectCall(isthmus, command, 0, '2 topics: 2 done');
-  await expectExact(application, 'redirected late');
-}, 400_000);
+it.each([
+  ['at the fence', 'completes'],
+  ['at the fence', 'undoes'],
+  ['with the mark', 'completes'],
+  ['with the mark', 'undoes'],
+] as const)(
+  'after a redirection of version 0.3.0 was killed %s, this version %s the cut-over without a loss',
+  async (killed, ending) => {
+    const program = await programOf('8bb6baa4');
+    const { source, destination, topics, isthmus, address } = await open(1, way.to);
+    const subscriptions = ['Cumulative', 'Shared'];
+    const application = await RunningApplication.start('java', way.from.serviceUrl, topics, subscriptions);
+    await untilReceived(application, 20);
+    await promisify(execFile)(address.program, ['closed']);
+    // The source keeps the URL of an earlier redirection.
+    await rest(way.from, 'POST', `clusters/${way.from.name}/migrate?migrated=false`, {});
+    const command = ['cutover', '--all', '--redirect', address.url];
+    const old = spawn(process.execPath, [program, ...command, '--config', isthmus.file]);
+    onTestFinished(() => void old.kill('SIGKILL'));
+    const ended = once(old, 'close');
+    if (killed === 'at the fence')
+      old.stderr.on('data', (text) => String(text).includes('comparing the last messages') && old.kill('SIGKILL'));
+    else {
+      await expect.poll(() => source.admin('GET', 't0', 'stats').then(() => 'loaded', String), LONG).toMatch(/migrat/i);
+      old.kill('SIGKILL');
+    }
+    expect([(await ended)[1], await isMarked(source)]).toEqual(['SIGKILL', killed === 'with the mark']);
+
+    const { code, output } = await isthmus.callWatching(
+      (text) => String(text).includes('stop the consumers of') && application.stop(),
+      ...(ending === 'completes' ? command : ['cutover', '--all', '--undo', '--force']),
+    );
+    expect([code, await isMarked(source)], output).toEqual([0, false]);
+    expect(output).toContain(`Restart all clients on the ${ending === 'completes' ? 'destination' : 'source'}`);
+    application.stop();
+    if (ending === 'completes') await untilFenced(source, 't0');
+    await expectNoLoss(application, ending === 'completes' ? destination : source, subscriptions);
+  },
+  300_000,
+);
 
 it('cuts a retry topic over with its topic, while its clients run', async () => {
   const { topics, isthmus, address } = await open(1, way.to);

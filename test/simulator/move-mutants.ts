@@ -1,5 +1,5 @@
 /** Deliberate errors in moves and their cut-over. `npm run mutants -- move:` and `npm run mutants -- cut-over:` run them. */
-import type { Mutant } from './mutants.js';
+import type { Mutant, TestedMutant } from './mutants.js';
 
 type Change = Omit<Mutant, 'seeds' | 'options'>;
 
@@ -164,6 +164,23 @@ const OF_CUTOVERS: readonly Change[] = [
     from: 'mayTerminate && isTerminated',
     to: 'false && isTerminated',
     breaks: ['garbage'],
+  },
+];
+
+export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'cut-over: consumers keep running with --redirect',
+    file: 'cli/operate/cutover-address.ts',
+    from: 'return { confirm: canAsk ? ({ size })',
+    to: 'return { switchAddress: async () => undefined, confirm: canAsk ? ({ size })',
+    test: 'cli/cutover-address.test.ts',
+  },
+  {
+    what: 'cut-over: the brokers go on redirecting consumers, which then skip their receiver queue',
+    file: 'adapters/pulsar/move/redirection.ts',
+    from: 'body: false',
+    to: 'body: true',
+    test: 'cli/cutover-redirect.test.ts',
   },
 ];
 

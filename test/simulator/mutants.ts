@@ -8,7 +8,7 @@ import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
-import { MOVE_MUTANTS } from './move-mutants.js';
+import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
 import { POSITION_MUTANTS } from './position-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
@@ -833,6 +833,7 @@ export const ALL_MUTANTS = [
   ...SWITCHING_MUTANTS,
   ...TESTED_SUPERVISOR_MUTANTS,
   ...HEALTH_MUTANTS,
+  ...TESTED_MOVE_MUTANTS,
   ...AUDIT_MUTANTS,
   ...ADAPTER_MUTANTS,
   ...TESTED_LOSS_MUTANTS,

@@ -12,18 +12,21 @@ import { clientLines } from './cutover-text.js';
 
 const PROGRAM_MS = 120_000;
 
-/** Returns no options unless the clients keep running. Throws if the call has no way to switch their address. */
+/** Returns no `switchAddress` unless the clients keep running. Throws if the call has no way to switch their address. */
 export function addressOptions(
   { call, print, terminal }: Invocation,
   interrupted: Promise<unknown>,
 ): Pick<GroupOptions, 'switchAddress' | 'confirm'> {
+  const ask = async (topics: number, question: string) => {
+    const answer = terminal.confirm?.(`${plural(topics, 'topic is', 'topics are')} prepared. ${question}`);
+    if ((await Promise.race([answer, interrupted])) !== true) throw new Error('the cut-over was not confirmed');
+  };
   const asking =
     (question: string): GroupOptions['confirm'] =>
     async (clients) => {
       for (const [topic, items] of clients)
         for (const line of clientLines(items)) print.error(oneLine(`${topic}: ${line}`));
-      const answer = terminal.confirm?.(`${plural(clients.size, 'topic is', 'topics are')} prepared. ${question}`);
-      if ((await Promise.race([answer, interrupted])) !== true) throw new Error('the cut-over was not confirmed');
+      await ask(clients.size, question);
     };
   const canAsk = terminal.confirm !== undefined && !call.yes;
   if (call.redirect !== undefined) {
@@ -31,7 +34,11 @@ export function addressOptions(
       refuse('--redirect cannot be used with --undo, --terminate, --keep-clients or --switch-address');
     if (!/^pulsar(\+ssl)?:\/\/[^\s/,@]+:\d+\/?$/.test(call.redirect))
       refuse(`--redirect ${call.redirect}: one service URL is needed, such as pulsar://new.example.com:6650`);
-    return { confirm: canAsk ? asking('Cut over, and redirect the clients?') : undefined };
+    print.error(
+      `warning: --redirect is deprecated, and redirects no client, because redirected consumers skip messages. Stop the consumers when the command says so, and then restart all clients with ${call.redirect}. To keep clients running, use --switch-address`,
+    );
+    // The plan of the clients is empty, so it is not shown.
+    return { confirm: canAsk ? ({ size }) => ask(size, 'All clients will need a restart. Cut over?') : undefined };
   }
   if (call['switch-address'] !== undefined) {
     const program = executable(call['switch-address']);

@@ -1,40 +1,29 @@
-/** The option `--redirect` of `cutover`, and what an interrupted redirection means for a later command. */
-import { PulsarRedirection } from '../../adapters/pulsar/cluster/index.js';
+/** What `cutover` does with a redirection that version 0.3.0 has left unfinished. */
+import { unfinishedRedirection } from '../../adapters/pulsar/cluster/index.js';
 import { namespaceOf } from '../../core/selection/index.js';
-import { systemClock } from '../../platform/index.js';
 import { namedAmong } from '../targets.js';
 import { begunMove, endsOf } from './cutover-group.js';
 import type { Session } from './session.js';
 
-interface Running {
-  readonly signal: AbortSignal;
-  readonly onStep: (text: string) => void;
-}
-
-export function redirectionOf(
-  session: Session,
-  topics: readonly string[],
-  { signal, onStep }: Running,
-): PulsarRedirection {
-  const { redirect: url, force: isForced } = session.call;
-  const moves = topics.flatMap((topic) => begunMove(session, topic) ?? []).map((move) => endsOf(session, move));
-  return new PulsarRedirection(moves, { url, isForced, signal, onStep, clock: systemClock });
-}
-
-/** Completes a redirection of the named namespaces, or ends it for an undo. Before that, their topics cannot be read. */
-export async function resumeRedirection(session: Session, running: Running): Promise<void> {
+/** Ends the redirection of the named namespaces, so that an ordinary cut-over or undo can follow. */
+export async function endRedirection(session: Session, onStep: (text: string) => void): Promise<void> {
   const { call, topics } = session;
   const named = new Set(call.topics.flatMap((topic) => namedAmong({ ...call, topic }, topics.keys())).map(namespaceOf));
-  const redirection = redirectionOf(
-    session,
-    [...topics.keys()].filter((topic) => named.has(namespaceOf(topic))),
-    running,
+  const redirection = await unfinishedRedirection(
+    [...topics.keys()]
+      .filter((topic) => named.has(namespaceOf(topic)))
+      .flatMap((topic) => begunMove(session, topic) ?? [])
+      .map((move) => endsOf(session, move)),
   );
-  const progress = await redirection.progress();
-  if (progress === 'none' || (progress === 'begun' && (call.undo || call.redirect !== undefined))) return;
-  if (call['dry-run'] || !(call.undo ? call.force : call.redirect))
+  if (redirection === undefined) return;
+  if (redirection.isMarked && (call['dry-run'] || (call.undo && !call.force)))
     throw new Error(
-      'a redirection of the clients has not ended. Repeat it with --redirect, or end it with --undo --force',
+      'a redirection of the clients has not ended. Repeat the cut-over without --dry-run, or end it with --undo --force',
     );
-  await (call.undo ? redirection.cancel() : redirection.send());
+  if (call['dry-run']) return;
+  const skipped = redirection.isMarked ? '. Consumers that have followed it may have skipped messages' : '';
+  onStep(
+    `warning: ending the redirection that an earlier version has begun. Restart all clients on the ${call.undo ? 'source' : 'destination'} afterwards${skipped}`,
+  );
+  await redirection.end();
 }

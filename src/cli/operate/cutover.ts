@@ -7,7 +7,7 @@ import { type Job, NotApplicable, oneLine, runJobs } from '../jobs.js';
 import { namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { addressOptions } from './cutover-address.js';
 import { begunMove, checkComplete, checkWhole, findGroup, type Moved, openMember } from './cutover-group.js';
-import { redirectionOf, resumeRedirection } from './cutover-redirect.js';
+import { endRedirection } from './cutover-redirect.js';
 import { reportCutover, reportUndo } from './cutover-text.js';
 import { Operator } from './operator.js';
 import type { Session } from './session.js';
@@ -28,7 +28,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
     ...{ isForced: call.force, terminates: call.terminate },
     onStep: (text: string, topic = name) => print.error(oneLine(`${topic}: ${text}`)),
   };
-  const { all, moved } = await resumeRedirection(session, options).then(
+  const { all, moved } = await endRedirection(session, options.onStep).then(
     () => topicsOf(session),
     (error: unknown): Awaited<ReturnType<typeof topicsOf>> => {
       session.leftOut.push(withFlags(messageOf(error)));
@@ -87,7 +87,7 @@ async function topicsOf(session: Session): ReturnType<typeof findGroup> {
 async function runGroup(
   session: Session,
   topics: readonly string[],
-  options: GroupOptions & Parameters<typeof redirectionOf>[2],
+  options: GroupOptions,
 ): Promise<readonly Reporter[]> {
   if (!options.isForced) await checkWhole(session, topics);
   const members = await onAll(
@@ -96,16 +96,10 @@ async function runGroup(
   );
   if (session.call.undo) {
     const records = await undoGroup(members, options);
-    if (!options.isDryRun) await redirectionOf(session, topics, options).cancel();
     return records.map((record) => (operator, move) => reportUndo(operator, move, record));
   }
-  const redirection = session.call.redirect === undefined ? undefined : redirectionOf(session, topics, options);
-  const results = await cutOverGroup(members, {
-    ...options,
-    redirection,
-    checkComplete: () => checkComplete(session, topics),
-  });
-  const keepsClients = options.switchAddress !== undefined || redirection !== undefined;
+  const results = await cutOverGroup(members, { ...options, checkComplete: () => checkComplete(session, topics) });
+  const keepsClients = options.switchAddress !== undefined;
   return results.map((result) => (operator, move) => reportCutover(operator, move, result, keepsClients));
 }
 

@@ -32,7 +32,7 @@ export async function untilConsumersStop(group: GroupRun): Promise<void> {
 /** Throws if a connected client can skip messages or end on the destination, unless the move accepts that. */
 export async function planClients(group: GroupRun, member: MemberRun): Promise<void> {
   if (!group.keepsClients) return;
-  member.clientPlan = await clientsOf(member).plan(group.options.redirection !== undefined);
+  member.clientPlan = await clientsOf(member).plan();
   const reason = whyStopped(member.clientPlan);
   if (reason !== undefined) refuse(reason);
   await checkDestinationUnused(member);

@@ -17,7 +17,7 @@ import { abandon, release } from './ending.js';
 import { type GroupOptions, GroupRun, type MemberRun } from './group-run.js';
 import { alone, isCutOver, loadAll, onAll } from './members.js';
 import { prepareSubscriptions } from './subscriptions.js';
-import { type Transfers, transferAll } from './transfers.js';
+import { transferAll } from './transfers.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
 
 /** How many topics are read from their start at once. */
@@ -63,7 +63,7 @@ export function cutOverGroup(members: readonly GroupMember[], options: GroupOpti
 }
 
 async function prepare(group: GroupRun): Promise<void> {
-  const { isDryRun, redirection } = group.options;
+  const { isDryRun } = group.options;
   const check = async (one: MemberRun) => {
     for (const warning of (await one.ports.warnings?.()) ?? []) one.run.report(`warning: ${warning}`);
     if (isCutOver(one.before)) return;
@@ -77,7 +77,6 @@ async function prepare(group: GroupRun): Promise<void> {
     if (isDryRun) one.subscriptions = await one.ports.subscriptions();
     else await prepareSubscriptions(one.run);
   };
-  await redirection?.check();
   await group.enter('preparing');
   await onAll(group.all, check, PREPARED_AT_ONCE);
   if (group.pending.length > 0) group.report('comparing the source with the destination');
@@ -87,19 +86,15 @@ async function prepare(group: GroupRun): Promise<void> {
 /** Returns how long the fences were set until all topics were done, in milliseconds. */
 async function stopAndCommit(group: GroupRun): Promise<number> {
   const { pending, options } = group;
-  const { clock, signal, redirection } = options;
+  const { clock, signal } = options;
   await stopClients(group);
-  let transfers: Transfers | undefined;
+  const transfers = transferAll(group);
   try {
-    if (redirection === undefined) {
-      transfers = transferAll(group);
-      // If a source does not show its cursors, the subscriptions can take long, and many messages come meanwhile.
-      if (pending.some(({ ports: { positions } }) => !(positions && 'cursors' in positions.source)))
-        await transfers.done;
-      // Producers that wait at their address gain nothing from checks before the fence.
-      const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
-      await allEnded<unknown>([transfers.planned, ...early]);
-    }
+    // If a source does not show its cursors, the subscriptions can take long, and many messages come meanwhile.
+    if (pending.some(({ ports: { positions } }) => !(positions && 'cursors' in positions.source))) await transfers.done;
+    // Producers that wait at their address gain nothing from checks before the fence.
+    const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
+    await allEnded<unknown>([transfers.planned, ...early]);
     await options.checkComplete?.();
     // The backlog has grown since the consumers stopped, and may have reached a quota.
     await onAll(pending, checkFenceable);
@@ -108,8 +103,6 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     group.report('stopping the producers');
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
     await drain(group, pending);
-    // Consumers that still run get again what they acknowledge from here on, so this comes as late as possible.
-    transfers ??= transferAll(group);
     await transfers.confirm();
     await onAll(pending, async (one) => {
       const checks = [
@@ -124,13 +117,13 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'done', marks }));
     return clock.now() - fencedAtMs;
   } finally {
-    await transfers?.release();
+    await transfers.release();
   }
 }
 
 async function stopClients(group: GroupRun): Promise<void> {
   const { pending, options } = group;
-  const { signal, switchAddress, redirection, confirm } = options;
+  const { signal, switchAddress, confirm } = options;
   if (pending.length > 1 || group.keepsClients || pending.some(({ ports }) => ports.positions)) {
     // The first topics were prepared long ago if the last ones were large, and so was a comparison before its positions.
     await catchUp(group);
@@ -141,12 +134,11 @@ async function stopClients(group: GroupRun): Promise<void> {
     });
   }
   await confirm?.(new Map(pending.map(({ topic, clientPlan }) => [topic, clientPlan])));
-  await redirection?.check();
   signal.throwIfAborted();
   group.mayBeClosed = switchAddress !== undefined;
   await group.enter('stopping');
   if (switchAddress !== undefined) await holdClients(group, switchAddress);
-  await (redirection === undefined ? untilConsumersStop(group) : redirection.begin());
+  await untilConsumersStop(group);
 }
 
 async function checkFenceable({ ports, before }: MemberRun): Promise<void> {

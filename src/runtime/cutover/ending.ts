@@ -8,7 +8,6 @@ import { restartAdvice } from './undo.js';
 export async function release(group: GroupRun): Promise<void> {
   try {
     if (group.mayBeClosed) await group.options.switchAddress?.('destination');
-    await group.options.redirection?.send();
   } catch (error) {
     throw new Error(
       `${messageOf(error)}. The topics are cut over, but their clients may still wait, so repeat the cut-over`,
@@ -44,7 +43,6 @@ async function settle(group: GroupRun): Promise<ReadonlyMap<string, string>> {
   const fenced = members.filter(({ now }) => now !== undefined);
   await onAll(fenced, ({ ports }) => ports.enter(undefined));
   if (group.mayBeClosed) await group.options.switchAddress?.('source');
-  await group.options.redirection?.cancel();
   await storeAll(members, undefined);
   return new Map(
     (group.mayBeClosed ? members : fenced).map(({ topic, now }) => [

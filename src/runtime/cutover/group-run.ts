@@ -1,6 +1,6 @@
 /** The state that the phases of a group share. */
 import type { InventoryItem } from '../../core/inventory/index.js';
-import type { Clock, GroupRecord, Redirection, SwitchAddress, VerifyMarks } from '../../ports/index.js';
+import type { Clock, GroupRecord, SwitchAddress, VerifyMarks } from '../../ports/index.js';
 import { isCutOver, isUnfinished, type LoadedMember, storeAll } from './members.js';
 import { CutoverRun } from './run.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
@@ -11,8 +11,6 @@ export interface GroupOptions extends Omit<CutoverOptions, 'onStep'> {
   readonly onStep?: ((text: string, topic?: string) => void) | undefined;
   /** If given, the clients keep running, and wait at their address. */
   readonly switchAddress?: SwitchAddress | undefined;
-  /** If given, the clients keep running: producers wait at the fence, and consumers use the source until they are sent on. */
-  readonly redirection?: Redirection | undefined;
   /** Called when all topics are prepared, with the plan of the clients by topic. If it rejects, no application is stopped. */
   readonly confirm?: ((clients: ReadonlyMap<string, readonly InventoryItem[]>) => Promise<void>) | undefined;
   /** Rejects if the group lacks a topic. Consumers can create a dead-letter topic until they stop. */
@@ -53,7 +51,7 @@ export class GroupRun {
   }
 
   get keepsClients(): boolean {
-    return this.options.switchAddress !== undefined || this.options.redirection !== undefined;
+    return this.options.switchAddress !== undefined;
   }
 
   report(step: string): void {

@@ -51,7 +51,6 @@ export async function planPositions(
   ports: MoveCursors,
   names: readonly string[],
   locks: Pick<HeldSubscription, 'close'>[],
-  areRunning: boolean,
 ): Promise<readonly PlannedTransfer[]> {
   const pass = await Pass.begin(run, ports, names, 'stopping');
   const turns = { source: new ConcurrencyLimit(AT_ONCE), destination: new ConcurrencyLimit(AT_ONCE) };
@@ -72,8 +71,7 @@ export async function planPositions(
   const holdAll = (side: keyof typeof turns) =>
     allEnded(pass.positions.map((one) => turns[side].run(() => hold(side, one), run.options.signal)));
   const destinations = holdAll('destination');
-  const sources = areRunning ? Promise.resolve() : holdAll('source');
-  await allEnded<unknown>([destinations, sources.then(() => pass.read(Number.POSITIVE_INFINITY))]);
+  await allEnded<unknown>([destinations, holdAll('source').then(() => pass.read(Number.POSITIVE_INFINITY))]);
   return (await destinations).map(({ one, held }) => ({ ...pass.countsOf(one), apply: () => acknowledge(one, held) }));
 }
 

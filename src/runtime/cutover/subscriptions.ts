@@ -44,14 +44,11 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
   }
 }
 
-/**
- * Moves subscriptions, and keeps their consumers locked out on both topics until `release`. If the consumers `areRunning`, the source
- * is not locked, and a partly acknowledged batch comes again as a whole. That needs a source that shows its cursors.
- */
+/** Moves subscriptions whose consumers have stopped, and keeps the consumers locked out on both topics until `release`. */
 export async function moveSubscriptions(
   run: CutoverRun,
   subscriptions: readonly MovedSubscription[],
-  { areRunning = false, onPlanned }: { readonly areRunning?: boolean; readonly onPlanned?: () => void } = {},
+  onPlanned?: () => void,
 ): Promise<Moved> {
   const locks: Locks = [];
   const release = async () => void (await Promise.all(locks.splice(0).map((locked) => locked.close())));
@@ -62,7 +59,7 @@ export async function moveSubscriptions(
     run.report(
       `moving ${names.length > MAX_NAMED ? `${names.length} subscriptions` : `the subscriptions ${names.join(', ')}`}`,
     );
-    const plans = await planAll(run, names, locks, areRunning);
+    const plans = await planAll(run, names, locks);
     for (const [index, { notDelivered }] of plans.entries()) {
       const why = 'because they are acknowledged or deleted there, or were never copied';
       if (notDelivered > 0)
@@ -109,16 +106,11 @@ function each<T, R>(items: readonly T[], atOnce: number, work: (item: T) => Prom
   return allEnded(items.map((item) => turns.run(() => work(item))));
 }
 
-async function planAll(
-  run: CutoverRun,
-  names: readonly string[],
-  locks: Locks,
-  areRunning: boolean,
-): Promise<readonly PlannedTransfer[]> {
+async function planAll(run: CutoverRun, names: readonly string[], locks: Locks): Promise<readonly PlannedTransfer[]> {
   const { cursors, ports } = run;
   if (cursors === undefined) return each(names, AT_ONCE.reading, (name) => planFromBacklogs(run, name, locks));
   await allEnded<unknown>([cursors.create(names, () => undefined), arrived(run, ports.destination.cluster, true)]);
-  return planPositions(run, cursors, names, locks, areRunning);
+  return planPositions(run, cursors, names, locks);
 }
 
 function arrived({ ports, options: { clock, signal }, report }: CutoverRun, cluster: string, trustsCursors = false) {

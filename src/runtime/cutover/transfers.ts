@@ -16,16 +16,14 @@ export interface Transfers {
 }
 
 export function transferAll(group: GroupRun): Transfers {
-  const { pending, options } = group;
-  const areRunning = options.redirection !== undefined;
+  const { pending } = group;
   const moved = new Map<MemberRun, Moved>();
   const [unplanned, allPlanned] = [new Set(pending), deferred<void>()];
   const done = onAll(pending, async (one) => {
     const onPlanned = () => {
       if (unplanned.delete(one) && unplanned.size === 0) allPlanned.resolve();
     };
-    if (areRunning) one.subscriptions = await one.ports.subscriptions();
-    moved.set(one, await moveSubscriptions(one.run, one.subscriptions, { areRunning, onPlanned }));
+    moved.set(one, await moveSubscriptions(one.run, one.subscriptions, onPlanned));
     onPlanned();
   });
   const planned = Promise.race([allPlanned.promise, done]);

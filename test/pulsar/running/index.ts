@@ -22,7 +22,7 @@ export class RunningApplication {
   readonly failures: string[] = [];
   /** The numbers in the order of their arrival, by topic and subscription. */
   private readonly received = new Map<string, number[]>();
-  private confirmed = 0;
+  private readonly confirmed: { readonly topic: string | undefined; readonly number: number }[] = [];
   /** The number of messages for each topic, when the application has stopped sending. */
   private sent: number | undefined;
 
@@ -35,7 +35,7 @@ export class RunningApplication {
     createInterface(child.stdout).on('line', (line) => {
       const [event, topic, number, subscription] = line.split(' ');
       if (event === 'received') this.received.get(`${topic} ${subscription}`)?.push(Number(number));
-      else if (event === 'confirmed') this.confirmed++;
+      else if (event === 'confirmed') this.confirmed.push({ topic, number: Number(number) });
       else if (event === 'sent') this.sent = Number(number);
       else if (event === 'failed') this.failures.push(line);
     });
@@ -72,9 +72,17 @@ export class RunningApplication {
     this.child.stdin.write('\n');
   }
 
+  /** The confirmed messages of a topic that a subscription has not got. */
+  lacking(name: string, subscription: string): number[] {
+    const received = new Set(this.received.get(`persistent://${name} ${subscription}`));
+    const own = this.confirmed.filter(({ topic }) => topic === `persistent://${name}`);
+    return own.flatMap(({ number }) => (received.has(number) ? [] : number));
+  }
+
   /** The order of a key is that of the first arrivals. A Shared subscription promises none. */
   verdict() {
-    const { sent = Number.NaN, confirmed, topics, failures } = this;
+    const { sent = Number.NaN, topics, failures } = this;
+    const confirmed = this.confirmed.length;
     const counts = { missing: 0, outOfOrder: 0, repeated: 0, mostRepeated: 0 };
     for (const [name, numbers] of this.received) {
       const [firsts, lastOfKey] = [new Set(numbers), new Map<number, number>()];

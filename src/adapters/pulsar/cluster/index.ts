@@ -27,7 +27,7 @@ export {
   MoveRecords,
   movedRetryTopics,
   movePorts,
-  PulsarRedirection,
+  unfinishedRedirection,
 } from '../move/index.js';
 export { directionOf, storeOf, subscriptionsOf } from '../topic/index.js';
 export { directionsTo, type InventoryCluster, movedTopicsOn, topicsOn } from './inventory.js';

@@ -25,8 +25,8 @@ export interface Ledgers {
 
 type Fate = Omit<InventoryItem, 'what'>;
 
-/** The clients for Python and Node are built on the one for C++, which ignores a redirection. Go's follows it late, and sends messages twice. */
-const FOLLOWERS = { 'the address': /^Pulsar[- ](Java|CPP|Go)\b/, 'a redirection': /^Pulsar-Java-v4\./ };
+/** The clients for Python and Node are built on the one for C++. */
+const FOLLOWERS = /^Pulsar[- ](Java|CPP|Go)\b/;
 const RESTART = 'stop it before the cut-over, and start it afterwards';
 
 export function describeClient(client: ConnectedClient): string {
@@ -39,27 +39,25 @@ export function planClients(
   clients: readonly ConnectedClient[],
   ledgers: ReadonlyMap<number, Ledgers>,
   accepted: readonly InventoryKind[] = [],
-  isRedirected = false,
 ): readonly InventoryItem[] {
-  const way = isRedirected ? 'a redirection' : 'the address';
   const items = new Map<string, InventoryItem>();
   for (const client of clients) {
     const what = describeClient(client);
-    for (const risk of risksOf(client, ledgers.get(client.partition), way))
+    for (const risk of risksOf(client, ledgers.get(client.partition)))
       items.set(`${risk.kind} ${what}`, { ...risk, what, isAccepted: accepted.includes(risk.kind) });
   }
   const atRisk = new Set(Array.from(items.values(), ({ what }) => what));
   for (const client of clients) {
     const what = describeClient(client);
     const again = client.role === 'producer' ? 'sends its unconfirmed' : 'gets its unacknowledged';
-    const why = `it follows ${way}, and ${again} messages again`;
+    const why = `it follows the address, and ${again} messages again`;
     if (!atRisk.has(what)) items.set(what, { kind: 'messageIds', what, fate: 'harmless', why });
   }
   return [...items.values()];
 }
 
-function* risksOf(client: ConnectedClient, ledgers: Ledgers | undefined, way: keyof typeof FOLLOWERS): Iterable<Fate> {
-  if (!FOLLOWERS[way].test(client.version)) yield risk('unknown', `this library is not known to follow ${way}`);
+function* risksOf(client: ConnectedClient, ledgers: Ledgers | undefined): Iterable<Fate> {
+  if (!FOLLOWERS.test(client.version)) yield risk('unknown', 'this library is not known to follow the address');
   if (client.role === 'reader')
     yield risk('readers', 'it continues at a message id of the source, so it skips or repeats messages');
   if (client.role === 'producer' && client.isExclusive)

@@ -80,7 +80,7 @@ export class Fence {
     if (this.isPassed) {
       const cause = 'the source has got messages after the cut-over. They are copied, but may be out of order';
       yield { code: 'fenceBroken', cause, ...about };
-    } else if (this.consumers.used.length > 0 && this.group?.phase !== 'committing') {
+    } else if (this.consumers.used.length > 0) {
       const cause = `consumers use ${this.consumers.used.join(', ')} on the source after the cut-over, and get messages that the destination delivers too`;
       yield { code: 'fenceBroken', cause, remedy: 'give them the address of the destination', place: about.place };
     } else if (this.failure !== undefined) {

@@ -5,7 +5,7 @@ export { type MoveEnds, movePorts } from './cutover.js';
 export { groupMember, movedRetryTopics } from './group-member.js';
 export { openMove } from './open.js';
 export { MoveRecords } from './record.js';
-export { PulsarRedirection } from './redirection.js';
+export { unfinishedRedirection } from './redirection.js';
 export { setProducing } from './rights.js';
 export { quotaFaults } from './source-faults.js';
 export { describeTopic, findTopic, listTopics } from './topics.js';

@@ -109,14 +109,13 @@ export class MoveRecords {
     return this.state.writeMove(this.store, 'group', record);
   }
 
-  /** The number of clients that a redirection waits for; undefined unless one has begun, and has not ended. */
-  async redirected(): Promise<number | undefined> {
-    const record = await this.load('redirected');
-    return record && checkInteger('the record of a move: clients', record.clients, 0, undefined, 'invalidState');
+  /** True if version 0.3.0 has begun to redirect the clients, and has not ended that. */
+  async isRedirected(): Promise<boolean> {
+    return (await this.load('redirected')) !== undefined;
   }
 
-  setRedirected(clients: number | undefined): Promise<void> {
-    return this.state.writeMove(this.store, 'redirected', clients === undefined ? undefined : { clients });
+  removeRedirection(): Promise<void> {
+    return this.state.writeMove(this.store, 'redirected', undefined);
   }
 
   removePreparation(): Promise<void> {

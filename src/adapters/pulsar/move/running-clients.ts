@@ -14,7 +14,7 @@ export function runningClients(ends: MoveEnds, begun: Begun): RunningClients {
   const clientsOf = (end: 'source' | 'destination') =>
     connectedClients((end === 'source' ? from : to).admin, begun[end].topic, subscriptionPrefix);
   return {
-    async plan(isRedirected) {
+    async plan() {
       checkSameShape(begun);
       const clients = await clientsOf('source');
       const consumers = clients.filter((one) => one.role === 'consumer');
@@ -22,7 +22,7 @@ export function runningClients(ends: MoveEnds, begun: Begun): RunningClients {
         const subscriptions = consumers.flatMap((one) => (one.partition === partition ? one.subscription : []));
         return [partition, await ledgersOf(ends, partitionName(begun.source, partition), subscriptions)] as const;
       });
-      return planClients(clients, new Map(await Promise.all(ledgers)), move.accept, isRedirected);
+      return planClients(clients, new Map(await Promise.all(ledgers)), move.accept);
     },
     connectedTo: async (end) => [...new Set((await clientsOf(end)).map(describeClient))],
     async disconnect() {
@@ -49,7 +49,7 @@ function partitionName({ topic, partitions }: TopicMark, partition: number): str
   return partitions === 0 ? topic : `${topic}-partition-${partition}`;
 }
 
-export async function connectedClients(admin: PulsarAdmin, topic: string, prefix: string): Promise<ConnectedClient[]> {
+async function connectedClients(admin: PulsarAdmin, topic: string, prefix: string): Promise<ConnectedClient[]> {
   const clients: ConnectedClient[] = [];
   for (const [partition, statistics] of required(await admin.classic.statistics(topic), topic).partitions) {
     const ofApplications = (list: unknown) => listOf(list).filter((one) => one.clientVersion !== CLIENT_VERSION);
