@@ -1,4 +1,4 @@
-/** What `cutover` does with a redirection that version 0.3.0 has left unfinished. */
+/** Lets `cutover` end a redirection that version 0.3.0 has left unfinished. */
 import { unfinishedRedirection } from '../../adapters/pulsar/cluster/index.js';
 import { namespaceOf } from '../../core/selection/index.js';
 import { namedAmong } from '../targets.js';
