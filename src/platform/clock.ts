@@ -8,6 +8,17 @@ export function systemTimer(ms: number, run: () => void): () => void {
   return () => (ms > 0 ? clearTimeout(timer as NodeJS.Timeout) : clearImmediate(timer as NodeJS.Immediate));
 }
 
+/** Like `systemTimer`, but the timer does not keep the process alive. */
+export function backgroundTimer(ms: number, run: () => void): () => void {
+  const timer = setTimeout(run, ms).unref();
+  return () => clearTimeout(timer);
+}
+
+/** Calls `run` when the event loop has handled the input that is waiting now. */
+export function onNextTurn(run: () => void): void {
+  setImmediate(run);
+}
+
 /** The clock and the timers of this process. It is the default wherever a `Clock` is optional. */
 export const systemClock: Clock = {
   // Use a monotonic clock, because timers also ignore adjustments of the system clock.

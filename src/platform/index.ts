@@ -11,6 +11,7 @@ export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';
 export * from './parse-url.js';
 export * from './promises.js';
+export * from './random-id.js';
 export * from './retry.js';
 export * from './scratch-file.js';
 export * from './similar.js';

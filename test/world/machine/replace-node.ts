@@ -6,7 +6,6 @@ import crypto from 'node:crypto';
 import http from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
-import timers from 'node:timers/promises';
 import { LoopEvent, type Process, runningProcess } from './loop.js';
 import type { Network } from './network.js';
 import { SimulatedRequest } from './request.js';
@@ -40,7 +39,6 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
   replace(globalThis, 'setImmediate', (process, run: () => void) => process.after(0, run));
   replace(globalThis, 'clearTimeout', cancel);
   replace(globalThis, 'clearImmediate', cancel);
-  replace(timers, 'setTimeout', (process, ms: number) => new Promise<void>((end) => process.after(delayOf(ms), end)));
   replace(AbortSignal, 'timeout', (process, ms: number) => {
     const late = new AbortController();
     process.after(ms, () => late.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')));

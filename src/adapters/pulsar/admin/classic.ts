@@ -64,6 +64,7 @@ export class ClassicAdmin {
   /** The creation time of one partition; 0 if it does not exist. It survives unloads and restarts. */
   async createdAtMs(partition: string): Reply<number> {
     const created = await this.requests.read(`${persistentPath(partition)}/internal-info`, (value) =>
+      // biome-ignore lint/style/noRestrictedGlobals: parsing a text reads no clock.
       checkInteger('creationDate', Date.parse(String(objectOf(value).creationDate))),
     );
     // Brokers answer this request with status 500 if the partition is missing.

@@ -2,7 +2,7 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { messageOf } from '../../../core/errors.js';
-import { callHost } from '../../../platform/index.js';
+import { callHost, systemTimer } from '../../../platform/index.js';
 import type { AdminCall, AdminOptions } from './types.js';
 
 export interface Answer {
@@ -62,7 +62,7 @@ function send(
     });
     let isConnected = false;
     const onSlow = () => isConnected || request.destroy(new Error(`no connection within ${connectMs} ms`));
-    const connectTimer = connectMs === undefined ? undefined : setTimeout(onSlow, connectMs);
+    const cancelTimer = connectMs === undefined ? undefined : systemTimer(connectMs, onSlow);
     request.once('socket', (socket) => {
       isConnected = request.reusedSocket || !socket.connecting;
       if (isConnected) return;
@@ -76,7 +76,7 @@ function send(
       else one?.addEventListener('abort', abort, { once: true });
     }
     const end = () => {
-      clearTimeout(connectTimer);
+      cancelTimer?.();
       for (const one of [limit, signal]) one?.removeEventListener('abort', abort);
     };
     request.on('close', end);

@@ -1,6 +1,6 @@
 /** Sends requests to the admin REST, a limited number at a time, and returns failures instead of throwing them. */
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
-import { ConcurrencyLimit, parseUrl, splitHosts } from '../../../platform/index.js';
+import { backgroundTimer, ConcurrencyLimit, parseUrl, splitHosts, systemTimer } from '../../../platform/index.js';
 import type { Answer } from './exchange.js';
 import { Redirects } from './redirects.js';
 import type { AdminAnswer, AdminCall, AdminOptions, AdminResult } from './types.js';
@@ -48,9 +48,9 @@ export class AdminHttp {
     if (equal !== undefined) return equal;
     const answer = this.turns.acquire().then((release) => {
       if (key !== undefined) this.queued.delete(key);
-      const timer = setTimeout(release, MAX_TURN_MS);
+      const cancelTimer = systemTimer(MAX_TURN_MS, release);
       return this.sendNow(call).finally(() => {
-        clearTimeout(timer);
+        cancelTimer();
         release();
       });
     });
@@ -66,7 +66,7 @@ export class AdminHttp {
       // `AbortSignal.timeout` would keep its timer after the answer, and thousands of them burden the garbage collector.
       const late = new AbortController();
       const limit = late.signal;
-      const timer = setTimeout(() => late.abort(), timeoutMs).unref();
+      const cancelTimer = backgroundTimer(timeoutMs, () => late.abort());
       try {
         const { status, text } = await this.redirects.follow(origin, call, limit);
         this.first = this.origins.indexOf(origin);
@@ -76,7 +76,7 @@ export class AdminHttp {
         last = { type: 'unanswered', reason: `${origin.host}: ${messageOf(error)}`, isLate: limit.aborted };
         if (call.isOnce) break;
       } finally {
-        clearTimeout(timer);
+        cancelTimer();
       }
     }
     return last;

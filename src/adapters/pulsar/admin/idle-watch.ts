@@ -2,7 +2,7 @@
  * Watches all idle subscriptions of a cluster with one timer, and with one request per broker and minute. A consumer cannot do
  * this job, because brokers never deliver markers and aborted transactions, although these count as backlog.
  */
-import { deferred, orAborted, systemClock } from '../../../platform/index.js';
+import { backgroundTimer, deferred, orAborted, systemClock } from '../../../platform/index.js';
 
 /** A broker's statistics of the Pulsar topic that stores a segment. */
 export interface TopicActivity {
@@ -59,7 +59,7 @@ export class IdleWatch {
 
   /** Watches the topics until the next report. Returns their message counts, unless the last report shows them as idle. */
   private check({ topics, subscription, before }: Waiter): string | undefined {
-    if (this.watched.size === 0) setTimeout(() => void this.update(), INTERVAL_MS).unref();
+    if (this.watched.size === 0) backgroundTimer(INTERVAL_MS, () => void this.update());
     for (const topic of topics) this.watched.add(topic);
     const found = topics.map((topic) => this.report.get(topic));
     const counts = found.map((one) => one?.messages).join();

@@ -58,7 +58,11 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     prepare: (signal, notify, selection) =>
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
     readPolicies: (selection) => readPolicies(selection, connection),
-    conditions: (selection) => [...stateConditions(name, state, selection), ...clientConditions(name, client)],
+    conditions(selection) {
+      // Nothing else may need the state topic now, and a cluster must not count as unreachable because it was never asked.
+      state.connectSoon();
+      return [...stateConditions(name, state, selection), ...clientConditions(name, client)];
+    },
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
     isBusy: () => admin.isBusy,

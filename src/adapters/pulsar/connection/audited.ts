@@ -2,7 +2,7 @@
 
 import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
-import { systemClock } from '../../../platform/index.js';
+import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
 import { appliedRetention, isClassic, objectOf, persistentPath, plainName } from '../admin/index.js';
 import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';
@@ -77,7 +77,8 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
       retentionMs ??= retentionOf(cluster, topic);
       // The partitions of a migrated topic have no real creation time.
       const isKept =
-        (isClassic(given) || !isLegacy(segment)) && Math.max(0, Date.now() - segment.createdAtMs) < (await retentionMs);
+        (isClassic(given) || !isLegacy(segment)) &&
+        Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs);
       return isKept
         ? undefined
         : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });

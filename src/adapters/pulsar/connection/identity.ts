@@ -1,6 +1,6 @@
 /** Finds configurations whose URLs lead to other clusters than they name. */
-import { randomUUID } from 'node:crypto';
 import type { Segment } from '../../../core/layout/index.js';
+import { randomId } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { objectOf } from '../admin/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
@@ -29,7 +29,7 @@ export function checkUrlsByTopic(topic: string, cluster: PulsarConnection): Prom
 export function checkUrlsByState(cluster: PulsarConnection): Promise<readonly Finding[]> {
   const { client, admin, stateTopic: topic, subscriptionPrefix } = cluster;
   return unlessSame(cluster, async () => {
-    const subscription = `${subscriptionPrefix}.check.${randomUUID()}`;
+    const subscription = `${subscriptionPrefix}.check.${randomId()}`;
     const reader = await client.subscribe(
       { topic, subscription, durable: false, from: { ledgerId: 0n, entryId: 0n } },
       { onEntry: () => undefined, onClosed: () => undefined },

@@ -1,6 +1,7 @@
 /** Subscribes on a source topic before its replication starts, and explains what may have deleted entries there. */
 import { isLegacy, type Layout } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
+import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';
 import { discardRulesOf, missingRule, SourceSubscription } from '../source/index.js';
@@ -24,7 +25,7 @@ export async function retain(
   if (layout.type === 'ok' && (await lacksSegment(admin, topic, layout.value))) return false;
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
-  const onMissing = () => cluster.missingAtMs.set(`${name} ${subscription}`, Date.now());
+  const onMissing = () => cluster.missingAtMs.set(`${name} ${subscription}`, timeOfDay(systemClock));
   try {
     await new SourceSubscription({ client, requests, topics, subscription, onMissing }).created(startAt);
     return true;
@@ -46,6 +47,6 @@ export async function discardRules(
   name: string,
   subscription: string,
 ): Promise<readonly DiscardRule[]> {
-  const rules = await discardRulesOf(cluster.admin, name, Date.now());
+  const rules = await discardRulesOf(cluster.admin, name, timeOfDay(systemClock));
   return [...missingRule(subscription, cluster.missingAtMs.get(`${name} ${subscription}`)), ...rules];
 }

@@ -2,7 +2,7 @@
 
 import { countMessages, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
 import { firstEntries } from '../../../core/replication/index.js';
-import { defaultCodecs, Notifier, systemClock } from '../../../platform/index.js';
+import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
 import { entryAt, isAfter, newReaderName, readerStart } from '../reading/index.js';
@@ -52,7 +52,7 @@ export class CompactedReader {
       }
       await this.changed.changedWithin(systemClock, POLL_MS, signal);
       // Let more entries arrive, because each read has its cost.
-      await new Promise(setImmediate);
+      await new Promise<void>(onNextTurn);
       if (this.buffer.length === 0 && (await this.hasAll(consumer))) break;
     }
     signal.throwIfAborted();

@@ -3,8 +3,7 @@
  * then forgets that the new one is exclusive (seen on 4.0.8). So the fence is tried with an ordinary producer for some seconds,
  * and is opened again if that one gets in.
  */
-import { randomUUID } from 'node:crypto';
-import { deferred, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
+import { deferred, randomId, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
 import {
   type Producer,
   type ProducerOptions,
@@ -37,7 +36,7 @@ export function holdFence(place: FencePlace, given: AbortSignal, onHeld: (name: 
   return withSignals([given, closed.signal], async (signal) => {
     // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
     if (isTerminated(await tryToProduce(place))) return void (await aborted(signal));
-    const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomUUID()}`;
+    const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomId()}`;
     const fence = await open(place, { name, access: 'exclusiveWithFencing' }, () => closed.abort());
     if ('type' in fence) {
       if (isTerminated(fence)) return void (await aborted(signal));
@@ -61,7 +60,7 @@ async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boo
 
 /** Opens an ordinary producer, and closes it again. */
 export async function tryToProduce(place: FencePlace): Promise<Refusal | undefined> {
-  const trial = await open(place, { name: `${place.subscriptionPrefix}.trial.${randomUUID()}` }, () => undefined);
+  const trial = await open(place, { name: `${place.subscriptionPrefix}.trial.${randomId()}` }, () => undefined);
   return 'type' in trial ? trial : void (await trial.close());
 }
 

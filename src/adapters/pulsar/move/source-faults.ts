@@ -1,6 +1,7 @@
 /** Finds the reasons why a move would harm its source, or could never be cut over. Changes nothing. */
 import { parseEntry } from '../../../core/entry/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
 import {
   type BacklogQuota,
@@ -97,9 +98,9 @@ async function quotaOf(
 
 /** The age of the oldest entry, in seconds. */
 async function ageOf(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<number> {
-  let oldestMs = Date.now();
+  let oldestMs = timeOfDay(systemClock);
   for await (const [, [first]] of firstPages(cluster, source, readerName)) {
     if (first !== undefined) oldestMs = Math.min(oldestMs, parseEntry(first.bytes).publishedAtMs);
   }
-  return Math.round((Date.now() - oldestMs) / 1_000);
+  return Math.round((timeOfDay(systemClock) - oldestMs) / 1_000);
 }

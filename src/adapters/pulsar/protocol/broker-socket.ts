@@ -3,7 +3,7 @@ import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { after } from '../../../platform/index.js';
+import { after, onNextTurn } from '../../../platform/index.js';
 import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
 import { EntryCommandReader } from './entry-commands.js';
 import { FrameDecoder, FrameWriter } from './frames.js';
@@ -87,7 +87,7 @@ export class BrokerSocket {
   private writeSoon(): void {
     if (this.willWrite) return;
     this.willWrite = true;
-    setImmediate(() => {
+    onNextTurn(() => {
       this.willWrite = false;
       const pieces = this.frames.take();
       if (this.hasEnded) return;
@@ -106,7 +106,7 @@ export class BrokerSocket {
     if (this.patienceMs <= 0) {
       // Process received bytes before checking the keep-alive timeout. Otherwise, a process that was suspended would close a
       // healthy connection when it resumes.
-      setImmediate(() => this.endIfSilent());
+      onNextTurn(() => this.endIfSilent());
       return;
     }
     this.send({ ping: {} });

@@ -1,3 +1,4 @@
+import { onNextTurn } from '../../../platform/index.js';
 import type { BaseCommand } from './commands.js';
 import type { Connection, Receiver } from './connection.js';
 import type { Closed, ConnectionEnd, Refusal } from './types.js';
@@ -37,7 +38,7 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
 
   protected opened(): void {
     this.state = 'open';
-    setImmediate(() => {
+    onNextTurn(() => {
       if (this.delivery === 'buffered') this.delivery = 'direct';
       for (const event of this.buffered.splice(0)) this.emit(event);
     });

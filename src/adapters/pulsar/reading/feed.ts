@@ -6,7 +6,14 @@
 import { backoffMs } from '../../../core/backoff.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
-import { Notifier, orAborted, Sequence, sharedAbortController, withSignals } from '../../../platform/index.js';
+import {
+  Notifier,
+  onNextTurn,
+  orAborted,
+  Sequence,
+  sharedAbortController,
+  withSignals,
+} from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
 import {
   type Closed,
@@ -223,7 +230,7 @@ export class Feed {
       } else if (!this.mayHaveEnded) {
         await this.changed.changed(signal);
         // Wait one turn of the event loop to return more entries at once, which reduces the overhead per entry.
-        await new Promise(setImmediate);
+        await new Promise<void>(onNextTurn);
       } else if (await this.hasEnded()) {
         this.isMoved ||= await this.wasMoved(this.at);
         if (!this.isMoved && this.buffer.isEmpty) return { entries: [], ended: true };

@@ -2,8 +2,8 @@
  * Request/reply between processes over the state topic, a compacted topic that all of them read. The requester writes a record
  * (the question). The responsible process overwrites it with the answer, and the requester then deletes the record.
  */
-import { randomUUID } from 'node:crypto';
 import { messageOf } from '../../../core/errors.js';
+import { randomId } from '../../../platform/index.js';
 import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateLog } from './log.js';
 import { type CallRecord, callKey } from './records.js';
@@ -37,7 +37,7 @@ export class StateCalls {
    * timeout, or if the signal aborts. The caller must abort the signal afterwards, to cancel the timer.
    */
   async ask(question: object, signal: AbortSignal): Promise<unknown> {
-    const key = callKey(randomUUID());
+    const key = callKey(randomId());
     const answered = new Promise<CallRecord>((resolve) => this.waiting.set(key, resolve));
     const late = this.clock.sleep(ANSWER_MS, signal).then(() => {
       throw new Error(`no process has answered within ${ANSWER_MS} ms`);

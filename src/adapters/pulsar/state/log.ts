@@ -4,10 +4,9 @@
  * written may or may not be stored. The topic is then read again from its start.
  */
 
-import { randomUUID } from 'node:crypto';
 import { encodeMessage, parseEntry } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { RETRY, retry, Sequence } from '../../../platform/index.js';
+import { RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -135,7 +134,7 @@ class LogSession<Verdict> {
    * A random id in each written record, by which this connection recognises its own writes when reading the topic. The process
    * name is not enough: an earlier process with the same name may have left records with the same sequence ids.
    */
-  private readonly writer = randomUUID();
+  private readonly writer = randomId();
   private readonly ending = new AbortController();
   private producer: Producer | undefined;
   private sequenceId = -1n;

@@ -3,9 +3,8 @@
  * which processes are alive. Losing the state topic loses no messages, but the replicator must then read the remote segments from
  * their start to find duplicates.
  */
-import { randomUUID } from 'node:crypto';
 import { checkInteger } from '../../../core/errors.js';
-import { getOrCreate, sharedAbortController, withSignals } from '../../../platform/index.js';
+import { getOrCreate, randomId, sharedAbortController, withSignals } from '../../../platform/index.js';
 import type {
   AuditStore,
   Clock,
@@ -68,7 +67,7 @@ export class StateTopic {
 
   /** Throws `invalidArgument` if `heartbeatMs` is out of its range. */
   constructor({ client, topic, clock, ...options }: StateTopicOptions) {
-    const { process = randomUUID(), heartbeatMs = DEFAULT_HEARTBEAT_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+    const { process = randomId(), heartbeatMs = DEFAULT_HEARTBEAT_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     checkInteger('heartbeatMs', heartbeatMs, 100, 60_000);
     this.process = process;
     this.clock = clock;
@@ -96,6 +95,11 @@ export class StateTopic {
   /** True while this process receives the records of the state topic. */
   get isConnected(): boolean {
     return this.log.isFollowing;
+  }
+
+  /** @internal Connects in the background, unless this process is connected. */
+  connectSoon(): void {
+    if (!this.isConnected) this.log.sync().catch(() => undefined);
   }
 
   /** Returns the cursor store for the replication of one topic to one remote. */

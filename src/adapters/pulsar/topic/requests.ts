@@ -1,7 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-import { allEnded, RETRY, retry } from '../../../platform/index.js';
+import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,
   type AdminResult,
@@ -90,7 +89,7 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       const { free, eachMs, maxMs } = BACKLOG_PAUSE;
       const pauseMs = [...all.values()].reduce((sum, { backlogs }) => sum + backlogs.size, -free) * eachMs;
       if (pauseMs > 0) {
-        pause ??= sleep(Math.min(maxMs, pauseMs), undefined, { ref: false }).then(() => {
+        pause ??= new Promise<void>((end) => backgroundTimer(Math.min(maxMs, pauseMs), end)).then(() => {
           pause = undefined;
         });
       }
