@@ -82,6 +82,8 @@ const OF_MUTATION: Options = {
     'test/core/*/{controller,segment}-events.test.ts',
   ],
   setupFiles: ['test/testing/few-runs.ts'],
+  // Stryker runs tests in worker threads, which refuse the options of V8.
+  execArgv: [],
   maxWorkers: 1,
 };
 

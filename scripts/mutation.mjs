@@ -1,19 +1,26 @@
 /**
  * Mutation testing: changes the code in many places and reports the changes that no test notices. `npm run mutation -- core/ring`
  * tests a folder, `npm run mutation -- core/layout/shape` a single file. It runs the tests of that folder.
- * Code that has not changed since the last run is not tested again.
+ * Code that has not changed since the last run is not tested again. `npm run mutation -- modules` tests the five modules with
+ * their vectors alone.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 const [target = '', ...options] = process.argv.slice(2);
+if (target === 'modules') {
+  const run = spawnSync('npx', ['stryker', 'run', 'scripts/vectors/stryker.json', ...options], {
+    stdio: 'inherit',
+  });
+  process.exit(run.status ?? 1);
+}
 const path = `src/${target}`;
 const isFolder = target !== '' && existsSync(path) && statSync(path).isDirectory();
 const folder = isFolder ? target : dirname(target);
 if (!(isFolder || existsSync(`${path}.ts`)) || !existsSync(`test/${folder}`)) {
   console.error(
-    `expected a folder of src that has tests, such as core/ring, or a file in one, such as core/ring/hash; found ${target || 'nothing'}`,
+    `expected modules, a folder of src that has tests, such as core/ring, or a file in one, such as core/ring/hash; found ${target || 'nothing'}`,
   );
   process.exit(2);
 }

@@ -10,6 +10,7 @@ const UPPER = { start: 0x8000, end: 0xffff };
 const sends = (...offers: Omit<OfferJson, 'producer'>[]) => ({
   offers: offers.map((offer) => ({ producer: 'a', ...offer })),
 });
+const known = (a: string, range: typeof LOWER): DedupSnapshot => ({ producers: { a }, sourceRanges: { a: range } });
 const splitOf = (snapshot: DedupSnapshot) => ({ parents: [{ range: FULL_RANGE, snapshot }] });
 const mergeOf = (lower: DedupSnapshot, upper: DedupSnapshot) => ({
   parents: [
@@ -41,6 +42,13 @@ export const DEDUP_KEYS: Inputs = {
     'a whole entry equals its last part': { a: '7:3', b: '7:3:65535' },
     'ids above 2^53 are exact': { a: '7:9007199254740992', b: '7:9007199254740993' },
     'an id above 2^63-1 is refused': { a: '9223372036854775808:0', b: '7:3' },
+    'the highest ids are exact': {
+      a: '9223372036854775807:9223372036854775807',
+      b: '9223372036854775806:9223372036854775807',
+    },
+    'leading zeros do not count': { a: '07:03:00005', b: '7:3:5' },
+    'an earlier entry comes first': { a: '0:0:65535', b: '0:1' },
+    'an entry id above 2^63-1 is refused': { a: '7:3', b: '7:9223372036854775808' },
     'a part index above 65535 is refused': { a: '7:3:65536', b: '7:3' },
     'a negative id is refused': { a: '7:-1', b: '7:3' },
   },
@@ -76,11 +84,73 @@ export const DEDUP_KEYS: Inputs = {
       completeTo: '7:1',
       sourceRange: LOWER,
     }),
+    'a later ledger is accepted, also with a lower entry id': sends(
+      { position: '7:9' },
+      { position: '8:1', previous: '7:9' },
+    ),
+    'an earlier ledger is a duplicate, also with a higher entry id': sends({ position: '8:1' }, { position: '7:9' }),
+    'the same entry id in another ledger is another entry': sends({ position: '7:1:5' }, { position: '8:1' }),
+    'a missing send in a later ledger is a gap': sends({ position: '7:9' }, { position: '8:2', previous: '8:1' }),
+    'a previous send before the stored one is no gap': sends({ position: '7:5' }, { position: '7:6', previous: '7:2' }),
+    'a missing part is a gap': sends(
+      { position: '7:1:100' },
+      { position: '7:1:300', previous: '7:1:200', lowestHash: 201 },
+    ),
+    'a gap is checked before an overlap': sends({ position: '7:1:100' }, { position: '7:1:300', previous: '7:1:200' }),
+    'a duplicate is checked before a gap': sends({ position: '7:5' }, { position: '7:5', previous: '7:9' }),
+    'the lowest hash is 0 by default': sends(
+      { position: '7:1:0' },
+      { position: '7:1' },
+      { position: '7:1', lowestHash: 1 },
+    ),
+    'an incomplete first message is remembered as null': sends({ position: '7:1', completeTo: null }),
+    'each accepted offer replaces all that is remembered': sends(
+      { position: '7:2', completeTo: '7:1', sourceRange: LOWER },
+      { position: '7:3' },
+    ),
+    'a refused offer changes nothing': sends(
+      { position: '7:2' },
+      { position: '7:1', completeTo: '7:0', sourceRange: LOWER },
+    ),
     ...randomCases(fc.record({ offers: fc.array(arbSend, { minLength: 6, maxLength: 8 }) })),
   },
   inherit: {
     'a split keeps each position': splitOf({ producers: { a: '7:3', b: '2:1:32767' } }),
     'a merge keeps the lowest position': mergeOf({ producers: { a: '7:3' } }, { producers: { a: '7:9' } }),
+    'a merge keeps the lowest position of the second parent': mergeOf(
+      { producers: { a: '7:9' } },
+      { producers: { a: '7:3' } },
+    ),
+    'a merge compares positions as numbers': mergeOf({ producers: { a: '7:10' } }, { producers: { a: '7:9' } }),
+    'of equal positions, a merge keeps the first': mergeOf(
+      { producers: { a: '7:3:65535' } },
+      { producers: { a: '7:3' } },
+    ),
+    'a merge counts a parent that overlaps the source range in one hash': mergeOf(
+      known('7:3', { start: 0, end: 0x8000 }),
+      { producers: {} },
+    ),
+    'a merge counts a first parent that overlaps the source range in one hash': mergeOf(
+      { producers: {} },
+      known('7:3', { start: 0x7fff, end: 0xffff }),
+    ),
+    'a merge ignores a first parent outside the source range': mergeOf({ producers: {} }, known('7:3', UPPER)),
+    'a merge counts a parent outside the source range that knows the producer': mergeOf(
+      known('7:9', LOWER),
+      known('7:3', LOWER),
+    ),
+    'source ranges that differ are dropped': mergeOf(known('7:3', LOWER), known('7:3', FULL_RANGE)),
+    'a source range that one parent lacks is dropped': mergeOf(known('7:3', LOWER), { producers: { a: '7:3' } }),
+    'a source range that the first parent lacks is dropped': mergeOf({ producers: { a: '7:3' } }, known('7:3', LOWER)),
+    'a source range must be the same in all three parents': {
+      parents: [LOWER, LOWER, UPPER].map((sourceRange, i) => ({
+        range: { start: i, end: i },
+        snapshot: known('7:3', sourceRange),
+      })),
+    },
+    'the position never goes forward to `completeTo`': splitOf({ producers: { a: '7:3' }, completeTo: { a: '7:5' } }),
+    'a snapshot may name its version': splitOf({ version: 1, producers: { a: '7:3' } }),
+    'a segment without parents knows no producer': { parents: [] },
     'a merge forgets a producer that one parent does not know': mergeOf({ producers: { a: '7:3' } }, { producers: {} }),
     'a merge ignores a parent outside the source range': mergeOf(
       { producers: { a: '7:3' }, sourceRanges: { a: LOWER } },

@@ -1,6 +1,10 @@
+import { CLASSIC_TOPICS } from './classic-cases.js';
 import { DEDUP_KEYS } from './dedup-cases.js';
-import { FIT_CHECKS, HASHES, RE_BATCHER } from './entry-cases.js';
+import { FIT_CHECKS, HASHES } from './fit-cases.js';
 import type { Inputs } from './operations.js';
+import { OPTIONS } from './option-cases.js';
+import { RE_BATCHER } from './part-cases.js';
+import { REFUSALS } from './refusal-cases.js';
 import { JOIN_LATTICE, MERGE_RULE } from './shape-cases.js';
 
 export const FOLDER = new URL('../../test/vectors/', import.meta.url);
@@ -13,4 +17,7 @@ export const FILES: Readonly<Record<string, Inputs>> = {
   're-batcher.json': RE_BATCHER,
   'dedup-keys.json': DEDUP_KEYS,
   'merge-rule.json': MERGE_RULE,
+  'options.json': OPTIONS,
+  'classic-topics.json': CLASSIC_TOPICS,
+  'refusals.json': REFUSALS,
 };

@@ -1,5 +1,4 @@
-/** Computes the expected result of each kind of vector from its JSON input. test/vectors/README.md describes the formats. */
-import { bucketHash, createLayout, hashKey, IsthmusError, readBatch, segmentHash } from 'isthmus/core';
+/** Computes the result of each kind of vector from its JSON input. test/vectors/README.md describes the formats. */
 import {
   comparePositions,
   DedupWindow,
@@ -8,28 +7,60 @@ import {
   parseSourcePosition,
   producerKey,
 } from 'isthmus/dedup-keys';
-import { choosePath, parseEntry, type RemoteLayout, restamp, type SourceSegment } from 'isthmus/fit-checks';
-import { type Cell, type HashRange, isAtLeastAsFine, joinShapes, type Shape } from 'isthmus/join-lattice';
+import {
+  checkFit,
+  choosePath,
+  inspectBatch,
+  type PathOptions,
+  parseEntry,
+  type RemoteLayout,
+  type RestampOptions,
+  restamp,
+  type SourceSegment,
+  type Stamp,
+} from 'isthmus/fit-checks';
+import {
+  type Cell,
+  equalShapes,
+  formatShape,
+  type HashRange,
+  isAtLeastAsFine,
+  joinShapes,
+  parseShape,
+  type Shape,
+} from 'isthmus/join-lattice';
 import { type NextShapeInput, nextShape, siblingBoundaries } from 'isthmus/merge-rule';
-import { joinBuffers, type Rectangle, rebatch } from 'isthmus/re-batcher';
+import { joinBuffers, type MessageHashes, planParts, type Rectangle, rebatch } from 'isthmus/re-batcher';
+import { readBatch } from '../../src/core/entry/index.js';
+import { IsthmusError } from '../../src/core/errors.js';
+import { bucketHash, hashKey, PARTITION_HASHES, partitionHashOf, segmentHash } from '../../src/core/ring/index.js';
 
-export interface RemoteJson {
-  readonly cluster: string;
-  readonly active: readonly (Cell & { readonly segmentId: number })[];
+export interface RemoteJson extends Pick<RemoteLayout, 'cluster' | 'partitioner'> {
+  readonly active: readonly (Cell & { readonly segmentId: number; readonly legacyTopicName?: string })[];
+}
+
+export interface SourceJson extends Omit<SourceSegment, 'segmentHash'> {
+  readonly segmentHash?: 'firstTwoBytes';
 }
 
 export interface RoutingJson {
   readonly entry: string;
-  readonly source: SourceSegment;
+  readonly source: SourceJson;
   readonly remote: RemoteJson;
 }
 
-export interface CopyJson {
-  readonly replicatedFrom: string;
-  readonly sourcePosition: string;
+interface HashesJson {
+  readonly sourceRange: HashRange;
+  readonly remote: RemoteJson;
 }
 
-export interface OfferJson extends Pick<Offer, 'lowestHash' | 'sourceRange'> {
+export interface CopyJson
+  extends Pick<RestampOptions, 'replicatedFrom' | 'bucketHash' | 'removeTransaction' | 'isSentAgain'> {
+  readonly sourcePosition: string;
+  readonly schemaVersion?: string;
+}
+
+export interface OfferJson extends Pick<Offer, 'lowestHash' | 'sourceRange' | 'checksum'> {
   readonly producer: string;
   readonly position: string;
   readonly previous?: string;
@@ -40,9 +71,12 @@ export interface OfferJson extends Pick<Offer, 'lowestHash' | 'sourceRange'> {
 export const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const entryOf = (text: string) => parseEntry(Buffer.from(text, 'hex'));
 
-function remoteOf({ cluster, active }: RemoteJson): RemoteLayout {
-  const { epoch, active: whole } = createLayout({ nowMs: 0 });
-  return { cluster, epoch, active: whole.flatMap((segment) => active.map((given) => ({ ...segment, ...given }))) };
+function sourceOf({ segmentHash, ...source }: SourceJson): SourceSegment {
+  return { ...source, segmentHash: segmentHash && (([high = 0, low = 0]) => high * 256 + low) };
+}
+
+function stampOf({ schemaVersion, ...copy }: CopyJson): RestampOptions {
+  return { ...copy, schemaVersion: schemaVersion === undefined ? undefined : Buffer.from(schemaVersion, 'hex') };
 }
 
 function offerTo(window: DedupWindow, { producer, position, previous, completeTo, writeFails, ...rest }: OfferJson) {
@@ -62,25 +96,56 @@ export const OPERATIONS = {
     const hash = hashKey(Buffer.from(key, 'hex'));
     return { hash, segmentHash: segmentHash(hash), bucketHash: bucketHash(hash) };
   },
+  partitionHashes: ({ key }: { readonly key: string }) =>
+    Object.fromEntries(PARTITION_HASHES.map((hash) => [hash, partitionHashOf(hash, Buffer.from(key, 'hex'))])),
   joinShapes: ({ a, b }: { readonly a: Shape; readonly b: Shape }) => ({
     join: joinShapes(a, b),
     isAtLeastAsFine: isAtLeastAsFine(a, b),
   }),
-  choosePath: ({ entry, source, remote }: RoutingJson) => choosePath(entryOf(entry), source, remoteOf(remote)),
-  restamp: ({ entry, ...copy }: CopyJson & { readonly entry: string }) => ({
-    entry: hex(joinBuffers(restamp(entryOf(entry), copy))),
-  }),
-  rebatch: (
-    input: RoutingJson & CopyJson & { readonly maxEntryBytes: number; readonly done?: readonly Rectangle[] },
+  parseShape: ({ shape }: { readonly shape: unknown }) => parseShape(shape),
+  equalShapes: ({ a, b }: { readonly a: Shape; readonly b: Shape }) => equalShapes(a, b),
+  formatShape: ({ shape }: { readonly shape: Shape }) => formatShape(shape),
+  checkFit: ({ sourceRange, remote, stamp }: HashesJson & { readonly stamp?: Stamp }) =>
+    checkFit(sourceRange, remote, stamp),
+  choosePath: ({ entry, source, remote, options }: RoutingJson & { readonly options?: PathOptions }) =>
+    choosePath(entryOf(entry), sourceOf(source), remote, options),
+  inspectBatch: ({ entry, source, remote }: RoutingJson) =>
+    inspectBatch(entryOf(entry), sourceOf(source), remote, { codecs: {} }),
+  restamp: ({ entry, ...copy }: CopyJson & { readonly entry: string }) => {
+    const stamp = { ...stampOf(copy), sourcePosition: parseSourcePosition(copy.sourcePosition) };
+    return { entry: hex(joinBuffers(restamp(entryOf(entry), stamp))) };
+  },
+  planParts: (
+    input: HashesJson & {
+      readonly messages: readonly MessageHashes[];
+      readonly maxMessages?: number;
+      readonly done?: readonly Rectangle[];
+    },
   ) => {
-    const { entry, source, remote, maxEntryBytes, done, ...stamp } = input;
-    const parts = rebatch(entryOf(entry), source, remoteOf(remote), { codecs: {}, stamp, maxEntryBytes, done });
+    const { sourceRange, remote, maxMessages, done } = input;
+    const numbered = input.messages.map((hashes, index) => ({ ...hashes, index }));
+    const isTooLarge = maxMessages === undefined ? undefined : (some: readonly unknown[]) => some.length > maxMessages;
+    return planParts(numbered, sourceRange, remote, { done, isTooLarge }).map(({ messages, ...part }) => {
+      return { ...part, messages: messages.map(({ index }) => index) };
+    });
+  },
+  rebatch: (
+    input: RoutingJson &
+      CopyJson & {
+        readonly maxEntryBytes: number;
+        readonly done?: readonly Rectangle[];
+        readonly only?: readonly number[];
+      },
+  ) => {
+    const { entry, source, remote, maxEntryBytes, done, only, ...copy } = input;
+    const options = { codecs: {}, stamp: stampOf(copy), maxEntryBytes, done, only: only && new Set(only) };
+    const parts = rebatch(entryOf(entry), sourceOf(source), remote, options);
     return parts.map(({ segmentId, position, lowestHash, rectangle, buffers }) => ({
       segmentId,
       position: formatSourcePosition(position),
       lowestHash,
       rectangle,
-      sequenceIds: readBatch(parseEntry(joinBuffers(buffers)), {}).map(({ sequenceId }) => Number(sequenceId)),
+      sequenceIds: readBatch(parseEntry(joinBuffers(buffers)), {}).map(({ payload }) => payload[0]),
       entry: hex(joinBuffers(buffers)),
     }));
   },
@@ -116,19 +181,19 @@ export interface Vector {
 /** Adds the expected results. Each is computed from the JSON text of its input, which therefore lacks nothing. */
 export function vectorsOf(inputs: Inputs): Record<string, readonly Vector[]> {
   const lists = Object.entries(inputs).map(([operation, cases]) => {
-    const run = OPERATIONS[operation as Operation] as (input: unknown) => unknown;
     const vectors = Object.entries(cases).map(([name, given]) => {
       const input = asJson(given);
-      return { name, input, expected: asJson(resultOrError(() => run(input))) };
+      return { name, input, expected: resultOf(operation as Operation, input) };
     });
     return [operation, vectors] as const;
   });
   return Object.fromEntries(lists);
 }
 
-function resultOrError(run: () => unknown): unknown {
+/** The result of an operation as JSON, or the code of its refusal. */
+export function resultOf(operation: Operation, input: unknown): unknown {
   try {
-    return run();
+    return asJson((OPERATIONS[operation] as (input: unknown) => unknown)(input));
   } catch (error) {
     if (error instanceof IsthmusError) return { error: error.code };
     throw error;

@@ -16,7 +16,25 @@ export const JOIN_LATTICE: Inputs = {
     'two buckets and three buckets give unequal buckets': { a: shape([], 2), b: shape([], 3) },
     'one shape has more segments, the other more buckets': { a: shape([0x8000]), b: shape([], 4) },
     'the lowest and the highest boundary': { a: shape([1], [0xffff]), b: shape([0xffff], [1]) },
+    'the second shape has the same segments and more buckets': { a: shape([0x8000]), b: shape([0x8000], 2) },
     ...randomCases(fc.record({ a: arbShape({ maxCells: 4 }), b: arbShape({ maxCells: 4 }) })),
+  },
+  parseShape: {
+    'a valid shape is unchanged': { shape: shape([1, 0xffff], [1, 0xffff]) },
+    'unknown members are dropped': {
+      shape: { cells: [{ range: { ...FULL_RANGE, a: 1 }, entryBucketSplits: [], b: 2 }], c: 3 },
+    },
+  },
+  equalShapes: {
+    'equal shapes': { a: shape([0x8000], 3), b: shape([0x8000], 3) },
+    'another segment boundary': { a: shape([5, 0x8000]), b: shape([5, 0x8001]) },
+    'another bucket boundary': { a: shape([], [5, 6]), b: shape([], [5, 7]) },
+    'one more bucket': { a: shape([], [5]), b: shape([], [5, 6]) },
+    'one more segment': { a: shape([]), b: shape([5]) },
+  },
+  formatShape: {
+    'equal buckets are counted': { shape: shape([0xa000], 3) },
+    'other buckets are listed': { shape: shape([], [0x5555, 0xaaab]) },
   },
 };
 
@@ -59,6 +77,13 @@ export const MERGE_RULE: Inputs = {
       shape: shape([0x1000, 0x4000, 0x5555]),
       base: [],
     },
+    'a midpoint comes before a boundary with more trailing zeros': {
+      shape: shape([0x2000, 0x2aab, 0x4000, 0x5555]),
+      base: [0x5555],
+    },
+    'the midpoint of a later initial segment': { shape: shape([0x5555, 0x8000, 0xaaab, 0xc000]), base: [0x5555] },
+    'of equal trailing zeros, the lowest boundary is the first split': { shape: shape([1, 3, 5]), base: [] },
+    'an initial boundary that the shape lacks is ignored': { shape: halves, base: [0x5555] },
     ...randomCases(
       arbShape().map(({ cells }) => ({ shape: shape(cells.slice(1).map(({ range }) => range.start)), base: [] })),
     ),
@@ -95,6 +120,64 @@ export const MERGE_RULE: Inputs = {
       peers: peers(shape([], 3)),
       equalWidth: true,
     }),
+    'a peer may reach the segment limit': adopting(halves, { peers: peers(quarters), foldLimit: 4 }),
+    'a peer may reach the bucket limit': adopting(shape([]), { peers: peers(shape([], 4)), bucketLimit: 4 }),
+    'a peer one bucket beyond the limit is left out': adopting(shape([]), {
+      peers: peers(shape([], 4)),
+      bucketLimit: 3,
+    }),
+    'the buckets of two clusters together can exceed the limit': adopting(shape([], [5]), {
+      peers: peers(shape([], [6])),
+      bucketLimit: 2,
+    }),
+    'a layout beyond the segment limit still adopts buckets': adopting(quarters, {
+      peers: peers(shape([0x4000, 0x8000, 0xc000], 2)),
+      foldLimit: 0,
+    }),
+    'a layout beyond the bucket limit still adopts segments': adopting(shape([], 4), {
+      peers: peers(shape([0x8000], 4)),
+      bucketLimit: 2,
+    }),
+    'a peer that is left out still prevents a merge': pair(halves, middle, NO_MARKS, {
+      peers: peers(quarters),
+      foldLimit: 2,
+    }),
+    'a peer that is left out still keeps a bucket boundary': pair(shape([], 2), coldBuckets(0x8000), NO_MARKS, {
+      peers: peers(shape([], 4)),
+      bucketLimit: 2,
+    }),
+    'a later peer is adopted after one that is left out': adopting(halves, {
+      peers: peers(shape([1, 2]), shape([3])),
+      foldLimit: 3,
+    }),
+    'a peer that needs equal buckets makes all buckets equal': adopting(shape([], 2), {
+      peers: [{ cluster: 'west', shape: shape([], 3), equalWidth: true }, ...peers(shape([]))],
+    }),
+    'buckets may be rounded up to the limit': adopting(shape([], [0x4000]), { equalWidth: true, bucketLimit: 4 }),
+    'buckets stay unequal if equal ones would exceed the limit': adopting(shape([], [0x4000]), {
+      equalWidth: true,
+      bucketLimit: 3,
+    }),
+    'the initial boundaries of all clusters are united': pair(halves, middle, middle, {
+      base: [5],
+      peers: [{ cluster: 'west', shape: halves, coldMarks: middle, base: [0x8000] }],
+    }),
+    'a bucket mark counts only if it covers the whole segment': pair(
+      shape([], 2),
+      { segments: [], buckets: [{ range: { start: 1, end: 0xffff }, boundaries: [0x8000] }] },
+      coldBuckets(0x8000),
+    ),
+    'adjacent bucket marks cover a segment together': pair(
+      shape([], 4),
+      {
+        segments: [],
+        buckets: [
+          { range: { start: 0, end: 0xfffe }, boundaries: [0x4000, 0x8000] },
+          { range: { start: 0xffff, end: 0xffff }, boundaries: [0x8000, 0xc000] },
+        ],
+      },
+      coldBuckets(0x4000, 0x8000, 0xc000),
+    ),
     ...randomCases(arbMergeInput()),
   },
 };

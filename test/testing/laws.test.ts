@@ -1,6 +1,6 @@
 /** The five modules keep their laws, and each law fails for an implementation that breaks it. */
 import fc from 'fast-check';
-import { encodeBatch, readBatch } from 'isthmus/core';
+import { batchMessage, encodeBatch, hashKey, type MessageFields, readBatch } from 'isthmus/core';
 import * as dedupKeys from 'isthmus/dedup-keys';
 import * as fitChecks from 'isthmus/fit-checks';
 import * as joinLattice from 'isthmus/join-lattice';
@@ -89,16 +89,17 @@ const withSplits = <T extends joinLattice.Cell>(
   change: (splits: readonly number[]) => readonly number[],
 ) => cells.map((cell) => ({ ...cell, entryBucketSplits: change(cell.entryBucketSplits) }));
 const withoutBuckets = (remote: fitChecks.RemoteLayout) => ({ ...remote, active: withSplits(remote.active, () => []) });
-const withMetadata = (entry: fitChecks.Entry, fields: object): fitChecks.Entry => {
-  const metadata = new Proxy(entry.metadata, { get: (own, name) => Reflect.get(name in fields ? fields : own, name) });
-  return Object.create(entry, { metadata: { value: metadata } });
-};
+const overlaid = <T extends object>(value: T, fields: object) =>
+  new Proxy(value, { get: (own, name) => Reflect.get(name in fields ? fields : own, name) });
+const withMetadata = (entry: fitChecks.Entry, fields: object): fitChecks.Entry =>
+  Object.create(entry, { metadata: { value: overlaid(entry.metadata, fields) } });
 const rewritten = (
   part: reBatcher.Part,
   change: (messages: ReturnType<typeof readBatch>) => ReturnType<typeof readBatch>,
+  fields = {},
 ) => {
   const entry = parseEntry(joinBuffers(part.buffers));
-  const options = { outer: entry.metadata, compression: 'none', codecs: {} } as const;
+  const options = { outer: overlaid(entry.metadata, fields), compression: 'none', codecs: {} } as const;
   return { ...part, buffers: encodeBatch(change(readBatch(entry, {})), options) };
 };
 let attempts = 0;
@@ -162,9 +163,31 @@ const WRONG: readonly (readonly [string, string, Suite])[] = [
     }),
   ],
   [
+    'trusts the stamp 0',
+    'seems to have no keys',
+    route((...[entry, source, remote]) => choosePath(entry, source, remote, { unkeyedBatches: 'trust' })),
+  ],
+  [
+    'trusts the range of a partition',
+    'verbatim only',
+    route((entry, source, remote) => choosePath(entry, { ...source, legacy: false }, remote)),
+  ],
+  [
     'ignores the key of a single message',
     'single message',
     route((entry, ...rest) => choosePath(withMetadata(entry, { keyHash: 0 }), ...rest)),
+  ],
+  [
+    'sends messages without a key to hash 0',
+    'without a key',
+    route((entry, ...rest) => choosePath(withMetadata(entry, { keyHash: 0 }), ...rest)),
+  ],
+  [
+    'decodes a base64 key',
+    'base64',
+    route((entry, ...rest) =>
+      choosePath(withMetadata(entry, { keyHash: hashKey(atob(entry.metadata.partitionKey ?? '')) }), ...rest),
+    ),
   ],
   ['opens each batch', 'its payload', route((entry, ...rest) => readBatch(entry, {}) && choosePath(entry, ...rest))],
   [
@@ -177,14 +200,45 @@ const WRONG: readonly (readonly [string, string, Suite])[] = [
     'in a circle',
     route((entry, ...rest) => choosePath(withMetadata(entry, { replicatedFrom: undefined }), ...rest)),
   ],
+  [
+    'copies markers',
+    'a marker',
+    route((entry, ...rest) => choosePath(withMetadata(entry, { markerType: undefined }), ...rest)),
+  ],
+  [
+    'reads only the last listed cluster',
+    'lists clusters',
+    route((entry, ...rest) =>
+      choosePath(withMetadata(entry, { replicateTo: entry.metadata.replicateTo.slice(-1) }), ...rest),
+    ),
+  ],
 
   ['keeps only two parts', 'exactly one part', divide((...args) => rebatch(...args).slice(0, 2))],
+  [
+    'drops the null value',
+    'exactly one part',
+    eachPart((part) =>
+      rewritten(part, (messages) =>
+        messages.map((one) => batchMessage(overlaid(one, { nullValue: undefined }) as MessageFields)),
+      ),
+    ),
+  ],
   [
     'ignores buckets',
     'each part fits',
     divide((entry, source, remote, options) => rebatch(entry, source, withoutBuckets(remote), options)),
   ],
   ['reverses each part', 'in their order', eachPart((part) => rewritten(part, (messages) => messages.toReversed()))],
+  [
+    'drops the schema version',
+    'keeps the producer',
+    eachPart((part) => rewritten(part, (all) => all, { schemaVersion: undefined })),
+  ],
+  [
+    'replaces the publish time',
+    'keeps the producer',
+    eachPart((part) => rewritten(part, (all) => all, { publishTimeMs: 5 })),
+  ],
   [
     'reports another position than it writes',
     'metadata of a part',
@@ -314,6 +368,7 @@ const WRONG: readonly (readonly [string, string, Suite])[] = [
   ],
   ['ignores unheard clusters', 'has not reported', merge((input) => nextShape({ ...input, unheard: [] }))],
   ['ignores the limit', 'segment limit', merge((input) => nextShape({ ...input, foldLimit: 64 }))],
+  ['ignores the bucket limit', 'bucket limit', merge((input) => nextShape({ ...input, bucketLimit: 64 }))],
   [
     'prefers the peer that comes first',
     'order of the peers',

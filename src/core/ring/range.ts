@@ -18,7 +18,7 @@ export const FULL_RANGE: HashRange = Object.freeze({ start: 0, end: RING_END });
 
 /** True for an integer in 0..0xFFFF. */
 export function isRingHash(value: unknown): value is number {
-  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= RING_END;
+  return typeof value === 'number' && (value & RING_END) === value;
 }
 
 /** True for a range of at least one hash. */

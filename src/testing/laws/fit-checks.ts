@@ -1,10 +1,20 @@
+import fc from 'fast-check';
 import { type Entry, encodeMessage, joinBuffers, type OuterFields, parseEntry } from '../../core/entry/index.js';
 import type { Segment } from '../../core/layout/index.js';
 import { covers } from '../../core/ring/index.js';
 import type { Path, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf } from './law.js';
-import { arbRoutedBatch, batchOf, checkFit, isInOneBucket, OUTER, type RoutedBatch } from './routed-batches.js';
+import {
+  arbRoutedBatch,
+  batchOf,
+  checkPlace,
+  isInOneBucket,
+  type Keys,
+  OUTER,
+  type RoutedBatch,
+  withBase64Keys,
+} from './routed-batches.js';
 
 /** An implementation of `isthmus/fit-checks`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
 export interface FitChecks {
@@ -30,7 +40,7 @@ export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
   law('a batch is copied verbatim only into the segment and bucket of all its keys', batches, async (batch) => {
     for (const stamp of [true, false]) {
       const path = await pathOf(batchOf(batch.messages, { stamp }), batch);
-      if (path.kind === 'verbatim') checkFit(batch.remote, path.segmentId, batch.messages);
+      if (path.kind === 'verbatim') checkPlace(batch, path.segmentId, batch.messages);
       else
         check(path.kind === 'rebatch' || path.kind === 'inspect', `a readable local batch gets the path ${path.kind}`);
     }
@@ -53,14 +63,38 @@ export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
     },
   );
 
-  law('a single message is copied verbatim into the segment of its key', batches, async (batch) => {
-    for (const keys of batch.messages) {
-      const entry = parseEntry(joinBuffers(encodeMessage(Uint8Array.of(1), { outer: { ...OUTER, ...keys } })));
-      const path = await pathOf(entry, batch);
+  law(
+    'a batch that seems to have no keys is inspected, unless one segment covers its source',
+    batches,
+    async (batch) => {
+      const { kind } = await pathOf(batchOf([{}, {}]), batch);
+      checkEqual(
+        kind,
+        coveringSegment(batch) === undefined ? 'inspect' : 'verbatim',
+        'a key can have the bucket hash 0',
+      );
+    },
+  );
+
+  const checkSingles = async (batch: RoutedBatch, messages: readonly Keys[]) => {
+    for (const keys of messages) {
+      const path = await pathOf(singleOf(keys), batch);
       check(path.kind === 'verbatim', `a single message gets the path ${path.kind}`);
-      checkFit(batch.remote, path.segmentId, [keys]);
+      checkPlace(batch, path.segmentId, [keys]);
     }
-  });
+  };
+
+  law('a single message is copied verbatim into the segment of its key', batches, (batch) =>
+    checkSingles(batch, batch.messages),
+  );
+
+  law('a message without a key goes to the fixed hash of its source segment', batches, (batch) =>
+    checkSingles(batch, [{}]),
+  );
+
+  law('a base64 key is hashed as the text that the entry stores', batches.map(withBase64Keys), (batch) =>
+    checkSingles(batch, batch.messages),
+  );
 
   law('the path of a batch does not depend on its payload', batches, async (batch) => {
     const entry = batchOf(batch.messages);
@@ -77,6 +111,22 @@ export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
     const path = await pathOf(batchOf(batch.messages, { outer: { ...OUTER, replicatedFrom: 'north' } }), batch);
     checkEqual(path, { kind: 'skip', reason: 'replicated' }, 'a copy is replicated again');
   });
+
+  law('a marker of any type is skipped', fc.tuple(batches, fc.nat({ max: 30 })), async ([batch, markerType]) => {
+    checkEqual(await pathOf(singleOf({ markerType }), batch), { kind: 'skip', reason: 'marker' }, 'a marker is sent');
+  });
+
+  const lists = fc.shuffledSubarray(['west', 'north', 'west-2', '__local__'], { minLength: 1 });
+  law('an entry that lists clusters is sent only to those', fc.tuple(batches, lists), async ([batch, replicateTo]) => {
+    const isListed = replicateTo.includes(batch.remote.cluster);
+    const expected = isListed ? await pathOf(batchOf(batch.messages), batch) : { kind: 'skip', reason: 'notListed' };
+    const path = await pathOf(batchOf(batch.messages, { outer: { ...OUTER, replicateTo } }), batch);
+    checkEqual(path, expected, 'the list of clusters is not followed');
+  });
+}
+
+function singleOf(fields: Partial<OuterFields>): Entry {
+  return parseEntry(joinBuffers(encodeMessage(Uint8Array.of(1), { outer: { ...OUTER, ...fields } })));
 }
 
 /** The keys in a partition of a classic topic can have any hash, so only a segment with all hashes covers it. */

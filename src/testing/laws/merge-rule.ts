@@ -84,6 +84,26 @@ export function testMergeRule(rule: MergeRule, test: RegisterTest): void {
     }
   });
 
+  const fewBuckets = fc
+    .tuple(inputs, fc.integer({ min: 1, max: 3 }))
+    .map(([input, bucketLimit]) => ({ ...input, bucketLimit }));
+  law('a peer that would exceed the bucket limit is left out', fewBuckets, async (input) => {
+    // Without cold marks, no segments merge. A merged segment has the buckets of both, whatever the limit.
+    const { shape, leftOut } = await next({ ...input, localMarks: NO_MARKS });
+    for (const { range, entryBucketSplits } of shape.cells) {
+      const own = neededBuckets({ shape: input.local }, range);
+      const [count, limit] = [entryBucketSplits.length + 1, Math.max(input.bucketLimit, own.length + 1)];
+      check(count <= limit, `the segment at hash ${range.start} has ${count} buckets; the limit is ${limit}`);
+      for (const peer of input.peers.filter(({ cluster }) => !leftOut.includes(cluster))) {
+        checkEqual(
+          without(neededBuckets(peer, range), entryBucketSplits),
+          [],
+          `\`leftOut\` does not name ${peer.cluster}`,
+        );
+      }
+    }
+  });
+
   law('the order of the peers does not change the next shape', inputs, async (given) => {
     // The order could matter where the limit has room for the boundaries of only some peers.
     for (let foldLimit = given.local.cells.length; foldLimit <= joined(given).length + 1; foldLimit++) {

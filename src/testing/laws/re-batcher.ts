@@ -11,7 +11,16 @@ import {
 import type { Part, RebatchOptions, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
 import { check, checkEqual, type RegisterTest, sameValue } from '../suite/index.js';
 import { lawsOf } from './law.js';
-import { arbRoutedBatch, batchOf, bucketHashOf, checkFit, type Keys, type RoutedBatch } from './routed-batches.js';
+import {
+  arbRoutedBatch,
+  batchOf,
+  bucketHashOf,
+  checkPlace,
+  type Keys,
+  OUTER,
+  type RoutedBatch,
+  withBase64Keys,
+} from './routed-batches.js';
 
 /** An implementation of `isthmus/re-batcher`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
 export interface ReBatcher {
@@ -59,21 +68,30 @@ export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
     return parts.map((part) => openPart(part, batch));
   };
 
-  law('each message is in exactly one part, with its payload and metadata unchanged', batches, async (batch) => {
-    const parts = await divide(batch);
-    checkEachOnce(parts, batch);
-    const originals = readBatch(batchOf(batch.messages), {}).map(bytesOf);
-    for (const { records, indexes } of parts) {
-      checkEqual(
-        records.map(bytesOf),
-        indexes.map((i) => originals[i]),
-        'a message has changed',
-      );
-    }
-  });
+  const flags = { nullValue: fc.boolean(), compactedOut: fc.boolean(), nullPartitionKey: fc.boolean() };
+  const withFields = fc.tuple(batches, fc.record({ ...flags, eventTimeMs: fc.nat() }, { requiredKeys: [] }));
+  law(
+    'each message is in exactly one part, with its payload and metadata unchanged',
+    withFields,
+    async ([batch, fields]) => {
+      const entry = batchOf(batch.messages, { fields });
+      const parts = await divide(batch, {}, entry);
+      checkEachOnce(parts, batch);
+      const originals = readBatch(entry, {}).map(bytesOf);
+      for (const { records, indexes } of parts) {
+        checkEqual(
+          records.map(bytesOf),
+          indexes.map((i) => originals[i]),
+          'a message has changed',
+        );
+      }
+    },
+  );
 
   law('each part fits one segment and one bucket of the remote', batches, async (batch) => {
-    for (const { segmentId, keys } of await divide(batch)) checkFit(batch.remote, segmentId, keys);
+    for (const variant of [batch, withBase64Keys(batch)]) {
+      for (const { segmentId, keys } of await divide(variant)) checkPlace(variant, segmentId, keys);
+    }
   });
 
   law('the messages of a key stay in one part, in their order', batches, async (batch) => {
@@ -89,6 +107,17 @@ export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
       }
     }
   });
+
+  law(
+    'a part keeps the producer, times, schema, clusters and properties of its batch',
+    fc.tuple(batches, arbSharedFields()),
+    async ([batch, fields]) => {
+      const entry = batchOf(batch.messages, { outer: { ...OUTER, ...fields } });
+      for (const part of await divide(batch, {}, entry)) {
+        checkEqual(sharedFieldsOf(part.entry), sharedFieldsOf(entry), 'a part has other metadata than its batch');
+      }
+    },
+  );
 
   law('the metadata of a part states its source, its position and its bucket hashes', batches, async (batch) => {
     for (const { entry, position, keys, lowestHash, messageCount } of await divide(batch)) {
@@ -151,6 +180,34 @@ export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
       checkEachOnce([...stored, ...rest], input.batch);
     },
   );
+}
+
+/** The fields of a batch that apply to all its messages. */
+function arbSharedFields() {
+  const fields = {
+    producerName: fc.constantFrom('app', 'größe'),
+    publishTimeMs: fc.nat(),
+    eventTimeMs: fc.nat(),
+    deliverAtMs: fc.nat(),
+    schemaVersion: fc.uint8Array({ minLength: 8, maxLength: 8 }),
+    replicateTo: fc.constant(['west', 'north']),
+    properties: fc.constant([['trace', '1'] as const]),
+  };
+  return fc.record(fields, { requiredKeys: [] });
+}
+
+function sharedFieldsOf({ metadata }: Entry) {
+  const { producerName, publishTimeMs, eventTimeMs, deliverAtMs, schemaVersion, replicateTo } = metadata;
+  const properties = metadata.properties.filter(([name]) => name !== SOURCE_POSITION_PROPERTY);
+  return {
+    producerName,
+    publishTimeMs,
+    eventTimeMs,
+    deliverAtMs,
+    schemaVersion: schemaVersion?.join(),
+    replicateTo,
+    properties,
+  };
 }
 
 function openPart(part: Part, { messages }: RoutedBatch): OpenedPart {

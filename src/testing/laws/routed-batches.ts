@@ -19,7 +19,7 @@ import { describeSegments, printedAs } from '../layouts.js';
 import { sortedSet } from './law.js';
 
 /** The keys of a message. */
-export type Keys = Pick<MessageFields, 'partitionKey' | 'orderingKey'>;
+export type Keys = Pick<MessageFields, 'partitionKey' | 'partitionKeyB64' | 'orderingKey'>;
 
 export interface RoutedBatch {
   readonly source: SourceSegment;
@@ -37,6 +37,7 @@ const SOURCES: readonly SourceSegment[] = [
   { segmentId: 2, range: { start: 0x8000, end: RING_END }, legacy: false },
   { segmentId: 4, range: { start: 0x4000, end: 0x7fff }, legacy: false },
   { segmentId: 3, range: FULL_RANGE, legacy: true },
+  { segmentId: 6, range: { start: 0, end: 0x7fff }, legacy: true },
 ];
 
 export function arbRoutedBatch(): fc.Arbitrary<RoutedBatch> {
@@ -52,7 +53,7 @@ export function arbRoutedBatch(): fc.Arbitrary<RoutedBatch> {
     layouts: fc.tuple(layout, layout),
   });
   return drawn.map(({ source, senders, order, layouts }) => {
-    const own = keys.filter((key) => contains(source.range, segmentHash(hashKey(key))));
+    const own = keys.filter((key) => source.legacy || contains(source.range, segmentHash(hashKey(key))));
     const messages = order.map((sender): Keys => {
       const { key, unkeyed, ordered } = picked(senders, sender);
       return {
@@ -86,18 +87,19 @@ function boundariesAt(candidates: readonly number[], picks: readonly number[]): 
   return sortedSet(picks.map((pick) => picked(candidates, pick)));
 }
 
-/** Writes a batch. The payload of each message is its index, repeated `payloadBytes` times. */
+/** Writes a batch. The payload of each message is its index, repeated `payloadBytes` times. `fields` are given to each message. */
 export function batchOf(
   messages: readonly Keys[],
   {
     outer = OUTER,
     stamp = true,
     payloadBytes = 1,
-  }: { outer?: OuterFields; stamp?: boolean; payloadBytes?: number } = {},
+    fields = {},
+  }: { outer?: OuterFields; stamp?: boolean; payloadBytes?: number; fields?: Partial<MessageFields> } = {},
 ): Entry {
   const records = messages.map((keys, i) => {
     const payload = new Uint8Array(payloadBytes).fill(i);
-    return batchMessage({ ...keys, payload, sequenceId: BigInt(i), properties: [['index', `${i}`]] });
+    return batchMessage({ ...fields, ...keys, payload, sequenceId: BigInt(i), properties: [['index', `${i}`]] });
   });
   const options = { outer: { ...outer, ...messages[0] }, compression: 'none', codecs: {}, stamp } as const;
   return parseEntry(joinBuffers(encodeBatch(records, options)));
@@ -105,6 +107,22 @@ export function batchOf(
 
 export function segmentHashOf({ partitionKey }: Keys): number | undefined {
   return partitionKey === undefined ? undefined : segmentHash(hashKey(partitionKey));
+}
+
+/** The segment hash of the messages that have no key. A partition has the 16 low bits of its id, reversed. */
+export function unkeyedHashOf({ segmentId, range, legacy }: SourceSegment): number {
+  const bits = [...(segmentId & RING_END).toString(2).padStart(16, '0')];
+  return legacy ? Number.parseInt(bits.reverse().join(''), 2) : range.start;
+}
+
+/** The same messages with binary keys, which an entry stores as base64 text. They can have any hash, as in a partition. */
+export function withBase64Keys(batch: RoutedBatch): RoutedBatch {
+  const messages = batch.messages.map((keys) => {
+    return keys.partitionKey === undefined
+      ? keys
+      : { ...keys, partitionKey: btoa(keys.partitionKey), partitionKeyB64: true };
+  });
+  return { ...batch, messages, source: { ...batch.source, legacy: true } };
 }
 
 export function bucketHashOf({ partitionKey, orderingKey }: Keys): number {
@@ -118,10 +136,13 @@ export function isInOneBucket({ entryBucketSplits }: Segment, messages: readonly
 }
 
 /** Throws unless an active segment of the remote has this id, and all these messages belong to one of its buckets. */
-export function checkFit(remote: RemoteLayout, segmentId: number, messages: readonly Keys[]): void {
+export function checkPlace({ source, remote }: RoutedBatch, segmentId: number, messages: readonly Keys[]): void {
   const segment = remote.active.find((one) => one.segmentId === segmentId);
   if (segment === undefined) throw new Error(`the remote has no active segment ${segmentId}`);
-  const stray = messages.find((keys) => !contains(segment.range, segmentHashOf(keys) ?? segment.range.start));
-  if (stray !== undefined) throw new Error(`${stray.partitionKey} goes to segment ${segmentId}, which is not its own`);
+  const stray = messages.find((keys) => !contains(segment.range, segmentHashOf(keys) ?? unkeyedHashOf(source)));
+  if (stray !== undefined)
+    throw new Error(
+      `${stray.partitionKey ?? 'a message without a key'} goes to segment ${segmentId}, which is not its own`,
+    );
   if (!isInOneBucket(segment, messages)) throw new Error(`one entry for segment ${segmentId} spans several buckets`);
 }
