@@ -33,6 +33,12 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
     'nowMs - known.lastSeenMs < LINGER_MS',
     'true',
   ],
+  [
+    'entries that expire while a read waits are taken for markers',
+    'runtime/segment/backlog.ts',
+    ' && segment.skipsMarkers',
+    '',
+  ],
   ['a loss is not reported', 'core/health/direction-conditions.ts', 'yield* lossConditions(direction, nowMs);', ''],
   [
     'a loss is reported that did not happen',

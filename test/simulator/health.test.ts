@@ -10,3 +10,8 @@ it('the status is never green while messages are overdue, names every loss, and 
   const expected = ['state upToDate', 'state behind', 'state unknown', 'problem messagesLost', 'problem stalled'];
   expect(expected.filter((what) => !counts.has(what))).toEqual([]);
 });
+
+it('entries that expire while a read waits are not lost in silence if that read then fails', async () => {
+  const { failure, counts } = await simulateHealth({ seeds: [9060], steps: 6 });
+  expect([failure, counts.has('expire')]).toEqual([undefined, true]);
+});

@@ -36,6 +36,8 @@ export interface WatchedSegment {
   readonly segmentId: number;
   /** Aborts when replication of the segment has ended. */
   readonly ending: AbortSignal;
+  /** True if the source acknowledges the markers of this segment itself. */
+  readonly skipsMarkers: boolean;
   report(): SegmentReport;
   /** The number of entries that were read, and that the cursor has passed. */
   passedEntries(): number;
@@ -243,7 +245,8 @@ export class BacklogWatch {
 
   /**
    * Detects when something other than the replicator has advanced the source subscription. An operator or a TTL may have skipped
-   * an entry that blocks replication. On an idle segment, the broker may have acknowledged markers itself.
+   * an entry that blocks replication. On an idle segment, the source may have acknowledged markers itself. If it does not do
+   * that, the cursor stays, so that a read finds out which entries were passed.
    */
   private async followSubscription(): Promise<void> {
     const { segment } = this;
@@ -254,7 +257,7 @@ export class BacklogWatch {
     if (!(isBlocked || segment.isIdle()) || segment.ending.aborted) return;
     const position = await orUndefined(() => this.source.acknowledged(segment.segmentId));
     const isNew = position !== undefined && !hasReached(settled, position) && !hasReached(this.resendsUpTo, position);
-    const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle();
+    const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle() && segment.skipsMarkers;
     if (isNew && isStill) segment.onMoved(position);
   }
 }

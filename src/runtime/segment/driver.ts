@@ -128,6 +128,7 @@ export class SegmentDriver {
     this.backlog = new BacklogWatch(source, clock, {
       segmentId: segment.segmentId,
       ending: this.ending.signal,
+      skipsMarkers: segment.legacy && source.watchMarkers !== undefined,
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       isIdle: () => this.isIdle,
