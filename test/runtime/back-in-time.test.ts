@@ -1,9 +1,25 @@
 /** Clusters in memory are restored from a backup. Random courses with layout changes and crashes are in the simulator. */
-import { type CursorStore, createLayout, createReplicator, defaultCodecs, type Replicator } from 'isthmus';
+import {
+  type CursorStore,
+  createLayout,
+  createReplicator,
+  defaultCodecs,
+  type EntrySource,
+  type Replicator,
+} from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage, hashKey, parseEntry, pruneSegment, segmentHash, splitSegment } from 'isthmus/core';
+import {
+  encodeMessage,
+  hashKey,
+  parseEntry,
+  pruneSegment,
+  rebucketSegment,
+  segmentHash,
+  splitSegment,
+} from 'isthmus/core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { judgeHealth, lagWithLosses } from '../../src/core/health/index.js';
+import { orAborted } from '../../src/platform/index.js';
 import { acceptLosses } from '../../src/runtime/index.js';
 import { Process, type ProcessHost } from '../../src/simulator/process.js';
 import { Timeline } from '../../src/simulator/timeline.js';
@@ -21,13 +37,13 @@ function world(dedup: 'window' | 'readBack', keeper: 'a' | 'b' | 'c') {
   const cursors: CursorStore = topics[keeper].cursors('b');
   const write = (first: number, count: number) => {
     for (const n of numbers(first, count)) {
-      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: 1, partitionKey: 'k' };
+      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: clock.now(), partitionKey: 'k' };
       a.append(a.route(segmentHash(hashKey('k'))).segmentId, encodeMessage(Buffer.from(String(n)), { outer }));
     }
   };
-  const start = () => {
+  const start = (overrides: Partial<EntrySource> = {}) => {
     const replicator = createReplicator(
-      { source: a.source('b'), remote: b.remote('a', { dedup }), cursors, clock },
+      { source: { ...a.source('b'), ...overrides }, remote: b.remote('a', { dedup }), cursors, clock },
       { codecs },
     );
     onTestFinished(() => void replicator.stop());
@@ -48,7 +64,16 @@ function world(dedup: 'window' | 'readBack', keeper: 'a' | 'b' | 'c') {
     await timeline.advance(3_000);
     return restore;
   };
-  return { ...topics, cursors, write, start, copies, prepare, pass: (ms: number) => timeline.advance(ms), clock };
+  /** Splits the segment that gets the messages, and returns its id. */
+  const split = () => {
+    const { segmentId } = a.route(segmentHash(hashKey('k')));
+    a.change((layout) => splitSegment(layout, segmentId, { nowMs: clock.now() }));
+    return segmentId;
+  };
+  const prune = (segmentId: number) => a.change((layout) => pruneSegment(layout, segmentId));
+  const pass = (ms: number) => timeline.advance(ms);
+  const stop = (replicator: Replicator) => Promise.all([replicator.stop(), pass(1_000)]);
+  return { ...topics, cursors, write, start, stop, copies, prepare, split, prune, pass, clock };
 }
 
 function problemsOf(replicator: Replicator, nowMs: number) {
@@ -145,3 +170,161 @@ it.each(HOSTS)(
     expect(problemsOf(replicator, clock.now())).toContainEqual(expect.stringMatching(/^messagesMaybeLost: .* deleted/));
   },
 );
+
+const never = () => new Promise<never>(() => undefined);
+/** Lets a replicator share the segments with other processes. It gets each claim, or none. */
+const GETS_CLAIMS: Partial<EntrySource> = { claim: async () => ({ ending: never(), release: async () => undefined }) };
+const GETS_NO_CLAIM: Partial<EntrySource> = { claim: (_, signal) => orAborted(never(), signal) };
+
+describe.each([...HOSTS, ['window', 'b'] as const])(
+  'with dedup by %s and the cursors on cluster %s',
+  (dedup, keeper) => {
+    it.each([
+      ['active', 'runs', 'alone'],
+      ['active', 'runs', 'with others'],
+      ['active', 'is stopped', 'alone'],
+      ['sealed', 'runs', 'with others'],
+      ['sealed', 'is stopped', 'alone'],
+    ] as const)(
+      'if a backup brings back a pruned segment as %s while the replicator %s (%s), b gets each message once',
+      async (state, mode, company) => {
+        const { a, start, stop, write, split, prune, pass, copies } = world(dedup, keeper);
+        const begin = () => start(company === 'alone' ? {} : GETS_CLAIMS);
+        let replicator = begin();
+        await pass(1_000);
+        const first = split();
+        await pass(3_000);
+        prune(first);
+        write(0, 20);
+        await pass(3_000);
+        const sealed = state === 'sealed' ? split() : undefined;
+        const restore = a.backUp();
+        write(20, 5);
+        const segmentId = sealed ?? split();
+        await pass(5_000);
+        prune(segmentId);
+        await pass(3_000);
+        if (mode === 'is stopped') await stop(replicator);
+        restore();
+        write(25, 10);
+        if (mode === 'is stopped') replicator = begin();
+        await pass(10_000);
+        expect(copies()).toEqual(numbers(0, 35));
+        expect(replicator.status().stepBacks ?? []).toMatchObject(
+          keeper === 'a' && dedup === 'window' ? [{}] : [{ side: 'source' }],
+        );
+      },
+    );
+  },
+);
+
+it('a restored layout that shares no segment with the last one is not taken for a new topic', async () => {
+  const { a, start, prepare, write, split, prune, pass, copies } = world('readBack', 'b');
+  const replicator = start();
+  const restore = await prepare(a);
+  split();
+  await pass(3_000);
+  prune(0);
+  await pass(3_000);
+  restore();
+  write(70, 5);
+  await pass(5_000);
+  expect([copies(), replicator.status().state]).toEqual([numbers(0, 75), 'running']);
+});
+
+it('the cursors of only the last 100 pruned segments are kept', async () => {
+  const { a, cursors, start, prune, pass, clock } = world('window', 'c');
+  start();
+  for (let segmentId = 0; segmentId < 103; segmentId++) {
+    a.change((layout) => rebucketSegment(layout, segmentId, segmentId % 2 === 0 ? [100] : [], { nowMs: clock.now() }));
+    await pass(1_000);
+    prune(segmentId);
+  }
+  await pass(1_000);
+  const drained = [...(await cursors.load())].flatMap(([segmentId, record]) => (record.drained ? segmentId : []));
+  expect(drained).toEqual(numbers(3, 100));
+});
+
+describe('a restored source has given new entries to a drained segment, and sealed it again', () => {
+  /** Returns the function that restores a backup of b in which the segment is drained up to its first seal. */
+  async function sealTwice({ a, b, start, stop, write, split, pass }: ReturnType<typeof world>, oldCopies = 0) {
+    const replicator = start(GETS_CLAIMS);
+    write(0, 20);
+    await pass(3_000);
+    const restoreSource = a.backUp();
+    const addCopies = (count: number) => {
+      const outer = { producerName: 'c', sequenceId: 0n, publishTimeMs: 1, replicatedFrom: 'c' };
+      for (let i = 0; i < count; i++) a.append(0, encodeMessage(Buffer.from('copy'), { outer }));
+    };
+    // The forgotten end of the segment comes after its new end, so no position shows that the subscription has passed new entries.
+    addCopies(oldCopies);
+    write(20, 50);
+    await pass(3_000);
+    split();
+    await pass(3_000);
+    const restoreRemote = b.backUp();
+    await stop(replicator);
+    restoreSource();
+    write(70, 5);
+    addCopies(oldCopies);
+    split();
+    write(75, 5);
+    return restoreRemote;
+  }
+
+  it.each([0, 3, 1_200])(
+    'a remote that goes back to before that with its cursors gets the entries again, with %i old copies after them',
+    async (oldCopies) => {
+      const made = world('readBack', 'b');
+      const restoreRemote = await sealTwice(made, oldCopies);
+      const replicator = made.start(GETS_CLAIMS);
+      await made.pass(10_000);
+      await made.stop(replicator);
+      expect(made.a.backlog(0, 'b')).toBe(0);
+      restoreRemote();
+      made.start(GETS_CLAIMS);
+      await made.pass(10_000);
+      expect(made.copies()).toEqual(numbers(0, 80));
+    },
+  );
+
+  it('a process that has written no cursor stops calling the segment drained when the cursors go back', async () => {
+    const made = world('readBack', 'b');
+    const restoreRemote = await sealTwice(made);
+    const [owner, other] = [made.start(GETS_CLAIMS), made.start(GETS_NO_CLAIM)];
+    await made.pass(10_000);
+    await made.stop(owner);
+    expect(other.hasDrained(0)).toBe(true);
+    restoreRemote();
+    await made.pass(120_000);
+    expect(other.hasDrained(0)).toBe(false);
+  });
+
+  it('no process calls the segment drained while its owner waits for an answer of the source', async () => {
+    const made = world('readBack', 'b');
+    await sealTwice(made);
+    const both = [made.start(GETS_NO_CLAIM), made.start({ ...GETS_CLAIMS, holds: never })];
+    await made.pass(120_000);
+    expect(both.map((one) => [one.hasDrained(0), one.status().segments[0]?.state])).toEqual([
+      [false, 'waiting'],
+      [false, 'waiting'],
+    ]);
+  });
+});
+
+it('other processes believe a drained segment without a started child as soon as its owner has checked it', async () => {
+  const { start, stop, write, split, pass } = world('readBack', 'b');
+  const claim: EntrySource['claim'] = (segmentId, signal) =>
+    (segmentId === 0 ? GETS_CLAIMS : GETS_NO_CLAIM).claim?.(segmentId, signal) ?? never();
+  write(0, 5);
+  split();
+  const first = start({ claim });
+  await pass(3_000);
+  await stop(first);
+  const other = start(GETS_NO_CLAIM);
+  await pass(3_000);
+  expect(other.hasDrained(0)).toBe(false);
+  start({ claim });
+  await pass(3_000);
+  expect(other.hasDrained(0)).toBe(true);
+});

@@ -120,14 +120,18 @@ it('a process that is stopped while it loads the cursor of a segment acknowledge
   expect(acknowledge).not.toHaveBeenCalled();
 });
 
-it('a process does not claim a segment that is drained and acknowledged, until its cursor moves back', async () => {
+it('a process does not claim a segment that is drained and acknowledged and has a started child, until its cursor moves back', async () => {
   const [a, b] = pair();
   a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));
   let record = { session: 1, drained: true, skipped: [], checkpoints: new Map() };
   let loads = 0;
   const load = async () => {
     loads++;
-    return new Map([[0, record]]);
+    const child = { ...record, session: 1, drained: false };
+    return new Map([
+      [0, record],
+      [1, child],
+    ]);
   };
   const claims: AbortSignal[] = [];
   const claim = (segmentId: number, signal: AbortSignal) => {

@@ -88,16 +88,14 @@ it('a cursor that forgets old skips records the newest of them', () => {
   expect(written).toMatchObject({ incompleteUpTo: at(2), skipped: skipped.slice(3) });
 });
 
-it('the cursor of a pruned segment is kept only if it lists omissions', async () => {
+it('if the source cannot show a restore, the cursor of a pruned segment is kept only if it lists omissions', async () => {
   const [a, b] = clusters();
   write(a);
   a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));
   a.change((layout) => splitSegment(layout, 1, { nowMs: 2 }));
   const cursors = a.cursors('b');
-  const replicator = createReplicator(
-    { source: a.source('b'), remote: b.remote('a'), cursors },
-    { codecs, startAt: 'latest' },
-  );
+  const { holds: _, ...source } = a.source('b');
+  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs, startAt: 'latest' });
   replicator.start();
   await until(() => [0, 1].every((segmentId) => replicator.hasDrained(segmentId)));
   a.change((layout) => pruneSegment(pruneSegment(layout, 0), 1));

@@ -26,7 +26,7 @@ export * from './cursor/cursor-record.js';
 export { deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
 export * from './cursor/gc-gate.js';
 export * from './cursor/losses.js';
-export { areParentsDrained } from './cursor/parent-gate.js';
+export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
 export * from './cursor/reset.js';
 export * from './cursor/step-backs.js';
 export * from './lanes/failures.js';

@@ -3,9 +3,16 @@
  * After each claim, the process reads the stored cursor again, because another process may have moved it.
  */
 
-import type { Segment } from '../../core/layout/index.js';
-import { deletedAt, hasReached, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
-import { Backoff, orAborted, RETRY, withSignals } from '../../platform/index.js';
+import type { Layout, Segment } from '../../core/layout/index.js';
+import {
+  deletedAt,
+  hasReached,
+  hasStartedChild,
+  recordAfter,
+  recordOf,
+  resetSessionOf,
+} from '../../core/replication/index.js';
+import { Backoff, orAborted, orUndefined, RETRY, withSignals } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
 import { storeClaim } from '../recovery/fencing.js';
 import type { SegmentDriver } from '../segment/driver.js';
@@ -17,6 +24,7 @@ export interface ClaimHost {
   readonly random: Random;
   /** True with `startAt: 'latest'`. */
   readonly startsAtEnd: boolean;
+  sourceLayout(): Layout | undefined;
   /** Returns the segment as the current layout describes it. It may have been sealed while this process waited for its claim. */
   latest(segment: Segment): Segment;
   /** Adds to a record what the replicator has to read back, see `resumedRecord`. */
@@ -64,10 +72,11 @@ async function replicateClaimed(
   void claim.ending.then(() => ending.abort());
   const whileClaimed = [signal, ending.signal];
   // If the claim is lost while the cursor loads, give up and claim again: the source refuses calls for unclaimed segments.
-  const record = await withSignals(whileClaimed, (either) => freshRecord(segment, host, either)).catch(() => undefined);
+  const fresh = await withSignals(whileClaimed, (either) => freshRecord(segment, host, either)).catch(() => undefined);
   // Do not start replicating if the replicator was stopped while the cursor loaded: the host may now delete the topic.
   signal.throwIfAborted();
-  if (record === undefined) return false;
+  if (fresh === undefined) return false;
+  const { record, isUnproven } = fresh;
   const driver = host.begin(segment, record);
   const how = await Promise.race([claim.ending, driver.ended]);
   if (how === 'lost') driver.abandon();
@@ -75,7 +84,11 @@ async function replicateClaimed(
   const end = await driver.ended;
   if (end === 'failed') return true;
   if (end === 'drained') {
-    await withSignals(whileClaimed, (either) => untilAcknowledged(driver, host, either));
+    await withSignals(whileClaimed, async (either) => {
+      const store = () => host.cursors.write(new Map([[segment.segmentId, record]]));
+      if (isUnproven) await orUndefined(() => host.retry('the cursors', either, store));
+      await untilAcknowledged(driver, host, either);
+    });
     signal.throwIfAborted();
     if (driver.backlog.isAcknowledged) return true;
   }
@@ -104,8 +117,17 @@ async function untilAcknowledged(
   }
 }
 
+interface FreshRecord {
+  readonly record: CursorRecord;
+  /**
+   * True if the cursor is drained, and may be from before a restore of the source. It is stored only after the driver has checked
+   * that, because other processes take the new session number for proof.
+   */
+  readonly isUnproven: boolean;
+}
+
 /** Reads the stored cursor of a segment, and gives it a new session number, which is higher than all stored ones. */
-function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<CursorRecord> {
+function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<FreshRecord> {
   return host.retry('the cursors', signal, async () => {
     const { cursors, random } = host;
     const { session, isTrusted } = await storeClaim(segment, cursors, random);
@@ -113,9 +135,11 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
     const stored = recordOf(host.latest(segment), records);
     const loaded = stored ?? (await firstRecord(segment, records, host));
     const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
+    const hasChild = hasStartedChild(host.latest(segment), host.sourceLayout(), records);
+    const isUnproven = record.drained && host.source.holds !== undefined && !hasChild;
     // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
-    if (record.drained) await cursors.write(new Map([[segment.segmentId, record]]));
-    return record;
+    if (record.drained && !isUnproven) await cursors.write(new Map([[segment.segmentId, record]]));
+    return { record, isUnproven };
   });
 }
 

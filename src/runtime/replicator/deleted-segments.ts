@@ -1,6 +1,6 @@
 /** Ends the replication of segments that the source has deleted, and removes their cursors. */
 import type { Layout } from '../../core/layout/index.js';
-import { hasOmissions, isDeleted, recordOf, type SourceLoss } from '../../core/replication/index.js';
+import { hasOmissions, isDeleted, recordOf, restorableIds, type SourceLoss } from '../../core/replication/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { claimIdOf } from '../recovery/fencing.js';
 import { closeVanished } from './losses.js';
@@ -39,17 +39,19 @@ export class DeletedSegments {
     }
   }
 
-  /** Removes the stored cursors of segments that the source has deleted. */
+  /** Removes the stored cursors of segments that the source has deleted, except those that a restore may need. */
   async forget(layout: Layout): Promise<void> {
-    const { records, drivers } = this.host;
+    const { source, records, drivers } = this.host;
     this.ownership.giveUp?.((id) => this.ownership.unclaimed.has(id) && !layout.segments.has(id));
-    const gone = [...records].flatMap(([id, record]) => (record.drained && isDeleted(id, record, layout) ? id : []));
+    const deleted = new Map([...records].filter(([id, record]) => record.drained && isDeleted(id, record, layout)));
+    const gone = [...deleted.keys()];
     if (gone.length === 0) return;
     // Without any cursor, the next process would search all that the remote retains. So one cursor stays until a later layout.
     const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, records) !== undefined);
     const lossesOf = (id: number) => records.get(id)?.losses ?? [];
     const kept = hasOthers ? undefined : gone.findLast((id) => lossesOf(id).length === 0);
-    const removed = gone.filter((id) => id !== kept);
+    const restorable = source.holds && restorableIds(deleted, layout);
+    const removed = gone.filter((id) => id !== kept && !restorable?.has(id));
     const claims = gone.map(claimIdOf).filter((id) => records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
     // The cursor of segment 0 stays too, because a switch needs its creation time.
@@ -58,7 +60,8 @@ export class DeletedSegments {
     const complete = removed.filter(
       (id) => id !== 0 && !hasOmissions(records.get(id)) && !hasForgotten(id) && lossesOf(id).length === 0,
     );
-    await this.ownership.cursors.write(new Map([...complete, ...claims].map((id) => [id, undefined])));
+    const changes = new Map([...complete, ...claims].map((id) => [id, undefined]));
+    if (changes.size > 0) await this.ownership.cursors.write(changes);
     for (const id of removed) if (lossesOf(id).length === 0) records.delete(id);
     for (const id of gone) {
       if (drivers.get(id)?.isUnchecked) drivers.get(id)?.abandon();

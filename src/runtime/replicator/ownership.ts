@@ -1,5 +1,5 @@
 /** How a process comes to replicate a segment: it owns the whole topic, or it shares the segments with other processes. */
-import type { Layout, Segment } from '../../core/layout/index.js';
+import type { Segment } from '../../core/layout/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import type { SegmentDriver } from '../segment/driver.js';
 import type { ClaimHost } from './claims.js';
@@ -14,7 +14,7 @@ export interface Ownership {
   load(startsAtEnd: boolean, signal: AbortSignal): Promise<void>;
   /** Replicates a segment that has no driver, as soon as this process may. */
   takeUp(segment: Segment): void;
-  /** True while a drained segment that has no driver here may have got new entries after a restore. Its children must wait. */
+  /** True while a drained segment that has no driver here may have got new entries after a restore. It does not count as drained. */
   isDoubted?(segmentId: number): boolean;
   /** Follows the progress of other processes, until the signal aborts. */
   followOthers?(signal: AbortSignal): Promise<void>;
@@ -23,14 +23,14 @@ export interface Ownership {
 }
 
 /** The parts of the replicator that an ownership uses. */
-export interface OwnershipHost extends Pick<ClaimHost, 'source' | 'clock' | 'random' | 'resume' | 'retry'> {
+export interface OwnershipHost
+  extends Pick<ClaimHost, 'source' | 'clock' | 'random' | 'sourceLayout' | 'resume' | 'retry'> {
   /** The latest known cursors, by source segment. */
   readonly records: Map<number, CursorRecord>;
   readonly drivers: ReadonlyMap<number, SegmentDriver>;
   readonly pacing: Pacing;
   /** Aborts when the replicator stops. */
   readonly signal: AbortSignal;
-  sourceLayout(): Layout | undefined;
   /** Creates the driver of a segment, which starts when `startReady` finds its parents drained. */
   begin(segment: Segment, record: CursorRecord): SegmentDriver;
   /** Forgets the driver of a segment. */

@@ -1,6 +1,6 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
 import type { Segment } from '../../core/layout/index.js';
-import { ACCEPTED_ID, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
+import { ACCEPTED_ID, hasStartedChild, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { claimedSessionOf, claimIdOf } from '../recovery/fencing.js';
@@ -9,8 +9,6 @@ import type { Ownership, OwnershipHost } from './ownership.js';
 
 /** The least time between two rounds of requests for the backlogs of drained segments, in milliseconds. */
 const FINISHED_CHECK_MS = 5_000;
-/** The time for its owner to reopen a drained segment that has a backlog, in milliseconds. A backlog can also stay for ever. */
-const DOUBT_MS = 30_000;
 
 export class SharedOwnership implements Ownership {
   readonly unclaimed = new Set<number>();
@@ -23,7 +21,7 @@ export class SharedOwnership implements Ownership {
   private readonly finished = new Map<number, Segment>();
   /** The segments that this process has drained and released. Their drivers stay, for the status. */
   private readonly released = new Set<number>();
-  /** By segment id: until when a cursor that was drained at the start is not believed, unless the segment has no backlog. */
+  /** By segment id: the session of a cursor that was drained at the start. It may be from before a restore of the source. */
   private readonly doubts = new Map<number, number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private startsAtEnd = false;
@@ -60,31 +58,34 @@ export class SharedOwnership implements Ownership {
     const { segmentId } = segment;
     if (this.unclaimed.has(segmentId)) return;
     this.unclaimed.add(segmentId);
-    const { source, records, clock } = this.host;
-    if (source.holds && recordOf(segment, records)?.drained) this.doubts.set(segmentId, clock.now() + DOUBT_MS);
+    const record = recordOf(segment, this.host.records);
+    if (this.host.source.holds && record?.drained) this.doubts.set(segmentId, record.session);
     if (!this.isDrainedForGood(segment)) return this.compete(segment);
     this.finished.set(segmentId, segment);
     this.host.run(segmentId, this.competeUnlessAcknowledged(segment));
   }
 
+  /** An empty backlog ends no doubt, because a restored remote loses copies whose entries stay acknowledged. */
   isDoubted(segmentId: number): boolean {
-    const untilMs = this.doubts.get(segmentId);
-    return untilMs !== undefined && this.unclaimed.has(segmentId) && this.host.clock.now() < untilMs;
+    const { records, sourceLayout } = this.host;
+    const [session, segment] = [this.doubts.get(segmentId), sourceLayout()?.segments.get(segmentId)];
+    if (session === undefined || segment === undefined || !this.unclaimed.has(segmentId)) return false;
+    // A later owner stores its session only after it has compared the cursor with the source.
+    return records.get(segmentId)?.session === session && !hasStartedChild(segment, sourceLayout(), records);
   }
 
   /** True if the cursor is drained, and no later owner can still replace it with an older one. */
   private isDrainedForGood(segment: Segment | undefined): boolean {
     // An active segment may have been sealed before its source went back in time. Its owner finds that out.
     if (segment === undefined || (segment.state === 'active' && this.host.source.holds !== undefined)) return false;
+    if (this.isDoubted(segment.segmentId)) return false;
     const { records } = this.host;
     const record = recordOf(segment, records);
     return record?.drained === true && (records.get(claimIdOf(segment.segmentId))?.session ?? 0) <= record.session;
   }
 
   private async isAcknowledged(segmentId: number): Promise<boolean> {
-    const isAcknowledged = (await orUndefined(() => this.host.source.backlog(segmentId))) === 0;
-    if (isAcknowledged && this.doubts.delete(segmentId)) this.host.startReady();
-    return isAcknowledged;
+    return (await orUndefined(() => this.host.source.backlog(segmentId))) === 0;
   }
 
   private async competeUnlessAcknowledged(segment: Segment): Promise<void> {

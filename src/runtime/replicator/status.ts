@@ -1,6 +1,6 @@
 /** Collects the status of all segments of a replicator, also of those that other processes have. */
 import type { SourceLoss } from '../../core/replication/index.js';
-import type { SegmentStatus } from '../segment/driver.js';
+import type { SegmentDriver, SegmentStatus } from '../segment/driver.js';
 import type { BacklogPolls } from './backlog-polls.js';
 import type { OwnershipHost } from './ownership.js';
 import { stepBacksOf } from './reports.js';
@@ -12,7 +12,7 @@ export function segmentsStatus(
   backlogs: BacklogPolls,
   hasDrained: (segmentId: number) => boolean | undefined,
 ): Omit<ReplicatorStatus, 'remote' | 'state' | 'counters'> {
-  const own = Array.from(drivers.values(), (driver) => backlogs.current(driver.status()));
+  const own = Array.from(drivers.values(), (driver) => backlogs.current(ownStatus(driver)));
   const others = Array.from(unclaimed, (id) => ({
     ...unclaimedStatus(id, hasDrained(id)),
     ...backlogs.statusOfOther(id),
@@ -25,6 +25,14 @@ export function segmentsStatus(
     ...stepBacksOf(records),
     pinnedSegments: own.map(({ segmentId }) => segmentId).filter(isPinned),
   };
+}
+
+/** A drained segment may have new entries until its cursor is compared with the source. */
+function ownStatus(driver: SegmentDriver): SegmentStatus {
+  const status = driver.status();
+  if (status.state !== 'drained' || !driver.isUnchecked) return status;
+  const reason = 'it has not answered yet whether the segment has new entries';
+  return { ...status, state: 'waiting', waitingFor: { for: 'source', reason } };
 }
 
 function lossesOf(

@@ -12,6 +12,7 @@ import {
   copyOfCounters,
   countLoss,
   FirstNewSegment,
+  hasRegainedSegment,
   isEarlierLayout,
   isReplaced,
   recordOf,
@@ -284,7 +285,7 @@ export class TopicReplicator implements Run {
   hasDrained(segmentId: number): boolean | undefined {
     if (this.sourceLayout === undefined) return undefined;
     const segment = this.sourceLayout.segments.get(segmentId);
-    if (this.segments.get(segmentId)?.isUnchecked) return false;
+    if (this.segments.get(segmentId)?.isUnchecked || this.ownership.isDoubted?.(segmentId)) return false;
     const record = segment === undefined ? this.records.get(segmentId) : recordOf(segment, this.records);
     // Trust a stored cursor marked as drained, even if this process failed on the segment: another process may have finished it.
     return record?.drained || (this.segments.get(segmentId)?.isDrained ?? record?.drained);
@@ -360,6 +361,7 @@ export class TopicReplicator implements Run {
     layout: Pick<Layout, 'segments'>,
   ): boolean {
     if (before === undefined || !isReplaced(before, layout)) return false;
+    if (hasRegainedSegment(layout, before)) return false;
     // Abandon the sends in flight and stop at once, so that nothing from the deleted topic reaches the recreated one.
     for (const driver of this.segments.values()) driver.abandon();
     this.recreatedOn ??= cluster;
@@ -441,7 +443,7 @@ export class TopicReplicator implements Run {
   private startReady(): void {
     const layout = this.sourceLayout;
     if (layout === undefined || this.tasks.signal.aborted) return;
-    const hasDrained = (id: number) => !this.ownership.isDoubted?.(id) && this.hasDrained(id);
+    const hasDrained = (segmentId: number) => this.hasDrained(segmentId);
     for (const [segmentId, segment] of this.waiting) {
       const driver = this.segments.get(segmentId);
       if (!driver?.isDrained && !areParentsDrained(segment, layout, hasDrained)) continue;

@@ -49,8 +49,18 @@ export async function segmentStart(
     hasReached(record.stepBack?.to, acknowledged) ||
     causeOf(await rulesOf(source), record.caughtUpAtMs ?? record.createdAtMs ?? 0) !== undefined ||
     // The previous owner of the segment may have stored a later cursor since this one was loaded.
-    hasReached((await cursors.load()).get(segmentId)?.settled, acknowledged);
+    hasReached(await storedPosition(cursors, segmentId, record), acknowledged);
   return { event: { ...event, acknowledged: lostUpTo }, resendsUpTo: acknowledged, isUnexplained: !isExplained };
+}
+
+/** Ignores the cursor of another segment with the same id, which a restore of the source has undone. */
+async function storedPosition(
+  cursors: CursorStore,
+  segmentId: number,
+  { createdAtMs }: CursorRecord,
+): Promise<SourcePosition | undefined> {
+  const stored = (await cursors.load()).get(segmentId);
+  return (stored?.createdAtMs ?? createdAtMs) === createdAtMs ? stored?.settled : undefined;
 }
 
 /** True if a first segment begins with a message that is older than its topic. A broker can keep those of a deleted topic. */

@@ -2,7 +2,6 @@
  * Compares the evidence of one source segment with both clusters. If a cluster has gone back in time, the check returns the cursor
  * records from which replication has to start again.
  */
-import { isSameEntry } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
@@ -12,7 +11,6 @@ import {
   type Evidence,
   earliest,
   hasReached,
-  publishTimeOf,
   readFromOf,
   recordOf,
   stepBack,
@@ -23,9 +21,9 @@ import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
-import { nextEntry, positionBefore } from '../segment/rebuilt-source.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
+import { hasNewerEntry } from './newer-entries.js';
 
 export interface CheckPorts extends CopyPorts {
   sourceLayout(): Layout | undefined;
@@ -121,21 +119,16 @@ export class StepBackCheck {
   }
 
   /**
-   * True if the entry at a position was published after all that the cursor knows. Then an earlier run has found this step back
+   * True if an entry up to a position was published after all that the cursor knows. Then an earlier run has found this step back
    * and gone on, and its cursors were lost in another restore, perhaps with its copies.
    */
   private async isNewerThanCursor(position: SourcePosition | undefined): Promise<boolean> {
-    const { source, clock } = this.ports;
+    const { source } = this.ports;
     const { segmentId } = this.segment;
     const knownMs = this.evidence.lastRead?.publishedUpToMs;
     if (position === undefined || knownMs === undefined || source.deletedUpTo === undefined) return false;
     if (hasReached(await source.deletedUpTo(segmentId), position)) return false;
-    const entry = await withSignals([this.signal], (signal) => {
-      // The position can be that of a marker, after which the read waits.
-      const late = orUndefined(() => clock.sleep(LAYOUT_WAIT_MS, signal)).then(() => undefined);
-      return Promise.race([nextEntry(source, segmentId, positionBefore(position), position, signal), late]);
-    });
-    return entry !== undefined && isSameEntry(entry.position, position) && publishTimeOf(entry.bytes) > knownMs;
+    return hasNewerEntry(this.ports, segmentId, position, knownMs, this.signal);
   }
 
   /** False if a drained segment takes entries again, because the source has gone back to before its seal. */

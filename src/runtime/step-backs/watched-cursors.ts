@@ -2,9 +2,11 @@ import { isEarlierRecord, resetSessionOf } from '../../core/replication/index.js
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
 
-/** A cursor store that notices when it has lost a write of this process, because its cluster has gone back in time. */
+/** A cursor store that notices when it has lost a write, because its cluster has gone back in time. */
 export class WatchedCursors implements CursorStore {
   private readonly confirmed = new Map<number, CursorRecord>();
+  /** The result of the last load, which has the writes of other processes too. */
+  private loaded: ReadonlyMap<number, CursorRecord> = new Map();
 
   constructor(
     private readonly store: CursorStore,
@@ -14,14 +16,17 @@ export class WatchedCursors implements CursorStore {
   ) {}
 
   async load(): Promise<ReadonlyMap<number, CursorRecord>> {
-    const before = [...this.confirmed];
+    const [before, loaded] = [[...this.confirmed], [...this.loaded]];
     const records = await this.store.load();
     const isLost = ([id, record]: [number, CursorRecord]) => {
       const stored = records.get(id);
       const mayBeRemoved = record.drained || record.session < resetSessionOf(records) || !this.confirmed.has(id);
       return this.exists(id) && !(stored === undefined && mayBeRemoved) && isEarlierRecord(stored, record);
     };
-    if (before.some(isLost)) this.onWentBack();
+    const hasLostSession = ([id, { session }]: [number, CursorRecord]) =>
+      this.exists(id) && (records.get(id)?.session ?? session) < session;
+    this.loaded = records;
+    if (before.some(isLost) || loaded.some(hasLostSession)) this.onWentBack();
     return records;
   }
 

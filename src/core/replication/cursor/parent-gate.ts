@@ -1,4 +1,6 @@
 import type { Layout, Segment } from '../../layout/index.js';
+import { recordOf } from './cursor.js';
+import type { CursorRecord } from './cursor-record.js';
 
 /**
  * True if replication of a segment may start, because all segments that it has replaced are fully replicated. This keeps the
@@ -10,4 +12,17 @@ export function areParentsDrained(
   hasDrained: (segmentId: number) => boolean | undefined,
 ): boolean {
   return parentIds.every((parent) => hasDrained(parent) === true || !layout.segments.has(parent));
+}
+
+/**
+ * True if a child of the segment has a cursor, which proves that the segment was drained up to its present end. Its own cursor
+ * does not prove that: a restored source can give the segment new entries, and seal it again with new children.
+ */
+export function hasStartedChild(
+  { childIds }: Pick<Segment, 'childIds'>,
+  layout: Pick<Layout, 'segments'> | undefined,
+  records: ReadonlyMap<number, CursorRecord>,
+): boolean {
+  const children = childIds.flatMap((id) => layout?.segments.get(id) ?? []);
+  return children.some((child) => recordOf(child, records) !== undefined);
 }

@@ -54,17 +54,48 @@ export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: Cur
   return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
 }
 
-/** True if a topic has undone changes of the layout `before`: a segment is active again, is another one, or was never created. */
+/** True if a layout has a segment that is older than all of `before`. A backup brings back pruned ones, and a new topic has none. */
+export function hasRegainedSegment(layout: Pick<Layout, 'segments'>, before: Pick<Layout, 'segments'>): boolean {
+  const oldestMs = ({ segments }: typeof layout) => Math.min(...Array.from(segments.values(), createdAtMsOf));
+  // The age of a legacy segment is unknown.
+  return oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before);
+}
+
+/**
+ * True if a topic has undone changes of the layout `before`: a segment is active again, is another one, was never created, or is
+ * back after it was pruned.
+ */
 export function isEarlierLayout(
   { segments }: Pick<Layout, 'segments'>,
   before: Pick<Layout, 'segments'> | undefined,
 ): boolean {
+  if (before === undefined) return false;
+  if (hasRegainedSegment({ segments }, before)) return true;
   const highestId = Math.max(...segments.keys());
-  return [...(before?.segments.values() ?? [])].some((known) => {
+  return [...before.segments.values()].some((known) => {
     const now = segments.get(known.segmentId);
     if (now === undefined) return known.segmentId > highestId;
     return createdAtMsOf(now) !== createdAtMsOf(known) || (known.state === 'sealed' && now.state === 'active');
   });
+}
+
+/** How many cursors of pruned segments are kept. */
+const KEPT_PRUNED = 100;
+
+/**
+ * Of the drained cursors of deleted segments, returns the ids of those that stay, because a backup of the source can bring their
+ * segments back. A segment without a cursor would count as never sent. The segments that were in use last come first.
+ */
+export function restorableIds(
+  deleted: ReadonlyMap<number, CursorRecord>,
+  { nextSegmentId }: Pick<Layout, 'nextSegmentId'>,
+): ReadonlySet<number> {
+  const usedAtMs = ({ createdAtMs = 0, caughtUpAtMs = 0, lastRead }: CursorRecord) =>
+    Math.max(createdAtMs, caughtUpAtMs, lastRead?.publishedUpToMs ?? 0);
+  // A cursor without a creation time would also apply to the segment of a recreated topic.
+  const pruned = [...deleted].filter(([id, { createdAtMs = 0 }]) => id < nextSegmentId && createdAtMs > 0);
+  pruned.sort(([a, one], [b, other]) => usedAtMs(other) - usedAtMs(one) || b - a);
+  return new Set(pruned.slice(0, KEPT_PRUNED).map(([id]) => id));
 }
 
 /**
