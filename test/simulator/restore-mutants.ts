@@ -2,6 +2,8 @@
 import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
 const CHECK = 'runtime/step-backs/check.ts';
+const NEWER = 'runtime/step-backs/newer-entries.ts';
+const BACK_IN_TIME = 'runtime/back-in-time.test.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
@@ -25,8 +27,8 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: a subscription that has passed new entries is believed after the cursors were restored too',
-    file: CHECK,
-    from: 'publishTimeOf(entry.bytes) > knownMs',
+    file: NEWER,
+    from: 'publishTimeOf(bytes) > knownMs',
     to: 'false',
   }),
   withRestores('readBack', {
@@ -92,9 +94,29 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: a shared segment starts before its drained parent is checked for new entries',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: '!this.ownership.isDoubted?.(id) && ',
+    from: ' || this.ownership.isDoubted?.(segmentId)',
     to: '',
   }),
+  withRestores('readBack', {
+    what: 'restore: an empty backlog proves a drained cursor, which may be from before the restores of both clusters',
+    file: 'runtime/replicator/shared-ownership.ts',
+    from: 'if (this.isDoubted(segment.segmentId)) return false;',
+    to: 'this.doubts.delete(segment.segmentId);',
+  }),
+  withRestores('readBack', {
+    what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
+    file: 'runtime/segment/start.ts',
+    from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
+    to: 'true',
+  }),
+  ...(['readBack', 'window'] as const).map((remotes) =>
+    withRestores(remotes, {
+      what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
+      file: 'runtime/replicator/deleted-segments.ts',
+      from: ' && !restorable?.has(id)',
+      to: '',
+    }),
+  ),
 ];
 
 /** The simulator does not find these. */
@@ -111,7 +133,42 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: CHECK,
     from: '!this.hasDeletedParent',
     to: 'true',
-    test: 'runtime/back-in-time.test.ts',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a layout that brings back a pruned segment is taken for a new topic',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (hasRegainedSegment(layout, before)) return false;',
+    to: '',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: old copies before the subscription prove that it has passed no new entry',
+    file: NEWER,
+    from: 'if (hasOriginal) break;',
+    to: 'break;',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a process does not notice that the cursors of other processes have gone back',
+    file: 'runtime/step-backs/watched-cursors.ts',
+    from: ' || loaded.some(hasLostSession)',
+    to: '',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: an owner stores its session in a drained cursor before it has asked the source',
+    file: 'runtime/replicator/claims.ts',
+    from: 'record.drained && !isUnproven',
+    to: 'record.drained',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: the status calls a segment drained before its owner has asked the source',
+    file: 'runtime/replicator/status.ts',
+    from: '!driver.isUnchecked',
+    to: 'true',
+    test: BACK_IN_TIME,
   },
   {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',

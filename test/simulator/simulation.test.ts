@@ -68,6 +68,7 @@ const OF_MOVES: Witnesses = {
 const OF_RESTORES: Witnesses = {
   'restore of a': 10,
   'restore of b': 10,
+  prune: 10,
   'noticed source': 5,
   'noticed remote': 2,
 };
@@ -226,6 +227,11 @@ it.each([
 ])('%s', async (_, seed, witness) => {
   const { failure, counts } = await simulate({ seeds: [seed], steps: 60, scenario: 'restore', remotes: 'readBack' });
   expect([failure, counts.has(witness)]).toEqual([undefined, true]);
+});
+
+it('a restored remote is reported although the cursor of an undone segment with the same id is far ahead', async () => {
+  const { failure, counts } = await simulate({ seeds: [491], steps: 60, scenario: 'restore' });
+  expect([failure, counts.has('noticed cursors')]).toEqual([undefined, true]);
 });
 
 it(

@@ -24,13 +24,56 @@ export const RESTORE_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
   start: kind(4, ({ world }) => world.begin()),
   backUp: kind(5, ({ world, topic }) => world.backUp(topic)),
   // New entries may fill the lost positions at once, before any process can look.
-  restore: kind(3, ({ world, topic, pick }) => {
+  restore: kind(3, async ({ world, topic, pick }) => {
     if (pick % 3 === 0) world.crash();
-    world.restore(topic);
+    await world.restore(topic);
     for (let i = 0; pick % 2 === 0 && i < pick / 2; i++) world.write(i, false);
   }),
 };
 
+/** The events of a second part, which some schedules have. They wait for replication, so that several restores can meet. */
+export const SLOW_RESTORE_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
+  moveOn: kind(4, ({ world, pick }) => moveOn(world, pick)),
+  reshapeRemote: kind(1, ({ world, pick }) => world.reshape(world.topics[1], pick)),
+  prune: kind(2, ({ world }) => world.prune()),
+  crashOne: kind(1, ({ world, pick }) => {
+    world.crash(pick);
+    world.begin();
+  }),
+  /** The source forgets a seal. The remote may then go back to before or after the source's restore. */
+  undoSeal: kind(3, async ({ world, pick }) => {
+    const [source, remote] = world.topics;
+    world.write(pick, true);
+    if (pick % 5 === 0) world.reshape(source, pick);
+    await world.backUp(source);
+    await moveOn(world, pick);
+    if (pick % 4 < 2) world.prune();
+    await world.backUp(remote);
+    await restoreApart(world, source, pick);
+    if (pick % 7 === 0) await world.backUp(remote);
+    await moveOn(world, pick);
+    if (pick % 2 === 0) await restoreApart(world, remote, pick >> 1);
+  }),
+};
+
+/** Writes to all segments, seals some, and gives the replicator time to drain them. */
+async function moveOn(world: RestoreWorld, pick: number): Promise<void> {
+  world.writeAll();
+  world.reshape(world.topics[0], pick);
+  world.writeAll();
+  world.begin();
+  await world.timeline.advance(DRAIN_MS);
+}
+
+async function restoreApart(world: RestoreWorld, topic: MemoryTopic, pick: number): Promise<void> {
+  do await world.timeline.advance(DRAIN_MS);
+  while (!world.judge.isSeparate());
+  if (pick % 3 === 0) world.crash();
+  await world.restore(topic);
+}
+
+const HAPPENINGS = { ...RESTORE_HAPPENINGS, ...SLOW_RESTORE_HAPPENINGS };
+const DRAIN_MS = 3_000;
 const STEP_MS = 1_000;
 const SETTLE_LIMIT_MS = 300_000;
 
@@ -40,7 +83,7 @@ export async function simulateRestores(schedule: SimulationSchedule, settings: S
   await timeline.advance(schedule.begunMs);
   for (const { type, at, pick, afterMs } of schedule.happenings) {
     await timeline.advance(afterMs);
-    await RESTORE_HAPPENINGS[type]?.act({ world, topic: world.topics[at % 2] as MemoryTopic, pick });
+    await HAPPENINGS[type]?.act({ world, topic: world.topics[at % 2] as MemoryTopic, pick });
   }
   world.begin();
   for (let ms = 0; ; ms += STEP_MS) {

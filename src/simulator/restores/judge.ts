@@ -21,13 +21,22 @@ export class RestoreJudge {
   private readonly keys: string[] = [];
   /** The entries that the source has deleted after they were acknowledged. */
   private deleted: readonly (StoredEntry & { readonly segmentId: number })[] = [];
-  /** The messages that a remote with dedup windows may store twice, because a backup had them as not acknowledged. */
+  /** The messages that a remote with dedup windows may store twice, because a backup had them as not replicated. */
   private readonly repeatable = new Set<number>();
   /** The messages that the source had deleted when a loss was reported. */
   private readonly lostOnce = new Set<number>();
+  /** The messages whose loss was reported before the cursors went back with the source. */
+  private readonly forgottenReports = new Set<number>();
+  /** The messages that neither cluster had when the source was restored. If its backup has them, they can only arrive late. */
+  private readonly returned = new Set<number>();
   /** By segment: the messages below this number were written before a restore that looks like the segment's first start. */
   private readonly beforeFirstStart = new Map<number, number>();
+  /** The messages that followed a restore of the source, if the cursors went back to before it. A step back is their only report. */
+  private readonly unknownToCursors = new Set<number>();
+  /** For each restore of the source: its time, and the number of the next message. */
+  private readonly sourceRestores: { readonly atMs: number; readonly next: number }[] = [];
   private restoredAtMs: number | undefined;
+  private remoteBackupMs = 0;
   private isRemoteRestored = false;
   private hasCrashed = false;
 
@@ -46,6 +55,8 @@ export class RestoreJudge {
 
   /** A segment that is older than the cursors and has none starts as if for the first time. Its deleted entries need no report. */
   cursorsRestored(records: ReadonlyMap<number, CursorRecord>): void {
+    const first = this.sourceRestores.find(({ atMs }) => atMs >= this.remoteBackupMs)?.next ?? this.keys.length;
+    for (let number = first; number < this.keys.length; number++) this.unknownToCursors.add(number);
     const firstNew = Math.min(...[...records.values()].flatMap(({ firstNewSegmentId }) => firstNewSegmentId ?? []));
     for (const id of this.world.topics[0].layout.segments.keys()) {
       if (id < firstNew && !records.has(id)) this.beforeFirstStart.set(id, this.keys.length);
@@ -60,20 +71,43 @@ export class RestoreJudge {
     return this.world.nowMs() - (this.restoredAtMs ?? Number.NEGATIVE_INFINITY) >= APART_MS;
   }
 
-  /** Returns the function to call when this backup is restored. */
-  backedUp(topic: MemoryTopic): () => void {
-    const [source] = this.world.topics;
-    const { deleted } = this;
+  /**
+   * `saved` has the cursors that the backup contains. Returns the function to call just before this backup is restored, with the
+   * cursors of that moment.
+   */
+  backedUp(
+    topic: MemoryTopic,
+    saved: ReadonlyMap<number, CursorRecord> | undefined,
+  ): (records: ReadonlyMap<number, CursorRecord>) => void {
+    const [source, remote] = this.world.topics;
+    const { deleted, sourceRestores } = this;
+    const backupMs = this.world.nowMs();
     const unacknowledged = [...source.layout.segments.keys()].flatMap((id) =>
       source.entries(id).slice(source.entries(id).length - source.backlog(id, 'b')),
     );
-    return () => {
+    const resent = [...source.layout.segments.keys()].flatMap((id) =>
+      source.entries(id).filter(({ position }) => saved?.has(id) && !hasReached(saved.get(id)?.settled, position)),
+    );
+    return (records) => {
       this.restoredAtMs = this.world.nowMs();
       this.isRemoteRestored ||= topic !== source;
-      if (topic !== source) return;
+      if (topic !== source) return this.remoteRestored(backupMs);
+      sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
+      const copies = new Set(numbersOn(remote));
+      for (const number of this.deleted.flatMap(numbersIn)) if (!copies.has(number)) this.returned.add(number);
+      const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
+      if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
       this.deleted = deleted;
-      for (const number of unacknowledged.flatMap(numbersIn)) this.repeatable.add(number);
+      for (const number of [...unacknowledged, ...resent].flatMap(numbersIn)) this.repeatable.add(number);
+      if (saved !== undefined) for (const number of this.lostOnce) this.forgottenReports.add(number);
     };
+  }
+
+  private remoteRestored(backupMs: number): void {
+    this.remoteBackupMs = backupMs;
+    // A cursor keeps only the first and the last producer name, so it cannot ask a dedup window about the names in between.
+    const [first, ...later] = this.sourceRestores;
+    for (let number = first?.next ?? 0; number < (later.at(-1)?.next ?? 0); number++) this.repeatable.add(number);
   }
 
   heard(event: ReplicatorEvent): void {
@@ -98,11 +132,17 @@ export class RestoreJudge {
     // A restored source can bring back a message that it had deleted. It was reported as lost meanwhile, and is not sent again.
     const kept = numbersOn(source).find((number) => !copies.has(number) && !this.lostOnce.has(number));
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
+    const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
-      const isReported = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
+      const isInRange = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
+      const isPruned = !source.layout.segments.has(segmentId);
+      const isReported = (number: number) =>
+        isInRange ||
+        this.forgottenReports.has(number) ||
+        (isPruned && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
       const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);
-      return !isReported && numbersIn({ position, bytes }).some(isOwed);
+      return numbersIn({ position, bytes }).some((number) => isOwed(number) && !isReported(number));
     });
     return lost && `reports: message ${numbersIn(lost)[0]} is lost without a report`;
   }
@@ -123,12 +163,18 @@ export class RestoreJudge {
         continue;
       }
       const key = this.keys[number];
-      if (number < (last.get(key) ?? -1)) return `order: message ${number} arrives after a later one of ${key}`;
+      const isLate = number < (last.get(key) ?? -1);
+      if (isLate && !this.returned.has(number)) return `order: message ${number} arrives after a later one of ${key}`;
       seen.add(number);
-      last.set(key, number);
+      if (!isLate) last.set(key, number);
     }
     return undefined;
   }
+}
+
+/** Nothing shows which copies of a pruned segment a backup has, so the report of their loss has no end. */
+function hasLostSegment(records: ReadonlyMap<number, CursorRecord>): boolean {
+  return [...records.values()].some(({ losses = [] }) => losses.some(({ to }) => to === undefined));
 }
 
 /** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */

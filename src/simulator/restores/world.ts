@@ -5,8 +5,10 @@
 import { MemoryTopic } from '../../adapters/memory/index.js';
 import { batchMessage, type Codecs, encodeBatch, encodeMessage } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import { createLayout, mergeSegments, splitSegment } from '../../core/layout/index.js';
+import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../core/layout/index.js';
+import { canPrune } from '../../core/replication/index.js';
 import { hashKey, segmentHash } from '../../core/ring/index.js';
+import type { CursorRecord } from '../../ports/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
@@ -35,7 +37,7 @@ export class RestoreWorld implements ProcessHost {
   /** The topic whose cluster keeps the cursors. */
   private readonly keeper: MemoryTopic;
   private readonly claims = new Claims();
-  private readonly backups = new Map<MemoryTopic, () => void>();
+  private readonly backups = new Map<MemoryTopic, (records: ReadonlyMap<number, CursorRecord>) => void>();
   private readonly codecs: Codecs;
   private processes = 0;
   private crashedAtMs = Number.NEGATIVE_INFINITY;
@@ -132,12 +134,14 @@ export class RestoreWorld implements ProcessHost {
     }
   }
 
-  /** Kills all processes. */
-  crash(): void {
+  /** Kills the process that `pick` selects, or all. */
+  crash(pick?: number): void {
     this.count('crash');
     this.crashedAtMs = this.nowMs();
     this.judge.crashed();
-    for (const { process } of this.workers.splice(0)) process.die();
+    const { workers } = this;
+    const dying = pick === undefined ? workers.splice(0) : workers.splice(pick % workers.length, 1);
+    for (const { process } of dying) process.die();
   }
 
   /** Writes one message, or a batch with all keys of a segment. */
@@ -155,6 +159,11 @@ export class RestoreWorld implements ProcessHost {
         : encodeMessage(only.payload, { outer });
     const position = a.append(segmentOf(key), buffers);
     this.trace(() => `a/${segmentOf(key)} writes ${position === 'sealed' ? position : position.entryId}`);
+  }
+
+  /** Writes one message for each key. */
+  writeAll(): void {
+    for (const pick of KEYS.keys()) this.write(pick, false);
   }
 
   /** Splits a segment, or merges two. */
@@ -183,21 +192,35 @@ export class RestoreWorld implements ProcessHost {
     }
   }
 
-  backUp(topic: MemoryTopic): void {
-    const [undo, undoJudge] = [topic.backUp(), this.judge.backedUp(topic)];
+  /** Lets the source delete the sealed segments that are drained and acknowledged. */
+  prune(): void {
+    const [a] = this.topics;
+    for (const id of a.layout.segments.keys()) {
+      const answers = this.workers.map(({ replicator }) => replicator.hasDrained(id));
+      const segment = a.layout.segments.get(id);
+      if (segment === undefined || !canPrune(segment, answers) || a.backlog(id, 'b') > 0) continue;
+      this.count('prune');
+      this.judge.trimmed(id, a.entries(id));
+      a.change((layout) => pruneSegment(layout, id));
+    }
+  }
+
+  async backUp(topic: MemoryTopic): Promise<void> {
+    const saved = topic === this.keeper ? await this.cursors.load() : undefined;
+    const [undo, undoJudge] = [topic.backUp(), this.judge.backedUp(topic, saved)];
     this.count(`backup of ${topic.cluster}`);
-    this.backups.set(topic, () => {
+    this.backups.set(topic, (records) => {
+      undoJudge(records);
       undo();
-      undoJudge();
     });
   }
 
-  restore(topic: MemoryTopic): void {
+  async restore(topic: MemoryTopic): Promise<void> {
     const undo = this.backups.get(topic);
     if (undo === undefined || !this.judge.isSeparate()) return;
     this.count(`restore of ${topic.cluster}`);
     this.backups.delete(topic);
-    undo();
+    undo(await this.cursors.load());
     if (topic !== this.keeper || topic === this.topics[0]) return;
     void this.cursors.load().then((records) => this.judge.cursorsRestored(records));
   }

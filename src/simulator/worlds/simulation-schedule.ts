@@ -10,7 +10,7 @@ import {
 } from '../controllers/controller-happenings.js';
 import { HARMLESS, simulateCutover } from '../cutover/index.js';
 import { MoveWorld } from '../moves/world.js';
-import { RESTORE_HAPPENINGS, simulateRestores } from '../restores/index.js';
+import { RESTORE_HAPPENINGS, SLOW_RESTORE_HAPPENINGS, simulateRestores } from '../restores/index.js';
 import { simulateSwitches } from '../switching/index.js';
 import { ClusterWorld } from './cluster-world.js';
 import { FreeWorld } from './free-world.js';
@@ -144,9 +144,10 @@ function arbRestoreSchedule({ steps = 60, remotes = 'mixed' }: SimulationSchedul
     maxLength: steps,
     size: 'max',
   });
+  const slow = fc.array(arbHappening(weightsOf(SLOW_RESTORE_HAPPENINGS), 2), { maxLength: Math.floor(steps / 12) });
   return fc
-    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings)
-    .map(([base, happenings]): SimulationSchedule => ({ ...base, restores: true, happenings }));
+    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings, slow)
+    .map(([base, ...parts]): SimulationSchedule => ({ ...base, restores: true, happenings: parts.flat() }));
 }
 
 function weightsOf(kinds: Readonly<Record<string, { readonly weight: number }>>): Record<string, number> {
