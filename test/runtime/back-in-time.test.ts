@@ -232,7 +232,7 @@ it('a restored layout that shares no segment with the last one is not taken for 
   expect([copies(), replicator.status().state]).toEqual([numbers(0, 75), 'running']);
 });
 
-it('the cursors of only the last 100 pruned segments are kept', async () => {
+it('only the first segment and the last 100 pruned ones keep their cursors', async () => {
   const { a, cursors, start, prune, pass, clock } = world('window', 'c');
   start();
   for (let segmentId = 0; segmentId < 103; segmentId++) {
@@ -242,7 +242,7 @@ it('the cursors of only the last 100 pruned segments are kept', async () => {
   }
   await pass(1_000);
   const drained = [...(await cursors.load())].flatMap(([segmentId, record]) => (record.drained ? segmentId : []));
-  expect(drained).toEqual(numbers(3, 100));
+  expect(drained).toEqual([0, ...numbers(3, 100)]);
 });
 
 describe('a restored source has given new entries to a drained segment, and sealed it again', () => {
@@ -327,4 +327,24 @@ it('other processes believe a drained segment without a started child as soon as
   start({ claim });
   await pass(3_000);
   expect(other.hasDrained(0)).toBe(true);
+});
+
+it('a restored remote is reported although the cursor of an undone segment with the same id is as far as the subscription', async () => {
+  const { a, b, start, stop, write, split, pass } = world('readBack', 'b');
+  const splitAndReplicate = async (first: number) => {
+    split();
+    write(first, 5);
+    const replicator = start();
+    await pass(5_000);
+    await stop(replicator);
+  };
+  const restoreSource = a.backUp();
+  await splitAndReplicate(0);
+  const restoreRemote = b.backUp();
+  restoreSource();
+  await splitAndReplicate(5);
+  restoreRemote();
+  const replicator = start();
+  await pass(5_000);
+  expect(replicator.status().stepBacks).toMatchObject([{ side: 'cursors' }]);
 });

@@ -103,12 +103,6 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (this.isDoubted(segment.segmentId)) return false;',
     to: 'this.doubts.delete(segment.segmentId);',
   }),
-  withRestores('readBack', {
-    what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
-    file: 'runtime/segment/start.ts',
-    from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
-    to: 'true',
-  }),
   ...(['readBack', 'window'] as const).map((remotes) =>
     withRestores(remotes, {
       what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
@@ -167,6 +161,13 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     what: 'restore: the status calls a segment drained before its owner has asked the source',
     file: 'runtime/replicator/status.ts',
     from: '!driver.isUnchecked',
+    to: 'true',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
+    file: 'runtime/segment/start.ts',
+    from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
     to: 'true',
     test: BACK_IN_TIME,
   },

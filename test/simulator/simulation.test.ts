@@ -229,11 +229,6 @@ it.each([
   expect([failure, counts.has(witness)]).toEqual([undefined, true]);
 });
 
-it('a restored remote is reported although the cursor of an undone segment with the same id is far ahead', async () => {
-  const { failure, counts } = await simulate({ seeds: [491], steps: 60, scenario: 'restore' });
-  expect([failure, counts.has('noticed cursors')]).toEqual([undefined, true]);
-});
-
 it(
   'lanes rest and open together while applications keep writing to their remote segments',
   async () => {
