@@ -1,5 +1,5 @@
 /**
- * `npm run test:random`: runs the test files that have random cases, with their full numbers, and 300 simulations. Each run has a
+ * `npm run test:random`: runs the test files that have random cases, with their full numbers, and each simulated world. Each run has a
  * new seed. `npm run test:random -- SEED` repeats a run.
  */
 import { spawnSync } from 'node:child_process';
@@ -10,6 +10,11 @@ import { fileURLToPath } from 'node:url';
 /** The modules through which a test gets the seed or the number of its cases. */
 const RANDOM = /fast-check|\/(testing|simulator)\b|\/cases\.js/;
 const PROJECTS = ['quick', 'slow', 'simulations'].map((name) => `--project=${name}`);
+const SIMULATIONS = [
+  '--seeds 300',
+  ...['move', 'cutover', 'restore'].map((scenario) => `--seeds 100 --scenario ${scenario}`),
+  ...['--supervisor', '--supervisor --sleep', '--health'].map((world) => `--seeds 10 ${world}`),
+];
 
 const seed = process.argv[2] ?? String(randomInt(1, 2 ** 30));
 if (!/^[1-9]\d{0,9}$/.test(seed)) {
@@ -23,7 +28,8 @@ const run = (command, args) => spawnSync(command, args, { stdio: 'inherit', env 
 
 const isGood = [
   run('npx', ['vitest', 'run', ...PROJECTS, ...randomTests(new URL('../test/', import.meta.url))]),
-  run('npx', ['tsx', 'scripts/simulate.ts', '--seeds', '300', '--first', seed]),
+  ...SIMULATIONS.map((options) => run('npx', ['tsx', 'scripts/simulate.ts', ...options.split(' '), '--first', seed])),
+  run('npx', ['tsx', 'test/world/main.ts', '--seeds', '300', '--first', seed, '--shrink']),
 ].every(Boolean);
 console.log(isGood ? `no violation with seed ${seed}` : `VIOLATION with seed ${seed}: npm run test:random -- ${seed}`);
 process.exitCode = isGood ? 0 : 1;

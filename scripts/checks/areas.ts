@@ -55,9 +55,19 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [faultRun('faults', ''), faultRun('faults:restores', '--restores'), faultRun('faults:moves', '--move')],
   },
   seeds: {
-    about: 'all random cases and 300 simulations, with a new seed',
-    minutes: 4,
+    about: 'all random cases and each simulated world, with a new seed',
+    minutes: 15,
     steps: [{ name: 'seeds', command: 'npm run --silent test:random', hasTests: true }],
+  },
+  world: {
+    about: 'the simulated Pulsar agrees with a real broker, reaches its marks, and finds past faults',
+    minutes: 12,
+    tools: ['pulsar'],
+    steps: [
+      { name: 'world:traits', command: 'npm run --silent world:traits' },
+      { name: 'world:marks', command: 'npm run --silent world -- --seeds 300 --marks' },
+      { name: 'world:past', command: 'npm run --silent world:past' },
+    ],
   },
   mutants: {
     about: 'each deliberate error in the source must be caught',

@@ -39,4 +39,18 @@ export const ADAPTER_MUTANTS: readonly TestedMutant[] = [
     to: 'return undefined;',
     test: 'adapters/pulsar/remote.test.ts',
   },
+  {
+    what: 'adapter: a state topic that no direction uses is not connected',
+    file: 'adapters/pulsar/cluster/supervised.ts',
+    from: 'state.connectSoon();',
+    to: '',
+    test: 'adapters/pulsar/restored-state.test.ts',
+  },
+  {
+    what: 'adapter: after a restore, the cursor of a deleted segment cannot be closed',
+    file: 'adapters/pulsar/state/cursors.ts',
+    from: 'last !== undefined && isEarlierRecord(record, last)',
+    to: 'false',
+    test: 'adapters/pulsar/restored-state.test.ts',
+  },
 ];

@@ -76,7 +76,7 @@ function changing({ file, from, to }: Omit<SourceChange, 'what'>): Plugin {
 
 /** Builds the simulator as a new module each time, so that mutants share no state. */
 export function buildSimulator(change?: Omit<SourceChange, 'what'>): Promise<Simulator> {
-  return buildModule('src/simulator/index.ts', change);
+  return buildModule('src/simulator/index.ts', ...(change === undefined ? [] : [change]));
 }
 
 const originals = new Map<string, Promise<unknown>>();
@@ -86,13 +86,13 @@ function unchanged<Module>(entry: string): Promise<Module> {
   return originals.get(entry) as Promise<Module>;
 }
 
-export async function buildModule<Module>(entry: string, change?: Omit<SourceChange, 'what'>): Promise<Module> {
+export async function buildModule<Module>(entry: string, ...changes: Omit<SourceChange, 'what'>[]): Promise<Module> {
   const output = await build({
     configFile: false,
     root,
     logLevel: 'error',
     build: { ssr: entry, write: false, minify: false, target: 'node20' },
-    plugins: change === undefined ? [] : [changing(change)],
+    plugins: changes.map(changing),
   });
   const [chunk] = (output as Rolldown.RolldownOutput).output;
   const folder = join(root, 'node_modules/.cache/isthmus-mutants');

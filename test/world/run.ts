@@ -63,10 +63,25 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   while (loop.nowMs < world.calmAtMs + RESTART_MS || world.operator.running > 0) await observe(world);
   // A new message can hide that a direction had stopped, and its absence that a direction cannot send. So seeds differ in that.
   if (loop.seed % 2 === 0) sendToEachSegment();
+  if (mix.move !== undefined) await cutOver(world);
+  if (world.violations.has('progress: cut-over')) return;
   await settle(world);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
   while (world.operator.running > 0) await observe(world);
   world.report(judgeVerdicts(world));
+}
+
+/** The faults have ended, so the cut-over must succeed. A first attempt may meet the locks of one that was killed. */
+async function cutOver(world: World): Promise<void> {
+  const { mix, operator, record } = world;
+  for (let attempts = 0; attempts < 2; attempts++) {
+    for (const topic of mix.topics) operator.cutOver(topic);
+    while (operator.running > 0) await observe(world);
+  }
+  const left = mix.topics.filter((topic) => !record.cutovers.get(topic)?.isDone);
+  world.report(
+    left.map((topic) => ({ rule: 'progress: cut-over', text: `the cut-over of ${topic} has failed twice` })),
+  );
 }
 
 /** Waits until no demand is left twice in a row, and reports those that are left at the time limit. */

@@ -21,8 +21,8 @@ export async function* search(first: number, seeds: number, isStrict = false): A
   for (let seed = first; seed < first + seeds; seed++) {
     const plan = drawPlan(seed);
     const { violations, counts } = await runWorld(plan);
-    const known = violations.flatMap(({ rule }) => knownFault(plan, rule) ?? []);
-    const violation = violations.find(({ rule }) => isStrict || knownFault(plan, rule) === undefined);
+    const known = violations.flatMap(({ rule }) => knownFault(plan, violations, rule) ?? []);
+    const violation = violations.find(({ rule }) => isStrict || knownFault(plan, violations, rule) === undefined);
     yield {
       seed,
       failure: violation && { plan, violation },

@@ -89,7 +89,13 @@ export class World {
   }
 
   /** Creates a topic with the subscription of the application, before its first message. */
-  createTopic({ controller, disk }: Broker, topic: string, segments: number): void {
+  createTopic(broker: Broker, topic: string, segments: number): void {
+    const { controller, disk } = broker;
+    if (this.mix.move?.partitions !== undefined) {
+      const partitions = broker.createClassic(topic, this.mix.move.partitions);
+      if (this.mix.consumer) for (const partition of partitions) partition.subscribe(BILLING, 'earliest');
+      return;
+    }
     controller.create(topic, segments);
     const layout = disk.scalables.get(topic);
     if (layout && this.mix.consumer) controller.subscribe(topic, layout, BILLING, this.mix.consumer.toUpperCase());

@@ -10,7 +10,7 @@ async function traceOf(seed: number): Promise<string[]> {
 }
 
 it('a seed gives the same trace again, also after another world has run', async () => {
-  const [first, other, again] = [await traceOf(3), await traceOf(5), await traceOf(3)];
+  const [first, other, again] = [await traceOf(3), await traceOf(4), await traceOf(3)];
   expect(again).toEqual(first);
   expect(other).not.toEqual(first);
   expect(first.filter((line) => / p\d has ended$/.test(line)).length).toBeGreaterThan(0);

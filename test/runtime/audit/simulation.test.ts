@@ -8,7 +8,8 @@ it('the audit reports each damaged copy once and nothing else, while layouts cha
   timeout: 3_600_000,
 }, async () => {
   const worlds = [];
-  for (let seed = 0; seed < SEEDS; seed++) worlds.push(await simulateAudit(seed));
+  const first = Number(process.env.ISTHMUS_SEED ?? 0);
+  for (let seed = first; seed < first + SEEDS; seed++) worlds.push(await simulateAudit(seed));
   for (const kind of ['missing', 'changed', 'extra'] as const) {
     expect(worlds.some(({ differences }) => differences?.[kind])).toBe(true);
   }

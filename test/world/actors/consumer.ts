@@ -1,10 +1,11 @@
 /** The application that consumes one topic, on one cluster at a time. It is slow, so that it often has a backlog. */
 import type { Broker } from '../broker/broker.js';
-import { type Entry, type Scalable, type Segment, segmentName } from '../broker/disk.js';
+import type { Entry } from '../broker/disk.js';
 import type { Consumer as Connected, Subscription } from '../broker/subscription.js';
 import type { Record } from '../judges/record.js';
 import { Dice } from '../machine/dice.js';
 import { BILLING } from '../plan/mix.js';
+import { type Part, partsIn } from './parts.js';
 
 const POLL_MS = 2_000;
 const APPLICATION = 'Pulsar-Java-v5.0.1';
@@ -46,12 +47,12 @@ export class Consumer {
 
   private poll(): void {
     const { broker, topic } = this;
-    const layout = broker.isUp && !this.isStopped ? broker.disk.scalables.get(topic) : undefined;
-    for (const segment of layout?.segments.values() ?? []) {
-      const name = segmentName(topic, segment);
+    const parts = broker.isUp && !this.isStopped ? partsIn(broker.disk, topic) : [];
+    for (const part of parts) {
+      const { name } = part;
       // A queue consumer connects again from time to time, and then gets the messages that it has left out.
       if (this.type === 'queue' && this.dice.chance(0.05)) this.disconnect(name);
-      if (layout === undefined || !this.mayRead(layout, segment)) continue;
+      if (!this.mayRead(parts, part)) continue;
       const open = this.open.get(name) ?? this.connect(name);
       if (open === undefined || broker.loop.nowMs < this.pausedUntilMs) continue;
       open.connected.permits = this.dice.int(0, 2);
@@ -60,11 +61,10 @@ export class Consumer {
   }
 
   /** A stream consumer reads a segment after all its ancestors. */
-  private mayRead(layout: Scalable, { parentIds }: Segment): boolean {
-    const isDone = (parent: Segment) =>
-      !this.broker.topic(segmentName(this.topic, parent))?.subscriptions.get(BILLING)?.backlog &&
-      this.mayRead(layout, parent);
-    return this.type === 'queue' || parentIds.flatMap((id) => layout.segments.get(id) ?? []).every(isDone);
+  private mayRead(parts: readonly Part[], { parentIds }: Part): boolean {
+    const isDone = (parent: Part) =>
+      !this.broker.topic(parent.name)?.subscriptions.get(BILLING)?.backlog && this.mayRead(parts, parent);
+    return this.type === 'queue' || parts.filter(({ id }) => parentIds.includes(id)).every(isDone);
   }
 
   private connect(name: string) {

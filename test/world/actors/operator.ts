@@ -1,9 +1,10 @@
 /** The operator, who runs commands. Each command is a process of its own. The operator never helps replication. */
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
+import { judgeCutover } from '../judges/cutover.js';
 import { Process } from '../machine/loop.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
-import { CODECS, clustersOf, supervisorOf } from './product.js';
+import { CODECS, clustersOf, cutOverTopic, supervisorOf } from './product.js';
 import { show } from './program.js';
 
 /** The operator ends a command that takes longer. */
@@ -34,6 +35,25 @@ export class Operator {
         (await failOverSubscription({ subscription: BILLING, lost, to: standby })) !== undefined
       );
     });
+  }
+
+  /** Stops the consumer until a cut-over has succeeded. Then all applications continue on the destination. */
+  cutOver(topic: string, patienceMs = PATIENCE_MS): void {
+    const { world } = this;
+    const [startedAtMs, { cutovers }] = [world.loop.nowMs, world.record];
+    if (cutovers.get(topic)?.isRunning || cutovers.get(topic)?.isDone) return;
+    const cutover = { firstAtMs: cutovers.get(topic)?.firstAtMs ?? startedAtMs, isRunning: true, isDone: false };
+    cutovers.set(topic, cutover);
+    world.consumers.get(topic)?.stop();
+    const onEnd = (result: unknown) => {
+      Object.assign(cutover, { isRunning: false, isDone: result !== undefined });
+      if (result === undefined) return;
+      world.record.count('cutOver:applied');
+      world.report(judgeCutover(world, { topic, from: 'a', to: 'b' }, startedAtMs));
+      world.producer('a').successors.set(topic, world.producer('b'));
+      world.consumers.get(topic)?.start(world.broker('b'));
+    };
+    this.run('cutOver', (process) => cutOverTopic(topic, process), onEnd, patienceMs);
   }
 
   verify(topic: string): void {
@@ -76,7 +96,12 @@ export class Operator {
   }
 
   /** `onEnd` gets undefined if the command has failed or has taken too long. */
-  private run<T>(command: string, work: (process: string) => Promise<T>, onEnd: (result: T | undefined) => void): void {
+  private run<T>(
+    command: string,
+    work: (process: string) => Promise<T>,
+    onEnd: (result: T | undefined) => void,
+    patienceMs = PATIENCE_MS,
+  ): void {
     const { loop } = this.world;
     const process = new Process(loop, `${command}${++this.started}`);
     const end = (result: T | undefined, text: unknown) => {
@@ -93,6 +118,6 @@ export class Operator {
         (error) => loop.after(0, () => end(undefined, error)),
       );
     });
-    loop.after(PATIENCE_MS, () => end(undefined, 'a kill'));
+    loop.after(patienceMs, () => end(undefined, 'a kill'));
   }
 }

@@ -1,18 +1,15 @@
 /** The application that produces on one cluster. It writes into the broker directly, so each message is stored exactly once. */
 import type { Broker } from '../broker/broker.js';
-import { activeOf, type Segment, segmentName } from '../broker/disk.js';
-import { bucketHashOf, type Outgoing, readEntry, segmentHashOf, writeEntry } from '../broker/entries.js';
+import { type Outgoing, readEntry, writeEntry } from '../broker/entries.js';
 import type { Record } from '../judges/record.js';
 import { Dice } from '../machine/dice.js';
+import { type Part, partsIn } from './parts.js';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `k${i}`);
 
-const bucketOf = ({ entryBucketSplits }: Segment, key: string) =>
-  entryBucketSplits.filter((split) => split <= bucketHashOf(key)).length;
-const covers = ({ hashRange: { start, end } }: Segment, key: string) =>
-  start <= segmentHashOf(key) && segmentHashOf(key) <= end;
-
 export class Producer {
+  /** For each topic that was cut over, the producer that has taken its place. */
+  readonly successors = new Map<string, Producer>();
   private readonly dice: Dice;
   private sent = 0;
 
@@ -31,25 +28,25 @@ export class Producer {
   }
 
   sendToEachSegment(topic: string): void {
-    for (const segment of this.activeOf(topic)) {
-      const key = KEYS.find((one) => covers(segment, one));
+    for (const part of this.partsOf(topic)) {
+      const key = KEYS.find((one) => part.takes(one));
       if (key !== undefined) this.write(topic, key);
     }
   }
 
-  private activeOf(topic: string): readonly Segment[] {
-    const layout = this.broker.isUp ? this.broker.disk.scalables.get(topic) : undefined;
-    return layout === undefined ? [] : activeOf(layout);
+  private partsOf(topic: string): readonly Part[] {
+    return this.broker.isUp ? partsIn(this.broker.disk, topic) : [];
   }
 
   /** As with Pulsar's own client, a batch stays within one bucket of its segment. */
   private write(topic: string, key: string): void {
     const { broker, dice } = this;
-    const segment = this.activeOf(topic).find((one) => covers(one, key));
-    const target = segment && broker.topic(segmentName(topic, segment));
-    if (segment === undefined || target === undefined || target.isTerminated) return;
-    const neighbours = KEYS.filter((one) => covers(segment, one) && bucketOf(segment, one) === bucketOf(segment, key));
-    const subscriptions = broker.disk.scalables.get(topic)?.everSubscribed ?? new Set();
+    if (this.successors.has(topic)) return this.successors.get(topic)?.write(topic, key);
+    const part = this.partsOf(topic).find((one) => one.takes(key));
+    const target = part && broker.topic(part.name);
+    if (part === undefined || target === undefined || target.isTerminated || target.producers.isLocked) return;
+    const neighbours = KEYS.filter((one) => part.takes(one) && part.bucketOf?.(one) === part.bucketOf?.(key));
+    const subscriptions = broker.disk.scalables.get(topic)?.everSubscribed ?? new Set(target.subscriptions.keys());
     const common = { topic, origin: broker.name, publishedAtMs: broker.loop.nowMs, subscriptions };
     const message = (of: string): Outgoing => {
       const [number, payload] = [++this.sent, `${broker.name}${this.sent}`];
@@ -59,6 +56,6 @@ export class Producer {
     const first = message(key);
     const more = Array.from({ length: dice.pick([0, 0, 1, 4]) }, () => message(dice.pick(neighbours)));
     const outer = { producerName: `shop-${broker.name}`, sequenceId: this.sent, publishedAtMs: broker.loop.nowMs };
-    target.append(readEntry(writeEntry(outer, [first, ...more])));
+    target.append(readEntry(writeEntry(outer, [first, ...more], part.bucketOf !== undefined)));
   }
 }

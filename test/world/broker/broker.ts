@@ -4,7 +4,7 @@ import type { Loop, Process } from '../machine/loop.js';
 import type { HttpAnswer, HttpRequest, Peer, Server } from '../machine/network.js';
 import { Connection } from './connection.js';
 import { Controller } from './controller.js';
-import { type Disk, type Entry, emptyDisk } from './disk.js';
+import { type Disk, type Entry, emptyDisk, partitionNames } from './disk.js';
 import { keepHouse } from './housekeeping.js';
 import { answerRest } from './rest.js';
 import { Topic } from './topic.js';
@@ -75,11 +75,23 @@ export class Broker implements Server {
 
   /** Loads a topic, and creates it if it does not exist. */
   createTopic(name: string): Topic {
-    const stored = this.disk.topics.get(name) ?? { ledgers: [], cursors: new Map(), activeAtMs: new Map() };
+    const stored = this.disk.topics.get(name) ?? {
+      createdAtMs: this.loop.nowMs,
+      ledgers: [],
+      cursors: new Map(),
+      activeAtMs: new Map(),
+    };
     this.disk.topics.set(name, stored);
     const topic = this.loaded.get(name) ?? new Topic(this, name, stored);
     this.loaded.set(name, topic);
     return topic;
+  }
+
+  /** With 0 partitions, the topic is not partitioned. */
+  createClassic(topic: string, partitions: number): Topic[] {
+    if (partitions === 0) return [this.createTopic(`persistent://${topic}`)];
+    this.disk.partitions.set(topic, partitions);
+    return partitionNames(this.disk, topic).map((name) => this.createTopic(name));
   }
 
   deleteTopic(name: string): void {

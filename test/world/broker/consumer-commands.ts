@@ -1,6 +1,6 @@
 /** The commands of the consumers and readers on one connection. */
 import { type Body, type Connection, NO_REQUEST } from './connection.js';
-import { entryOf, fromMessageId, showPosition, toMessageId } from './position.js';
+import { fromMessageId, showPosition, toMessageId } from './position.js';
 import { CODE, Refusal } from './refusal.js';
 import type { Consumer, Subscription } from './subscription.js';
 import type { Topic } from './topic.js';
@@ -94,8 +94,9 @@ export class ConsumerCommands {
     if (open === undefined) return connection.refuse(requestId, new Refusal(CODE.metadata, 'Consumer not found'));
     const { topic, subscription } = open;
     connection.step('getLastMessageId', topic.name);
-    const { last } = topic.ledgers;
-    const lastMessageId = entryOf(last) < 0 || !topic.ledgers.has(last) ? NONE : toMessageId(last);
+    const { ledgers } = topic;
+    const last = ledgers.has(ledgers.last) ? ledgers.entries.findLast(({ isMarker }) => !isMarker) : undefined;
+    const lastMessageId = last === undefined ? NONE : toMessageId(last.position);
     const consumerMarkDeletePosition = toMessageId(subscription.cursor.markDelete);
     connection.write({ lastMessageId: { requestId, lastMessageId, consumerMarkDeletePosition } });
   }

@@ -22,6 +22,7 @@ export interface Cursor {
 
 /** A classic topic, or the topic that stores a segment. */
 export interface StoredTopic {
+  readonly createdAtMs: number;
   ledgers: Ledger[];
   readonly cursors: Map<string, Cursor>;
   /** When each subscription last had a consumer. */
@@ -68,9 +69,10 @@ export interface Policies {
   retention?: { readonly retentionTimeInMinutes: number; readonly retentionSizeInMB: number };
 }
 
-/** An entry of a scalable topic, in the order in which the cluster stored it. */
+/** An entry of an application's topic, in the order in which the cluster stored it. */
 export interface Written {
   readonly topic: string;
+  /** For a classic topic, the partition. */
   readonly segmentId: number;
   readonly entry: Entry;
 }
@@ -82,13 +84,15 @@ export interface Disk {
   readonly topics: Map<string, StoredTopic>;
   /** By `tenant/namespace/name`. */
   readonly scalables: Map<string, Scalable>;
+  /** The number of partitions of each partitioned topic, by `tenant/namespace/name`. */
+  readonly partitions: Map<string, number>;
   /** For the judges: what a consumer that misses nothing has got from the topics that exist now. A broker has no such list. */
   history: Written[];
 }
 
 export function emptyDisk(): Disk {
   const namespaces = new Map([['public/default', {}]]);
-  return { nextLedgerId: 1, namespaces, topics: new Map(), scalables: new Map(), history: [] };
+  return { nextLedgerId: 1, namespaces, topics: new Map(), scalables: new Map(), partitions: new Map(), history: [] };
 }
 
 export function segmentName(topic: string, { hashRange, segmentId }: Segment): string {
@@ -96,14 +100,19 @@ export function segmentName(topic: string, { hashRange, segmentId }: Segment): s
   return `segment://${topic}/${hex(hashRange.start)}-${hex(hashRange.end)}-${segmentId}`;
 }
 
-/** Takes a full name apart. `topic` is `tenant/namespace/name`. Only the name of a segment has a `segmentId`. */
-export function partsOf(name: string): { namespace: string; topic: string; segmentId: number | undefined } {
-  const [tenant, namespace, local, segment] = name.replace(/^\w+:\/\//, '').split('/');
-  return {
-    namespace: `${tenant}/${namespace}`,
-    topic: `${tenant}/${namespace}/${local}`,
-    segmentId: segment === undefined ? undefined : Number(segment.split('-')[2]),
-  };
+/** The full names of the topics that store a classic topic; none if it does not exist. */
+export function partitionNames({ partitions, topics }: Disk, topic: string): string[] {
+  const [name, count] = [`persistent://${topic}`, partitions.get(topic)];
+  if (count === undefined) return topics.has(name) ? [name] : [];
+  return Array.from({ length: count }, (_, i) => `${name}-partition-${i}`);
+}
+
+/** Takes a full name apart. `topic` is `tenant/namespace/name`, and `segmentId` the number of the segment or partition. */
+export function partsOf(name: string): { namespace: string; topic: string; segmentId: number } {
+  const [tenant, namespace, local = '', segment] = name.replace(/^\w+:\/\//, '').split('/');
+  const [base, partition = 0] = local.split('-partition-');
+  const segmentId = Number(segment?.split('-')[2] ?? partition);
+  return { namespace: `${tenant}/${namespace}`, topic: `${tenant}/${namespace}/${base}`, segmentId };
 }
 
 export function activeOf({ segments }: Scalable): Segment[] {

@@ -49,21 +49,25 @@ export function readEntry(bytes: Uint8Array): Content {
   };
 }
 
-/** Writes one message as a single entry, and several as a batch, with the range of their bucket hashes. There is no checksum. */
+/** Writes one message as a single entry, and several as a batch. The stamp is the range of their bucket hashes. There is no checksum. */
 export function writeEntry(
   { producerName, sequenceId, publishedAtMs }: Pick<Content, 'producerName' | 'sequenceId' | 'publishedAtMs'>,
   messages: readonly [Outgoing, ...Outgoing[]],
+  isStamped: boolean,
 ): Uint8Array {
   const [first] = messages;
   const hashes = messages.map(({ key }) => bucketHashOf(key));
+  const stamp = [
+    [STAMP.lowest, Math.min(...hashes)],
+    [STAMP.highest, Math.max(...hashes)],
+  ] as const;
   const metadata = writeSized([
     [FIELD.producer, producerName],
     [FIELD.sequence, sequenceId],
     [FIELD.time, publishedAtMs],
     [FIELD.key, first.key],
     messages.length === 1 ? [FIELD.size, first.payload.length] : [FIELD.count, messages.length],
-    [STAMP.lowest, Math.min(...hashes)],
-    [STAMP.highest, Math.max(...hashes)],
+    ...(isStamped ? stamp : []),
   ]);
   const inBatch = ({ key, payload }: Outgoing) => [
     ...writeSized([

@@ -4,7 +4,7 @@ import type { Position } from './position.js';
 import { CODE, NotModelled, Refusal } from './refusal.js';
 import type { Topic } from './topic.js';
 
-export const ACCESS = { shared: 0, exclusive: 1, waitForExclusive: 2 } as const;
+export const ACCESS = { shared: 0, exclusive: 1, waitForExclusive: 2, exclusiveWithFencing: 3 } as const;
 
 export interface Producer {
   readonly name: string;
@@ -42,6 +42,14 @@ export class Producers {
     return this.connected.size;
   }
 
+  get all(): readonly Producer[] {
+    return [...this.connected.values()];
+  }
+
+  get isLocked(): boolean {
+    return this.all.some(({ access }) => access !== ACCESS.shared);
+  }
+
   lastSequenceId(name: string): bigint {
     return this.topic.policies.deduplication ? (this.sequenceIds.get(name) ?? -1n) : -1n;
   }
@@ -49,15 +57,15 @@ export class Producers {
   add(producer: Producer): Refusal | undefined {
     const { name, access, epoch } = producer;
     const { stored, isTerminated } = this.topic;
-    const isLocked = [...this.connected.values()].some((one) => one.access !== ACCESS.shared);
-    if (access > ACCESS.waitForExclusive) throw new NotModelled('producers that fence others');
     if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
+    // The producers that are fenced are not told.
+    if (access === ACCESS.exclusiveWithFencing) this.connected.clear();
     if (access === ACCESS.waitForExclusive && this.size > 0) {
       this.waiting.push(producer);
       producer.onWaiting();
       return undefined;
     }
-    if (access === ACCESS.shared ? isLocked : this.size > 0) {
+    if (access === ACCESS.shared ? this.isLocked : this.size > 0) {
       const code = access === ACCESS.shared ? CODE.producerBusy : CODE.producerFenced;
       return new Refusal(code, 'Topic has an existing exclusive producer');
     }
@@ -84,6 +92,7 @@ export class Producers {
   }
 
   send(producer: Producer, sequenceId: bigint, content: Content): void {
+    if (this.connected.get(producer.name) !== producer) throw new NotModelled('sends of a fenced producer');
     const write = { producer, sequenceId, content };
     this.writes.push(write);
     this.topic.broker.soon(() => this.store(this.writes.indexOf(write) + 1));

@@ -1,8 +1,7 @@
-/** The routes of namespaces, of classic topics, and of the broker itself. */
+/** The routes of namespaces, and of the broker itself. */
 import { type Policies, partsOf } from './disk.js';
-import { type Call, DONE, failure, type Handler, ok, type Route, route } from './rest-route.js';
+import { DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
 import { topicStatistics } from './statistics.js';
-import type { Topic } from './topic.js';
 
 const POLICY = '(messageTTL|subscriptionExpirationTime|compactionThreshold|deduplication|retention)';
 
@@ -11,20 +10,6 @@ const SETTINGS = {
   ...{ maxPublishRatePerTopicInMessages: '0', maxPublishRatePerTopicInBytes: '0' },
   ...{ maxProducersPerTopic: '0', maxConsumersPerTopic: '0', transactionCoordinatorEnabled: 'false' },
 };
-
-function ofNamespace(handle: (call: Call, policies: Policies) => ReturnType<Handler>): Handler {
-  return (call) => {
-    const policies = call.broker.disk.namespaces.get(partsOf(call.name).namespace);
-    return policies ? handle(call, policies) : failure(404, 'Namespace does not exist');
-  };
-}
-
-function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
-  return ofNamespace((call) => {
-    const topic = call.broker.topic(`persistent://${call.name}`);
-    return topic ? handle(call, topic) : failure(404, `Topic persistent://${call.name} not found`);
-  });
-}
 
 function ofSuperUser(handle: Handler): Handler {
   return (call) =>
@@ -88,44 +73,8 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
       return DONE;
     }),
   ),
-  route(
-    'PUT persistent/TOPIC',
-    ofNamespace(({ broker, name }) => {
-      if (broker.disk.topics.has(`persistent://${name}`)) return failure(409, 'This topic already exists');
-      broker.createTopic(`persistent://${name}`);
-      return DONE;
-    }),
-  ),
-  route(
-    'GET persistent/TOPIC/stats',
-    ofClassic((_, topic) => ok(topicStatistics(topic))),
-  ),
-  route(
-    'GET persistent/TOPIC/partitions',
-    ofClassic(() => ok({ partitions: 0, deleted: false })),
-  ),
-  route(
-    'PUT persistent/TOPIC/compaction',
-    ofClassic((_, topic) => {
-      topic.compact();
-      return DONE;
-    }),
-  ),
-  route(
-    'GET persistent/TOPIC/compaction',
-    ofClassic((_, { stored }) => ok({ status: stored.compacted ? 'SUCCESS' : 'NOT_RUN' })),
-  ),
-  route(
-    'PUT persistent/TOPIC/subscription/*',
-    ofClassic(({ more: [name = ''] }, topic) => {
-      if (topic.subscriptions.has(name)) return failure(409, 'Subscription already exists for topic');
-      topic.subscribe(name, 'latest');
-      return DONE;
-    }),
-  ),
-  route('GET persistent/TOPIC/(?:messageTTL|retention|backlogQuotaMap|subscriptionExpirationTime)', () =>
-    failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.'),
-  ),
+  route('GET tenants/*', () => ok({ adminRoles: [], allowedClusters: [] })),
+  route('GET (brokers)/version', () => ({ status: 200, text: '5.0.1' })),
   route('GET topic/TOPIC/*', () => ({ status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' })),
   route('GET v3/transactions/pendingAckStats/TOPIC/*', () =>
     failure(503, 'This Broker is not configured with transactionCoordinatorEnabled=true.'),

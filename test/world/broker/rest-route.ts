@@ -1,6 +1,7 @@
 /** What the routes of the admin REST API share. */
 import type { HttpAnswer } from '../machine/network.js';
 import type { Broker } from './broker.js';
+import { type Policies, partsOf } from './disk.js';
 
 export interface Call {
   readonly broker: Broker;
@@ -36,4 +37,11 @@ export function ok(value: unknown): HttpAnswer {
 export function failure(status: number, reason: string): HttpAnswer {
   const wrapped = `\n --- An unexpected error occurred in the server ---\n\nMessage: ${reason}\n\nStacktrace:\n`;
   return { status, text: JSON.stringify({ reason: status === 500 ? wrapped : reason }) };
+}
+
+export function ofNamespace(handle: (call: Call, policies: Policies) => ReturnType<Handler>): Handler {
+  return (call) => {
+    const policies = call.broker.disk.namespaces.get(partsOf(call.name).namespace);
+    return policies ? handle(call, policies) : failure(404, 'Namespace does not exist');
+  };
 }

@@ -2,8 +2,11 @@
 import type { Broker } from './broker.js';
 import { type Scalable, segmentName } from './disk.js';
 import { bucketsOf } from './layouts.js';
+import { showPosition } from './position.js';
 import type { Subscription } from './subscription.js';
 import type { Topic } from './topic.js';
+
+const ACCESS_NAMES = ['Shared', 'Exclusive', 'WaitForExclusive', 'ExclusiveWithFencing'];
 
 /** The defaults of Pulsar. The model never splits or merges by itself. */
 const AUTO_SCALE_POLICY = {
@@ -59,12 +62,40 @@ export function scalableStatistics(broker: Broker, name: string, layout: Scalabl
 export function topicStatistics(topic: Topic): object {
   const subscriptions = [...topic.subscriptions].map(([name, one]) => [
     name,
-    { type: one.type ?? 'None', durable: one.isDurable, msgBacklog: one.backlog, consumers: consumersOf(one) },
+    {
+      type: one.type ?? 'None',
+      durable: one.isDurable,
+      isDurable: one.isDurable,
+      msgBacklog: one.backlog,
+      consumers: consumersOf(one),
+    },
   ]);
   return {
+    ownerBroker: topic.broker.name,
+    publishers: topic.producers.all.map(({ name, access }) => ({
+      producerName: name,
+      accessMode: ACCESS_NAMES[access],
+    })),
     msgInCount: topic.messagesIn,
     storageSize: topic.ledgers.entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
     subscriptions: Object.fromEntries(subscriptions),
+  };
+}
+
+/** The open ledger is listed without entries. A batch that is acknowledged in part is in no range. */
+export function internalStatistics({ stored, ledgers, subscriptions }: Topic): object {
+  const cursorOf = ({ cursor: { markDelete, later } }: Subscription) => {
+    const singles = [...later].flatMap(([position, open]) => (open === 0n ? position : [])).sort((a, b) => a - b);
+    const ranges = singles.map((position) => `(${showPosition(position - 1)}..${showPosition(position)}]`);
+    return { markDeletePosition: showPosition(markDelete), individuallyDeletedMessages: `[${ranges.join(',')}]` };
+  };
+  return {
+    lastConfirmedEntry: showPosition(ledgers.last),
+    ledgers: stored.ledgers.map((one) => ({
+      ledgerId: one.id,
+      entries: one === ledgers.current ? 0 : one.entries.length,
+    })),
+    cursors: Object.fromEntries([...subscriptions].map(([name, one]) => [name, cursorOf(one)])),
   };
 }
 

@@ -7,6 +7,8 @@ import { type Position, showPosition } from './position.js';
 import { Producers } from './producers.js';
 import { BY_EXPIRY, Subscription } from './subscription.js';
 
+/** The records of isthmus are left out of the trace and the history. */
+const STATE_NAMESPACE = 'public/isthmus';
 const COMPACTION = '__compaction';
 
 export class Topic {
@@ -75,10 +77,10 @@ export class Topic {
 
   append(content: Content): Entry {
     const { broker, ledgers } = this;
-    const { topic, segmentId } = this.parts;
+    const { namespace, topic, segmentId } = this.parts;
     const entry = ledgers.append(content);
     this.messagesIn += content.payloads.length;
-    if (segmentId !== undefined) {
+    if (namespace !== STATE_NAMESPACE) {
       const what = () => (entry.isMarker ? 'a marker' : entry.payloads.join(' '));
       broker.trace(() => `stores ${what()} at ${showPosition(entry.position)} of ${this.name}`);
       if (!entry.isMarker) broker.disk.history.push({ topic, segmentId, entry });
@@ -116,14 +118,14 @@ export class Topic {
     for (const one of all) if (!one.isDurable && !one.readsCompacted) one.moveTo(last.position);
   }
 
-  /** Acknowledges the entries that were published before a time, for all subscriptions and readers. */
+  /** Acknowledges the entries that were published before a time, for all durable subscriptions. */
   expire(beforeMs: number): void {
     const { entries } = this.ledgers;
     const young = entries.findIndex(({ publishedAtMs }) => publishedAtMs >= beforeMs);
     const last = entries[(young < 0 ? entries.length : young) - 1];
     if (last === undefined) return;
     for (const [name, subscription] of this.subscriptions) {
-      if (name === COMPACTION || subscription.cursor.markDelete >= last.position) continue;
+      if (name === COMPACTION || !subscription.isDurable || subscription.cursor.markDelete >= last.position) continue;
       this.broker.note('expired', () => `expires ${name} of ${this.name} up to ${showPosition(last.position)}`);
       subscription.acknowledgeUpTo(last.position, BY_EXPIRY);
     }

@@ -9,19 +9,20 @@ export class WatchCommands {
 
   constructor(private readonly connection: Connection) {}
 
+  /** A watch is not told that its topic is deleted. It gets the layout of the next topic with that name. */
   watchLayout({ sessionId, topic: name }: Body<'layoutLookup'>): void {
     const { connection } = this;
     const { topic } = partsOf(name);
     const push = () => {
       const layout = connection.broker.disk.scalables.get(topic);
-      if (layout !== undefined) {
-        const dag = { epoch: BigInt(layout.epoch), segments: [...layout.segments.values()].map(onWire) };
-        return connection.write({ layoutUpdate: { sessionId, dag } });
-      }
-      const message = `Scalable topic not found: ${name}`;
-      connection.write({ layoutUpdate: { sessionId, error: CODE.topicNotFound, message } });
-      this.close(sessionId);
+      if (layout === undefined) return;
+      const dag = { epoch: BigInt(layout.epoch), segments: [...layout.segments.values()].map(onWire) };
+      connection.write({ layoutUpdate: { sessionId, dag } });
     };
+    if (!connection.broker.disk.scalables.has(topic)) {
+      const message = `Scalable topic not found: ${name}`;
+      return connection.write({ layoutUpdate: { sessionId, error: CODE.topicNotFound, message } });
+    }
     this.add(sessionId, (changed) => changed === topic && push());
     push();
   }

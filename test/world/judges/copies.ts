@@ -1,5 +1,6 @@
 /** Compares the history of a source with that of its destination. */
 import type { Disk } from '../broker/disk.js';
+import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
 import type { Direction, Message } from './record.js';
 
@@ -28,11 +29,16 @@ export function missingOf(world: World, direction: Direction): Missing[] {
   const retained = missing.length === 0 ? new Set() : retainedOn(source);
   return missing
     .map((message) => ({ ...message, isRetained: retained.has(message.payload) }))
-    .filter(({ isRetained, subscriptions }) => isRetained || subscriptions.has(`isthmus.${to}`));
+    .filter(({ isRetained, subscriptions }) => isRetained || [...subscriptions].some((name) => isOf(to, name)));
+}
+
+/** True for the subscription with which isthmus replicates or moves a topic to a cluster. */
+function isOf(to: string, subscription: string): boolean {
+  return subscription === `isthmus.${to}` || subscription.startsWith('isthmus.move-');
 }
 
 function retainedOn({ topics }: Disk): ReadonlySet<string> {
-  const ledgers = [...topics].flatMap(([name, topic]) => (name.startsWith('segment:') ? topic.ledgers : []));
+  const ledgers = [...topics].flatMap(([name, topic]) => (name.includes(`//${NAMESPACE}/`) ? topic.ledgers : []));
   return new Set(ledgers.flatMap(({ entries }) => entries.flatMap(({ payloads }) => payloads)));
 }
 

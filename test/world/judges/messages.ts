@@ -11,7 +11,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
     for (const { topic, entry } of disk.history) {
       for (const payload of entry.payloads) {
         const message = world.record.messages.get(payload);
-        if (message?.topic !== topic || message.origin !== (entry.origin ?? name)) {
+        if (message?.topic !== topic || message.origin !== (entry.origin?.replace(`:${topic}`, '') ?? name)) {
           yield { rule: 'messages: unknown', text: `${topic} on ${name} has ${payload} from ${entry.origin}` };
           continue;
         }

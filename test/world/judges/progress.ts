@@ -3,20 +3,25 @@
  * part must finish, and the status must name that part and nothing else.
  */
 import type { SupervisorStatus } from '../../../src/index.js';
-import { activeOf } from '../broker/disk.js';
+import { activeOf, type Segment, segmentName } from '../broker/disk.js';
 import type { World } from '../world.js';
 import { missingOf, showMessages } from './copies.js';
-import { showDirection } from './record.js';
+import { type Direction, showDirection } from './record.js';
 import { LOSS_CODES } from './truth.js';
 import type { Violation } from './violation.js';
 
 /** These reports stand until an operator accepts them. The judge of truth decides whether they are right. */
 const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer'];
+/** A move always lists what it cannot carry, such as the order of publish times. */
+const ADVICE = 'leftBehind';
 
 export function* unfinishedWork(world: World, statuses: readonly SupervisorStatus[]): Iterable<Violation> {
   const problems = statuses.flatMap((status) => status.problems);
   const shown = [...new Set(problems.map(({ code, cause }) => `${code} (${cause})`))].join(', ') || 'no problem';
   for (const direction of world.workingDirections) {
+    if (world.mix.move === undefined && !isSubscribed(world, direction)) {
+      yield { rule: 'progress: no subscription', text: `${showDirection(direction)}: the source keeps no messages` };
+    }
     const waiting = missingOf(world, direction).filter(({ isRetained }) => isRetained);
     if (waiting.length === 0) continue;
     const text = `${showDirection(direction)} lacks ${showMessages(waiting)}. The status shows ${shown}`;
@@ -27,11 +32,28 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
     yield { rule: 'progress: unnamed', text: `${brokenCluster} is broken, and the status shows ${shown}` };
   }
   for (const { code, cause, place } of problems) {
+    if (code === ADVICE || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
     const parts = [place.cluster, place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
     yield { rule: 'progress: problem stays', text: `${code} at ${Object.values(place).join(' ')}: ${cause}` };
   }
   if (world.broken.size === 0) yield* unequalLayouts(world);
+}
+
+/** The manual: an unload or a stop of isthmus opens the fence, and messages that pass it are reported. */
+function mayHavePassedFence({ record }: World, topic = ''): boolean {
+  const sinceMs = record.cutovers.get(topic)?.firstAtMs ?? Number.POSITIVE_INFINITY;
+  return [...record.messages.values()].some(
+    (one) => one.topic === topic && one.origin === 'a' && one.publishedAtMs >= sinceMs,
+  );
+}
+
+/** Without the subscription on each active segment, the next stop of isthmus loses messages. */
+function isSubscribed(world: World, { topic, from, to }: Direction): boolean {
+  const { scalables, topics } = world.broker(from).disk;
+  const layout = scalables.get(topic);
+  const hasCursor = (segment: Segment) => topics.get(segmentName(topic, segment))?.cursors.has(`isthmus.${to}`);
+  return layout === undefined || (layout.subscriptions.has(`isthmus.${to}`) && activeOf(layout).every(hasCursor));
 }
 
 /** Pulsar splits only in the middle, so a topic that begins with three segments never gets the ranges of another. */

@@ -36,6 +36,8 @@ export class Record {
   /** The payloads that the consuming application has processed, on any cluster. */
   readonly processed = new Set<string>();
   readonly verdicts: (Direction & { readonly result: string })[] = [];
+  /** By topic. `firstAtMs` is the start of the first attempt. */
+  readonly cutovers = new Map<string, { readonly firstAtMs: number; isRunning: boolean; isDone: boolean }>();
   /** How often each notable event has occurred. */
   readonly counts = new Map<string, number>();
   private readonly causes: Cause[] = [];

@@ -27,6 +27,12 @@ export interface Mix {
   readonly policies: Policies;
   readonly broker: BrokerSettings;
   readonly latencyMs: number;
+  /** If set, the topics are moved from `a` to `b` instead of replicated. */
+  readonly move?: {
+    /** The number of partitions of a classic source. Undefined for a scalable one. */
+    readonly partitions: number | undefined;
+    readonly destination: { readonly partitions: number } | { readonly segments: number };
+  };
 }
 
 export function drawMix(dice: Dice): Mix {
@@ -60,5 +66,18 @@ export function drawMix(dice: Dice): Mix {
       hasSuperUser: dice.chance(0.7),
     },
     latencyMs: dice.pick([1, 5, 40]),
+  };
+}
+
+/** Turns a mix into one that moves its topics. */
+export function withMove(mix: Mix, dice: Dice): Mix {
+  const destination = dice.chance(0.5) ? { partitions: dice.pick([0, 2, 3]) } : { segments: dice.pick([1, 2]) };
+  return {
+    ...mix,
+    ...{ clusters: ['a', 'b'], directions: [['a', 'b']], segments: { a: mix.segments.a ?? 1, b: 0 } },
+    ...{ sleepAfterMs: undefined, convergeLayouts: false, audit: false, follows: false },
+    consumer: dice.pick([undefined, 'stream', 'queue'] as const),
+    policies: { ...mix.policies, deduplication: false },
+    move: { partitions: dice.pick([undefined, 0, 2, 3]), destination },
   };
 }

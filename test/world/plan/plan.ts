@@ -4,7 +4,7 @@ import { Dice } from '../machine/dice.js';
 import { FAULTS, LASTING_FAULTS } from './faults.js';
 import type { Happening, Kind } from './happening.js';
 import { LOSSES } from './losses.js';
-import { drawMix, type Mix } from './mix.js';
+import { drawMix, type Mix, withMove } from './mix.js';
 import { WORK } from './work.js';
 
 export interface Plan {
@@ -17,8 +17,12 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
   Object.entries<Kind>({ ...WORK, ...FAULTS, ...LOSSES, ...LASTING_FAULTS }),
 );
 
+/** The seeds that this number divides move their topics. */
+const MOVE_EVERY = 5;
+
 export function drawPlan(seed: number): Plan {
-  const mix = drawMix(new Dice(seed, 'mix'));
+  const usual = drawMix(new Dice(seed, 'mix'));
+  const mix = seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual;
   const lengthMs = new Dice(seed, 'length').span(30_000, 240_000);
   const happenings = Object.keys({ ...WORK, ...FAULTS, ...LOSSES }).flatMap((name) => {
     const most = name === 'produce' ? 30 : name in LOSSES ? 3 : 6;
@@ -32,6 +36,8 @@ export function drawPlan(seed: number): Plan {
 function draw(seed: number, mix: Mix, name: string, lengthMs: number, most: number): Happening[] {
   const dice = new Dice(seed, name);
   const { share, ms, isSudden, fits, clusters } = KINDS.get(name) as Kind;
+  // A move ends with a cut-over that must succeed, which needs both clusters and all messages.
+  if (mix.move !== undefined && (name in LOSSES || name in LASTING_FAULTS)) return [];
   if (!dice.chance(share) || fits?.(mix) === false) return [];
   return Array.from({ length: dice.int(Math.ceil(most / 6), most) }, () => ({
     atMs: dice.int(0, lengthMs),

@@ -62,13 +62,20 @@ export const WORK = {
   },
   switch: {
     share: 0.8,
-    fits: hasConsumer,
+    fits: (mix) => hasConsumer(mix) && mix.move === undefined,
     apply: (world, { topic, choice }) => world.operator.switch(topic, choice),
   },
   failOver: {
     share: 0.5,
     fits: ({ follows }) => follows,
     apply: (world, { topic, choice }) => world.operator.failOver(topic, choice),
+  },
+  /** The command is killed when the time has passed. */
+  cutOver: {
+    share: 0.7,
+    ms: [300, 100_000],
+    fits: ({ move }) => move !== undefined,
+    apply: (world, { topic, ms }) => world.operator.cutOver(topic, ms),
   },
   verify: { share: 0.15, apply: (world, { topic }) => world.operator.verify(topic) },
 } satisfies Record<string, Kind>;

@@ -34,6 +34,49 @@ export const CLIENT_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     lab.see('the last epoch', (await lab.producer({ topic, access: 'exclusive', topicEpoch: 1n })).events);
   },
 
+  async 'a producer with fencing displaces the others until an unload'(lab) {
+    await lab.create(['s']);
+    const fence = await lab.producer({ name: 'fence', access: 'exclusiveWithFencing' });
+    const { publishers, producers = publishers } = (await lab.rest('GET', `${lab.path}/segments/0/stats`)).json;
+    lab.see(
+      'listed',
+      producers.map(({ producerName, accessMode }: Record<string, string>) => `${producerName} ${accessMode}`),
+    );
+    lab.see('another producer', (await lab.producer()).events);
+    await lab.reload();
+    lab.see('after an unload', [fence.events, (await lab.producer()).events]);
+  },
+
+  async 'a partitioned topic shows its ledgers and cursors'(lab) {
+    await lab.create();
+    const path = `persistent/${lab.namespace}/c`;
+    const [topic, first] = [`persistent://${lab.namespace}/c-partition-0`, `${path}-partition-0`];
+    lab.see('missing', (await lab.rest('GET', `${path}/partitions`)).status);
+    for (const when of ['first', 'second'])
+      lab.see(`${when} creation`, (await lab.rest('PUT', `${path}/partitions`, 2)).status);
+    const consumer = await lab.consumer({ subscription: 's', durable: true }, topic);
+    const { send } = await lab.producer({ topic });
+    const positions = [await send('one'), await send('two'), await send('three')];
+    await consumer.ack('individual', positions[1]);
+    const { ledgers, lastConfirmedEntry, cursors } = (await lab.rest('GET', `${first}/internalStats`)).json;
+    const seen = [
+      ledgers[0].entries,
+      lastConfirmedEntry,
+      cursors.s.markDeletePosition,
+      cursors.s.individuallyDeletedMessages,
+    ];
+    lab.see('internal statistics', seen.join(' ').replaceAll(`${positions[0]?.ledgerId}:`, 'A:'));
+    const { metadata, partitions } = (await lab.rest('GET', `${path}/partitioned-stats?perPartition=true`)).json;
+    lab.see('statistics', [
+      metadata.partitions,
+      Object.keys(partitions).length,
+      partitions[topic].subscriptions.s.msgBacklog,
+    ]);
+    for (const query of ['', '?force=true', '']) {
+      lab.see(`deletion with "${query}"`, (await lab.rest('DELETE', `${first}/subscription/s${query}`)).status);
+    }
+  },
+
   async 'deduplication goes by the name of the producer'(lab) {
     await lab.create(['s'], { deduplication: true });
     const first = await lab.producer({ name: 'p' });

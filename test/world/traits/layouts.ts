@@ -98,13 +98,14 @@ export const LAYOUT_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     const consumer = await lab.consumer({ subscription: 's', durable: true });
     const watch: string[] = [];
     await lab.client.openLayoutSession(`topic://${lab.topic}`, {
-      onUpdate() {},
+      onUpdate: ({ epoch }) => watch.includes(`epoch ${epoch}`) || watch.push(`epoch ${epoch}`),
       onClosed: ({ type }) => watch.push(type),
     });
     for (const query of ['', '?force=true']) {
       await lab.rest('DELETE', lab.path + query);
       await lab.pause();
       await lab.create();
+      await lab.pause();
       lab.see(`deleted with "${query}"`, [consumer.events, watch, await lab.backlogs()]);
     }
   },

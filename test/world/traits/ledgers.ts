@@ -78,15 +78,25 @@ export const LEDGER_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     lab.see('acknowledged', [await consumer.positions(), await lab.backlogs()]);
   },
 
-  async 'a time to live moves subscriptions and readers'(lab) {
-    await lab.create(['s'], { messageTTL: 2 });
+  async 'a time to live moves subscriptions'(lab) {
+    await lab.create(['s'], { messageTTL: 8 });
     const reader = await lab.reader(FIRST);
-    await lab.write('one', 'two');
+    const [first] = await lab.write('one', 'two');
+    const [late, begun] = [await lab.reader(FIRST), await lab.reader(FIRST)];
+    begun.flow(1);
+    await lab.until('the first entry', () => begun.events.length > 1);
+    await begun.ack('cumulative', first);
     await lab.until('expiry', async () => (await lab.backlogs()) === 's 0=0');
     await lab.pause();
-    reader.flow(10);
-    await lab.pause();
-    lab.see('the waiting reader', [reader.events, await reader.positions()]);
+    for (const [who, one] of Object.entries({
+      'an early reader': reader,
+      'a late one': late,
+      'one that has read': begun,
+    })) {
+      one.flow(10);
+      await lab.pause();
+      lab.see(who, [one.events, await one.positions()]);
+    }
     await lab.survey('after expiry', 's');
   },
 

@@ -19,7 +19,7 @@ if (values.record) writeFileSync(OBSERVED, `${JSON.stringify(Object.fromEntries(
 
 let equal = 0;
 for (const [trait, seen] of real) {
-  const model = (await observeModel(trait)) ?? [];
+  const model = await observeModel(trait);
   const lines = Array.from({ length: Math.max(seen.length, model.length) }, (_, i) =>
     seen[i] === model[i] ? '' : `\n  broker: ${seen[i]}\n  model:  ${model[i]}`,
   );

@@ -58,7 +58,7 @@ export class StateCursors implements CursorStore {
     const writing = (async () => {
       await before;
       if (!this.log.isFollowing) await this.log.sync();
-      this.checkLastWrite(segmentId, session);
+      this.checkLastWrite(segmentId, record);
       const verdict = await this.log.append(cursorKey(this.store, segmentId, session), value);
       if (verdict.type === 'written') this.written.set(segmentId, record);
       this.sweep(segmentId);
@@ -69,8 +69,10 @@ export class StateCursors implements CursorStore {
   }
 
   /** A state topic goes back in time together with the copies. A further write of the same session would hide that. */
-  private checkLastWrite(segmentId: number, session: number): void {
-    const last = this.written.get(segmentId);
+  private checkLastWrite(segmentId: number, record: CursorRecord): void {
+    const [last, { session }] = [this.written.get(segmentId), record];
+    // A record from before the last write hides nothing. It is made from the stored one, to close the cursor of a deleted segment.
+    if (last !== undefined && isEarlierRecord(record, last)) return;
     const records = last?.session === session ? this.present.records() : undefined;
     if (last === undefined || records === undefined || session < resetSessionOf(records)) return;
     if (isEarlierRecord(records.get(segmentId), last)) throw new Error('the state topic has lost a stored cursor');

@@ -1,0 +1,116 @@
+/** The routes of classic topics. */
+import { partitionNames, partsOf } from './disk.js';
+import { showPosition } from './position.js';
+import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
+import { internalStatistics, topicStatistics } from './statistics.js';
+import type { Topic } from './topic.js';
+
+const missing = (name: string) => failure(404, `Topic persistent://${name} not found`);
+
+function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
+  return ofNamespace((call) => {
+    const topic = call.broker.topic(`persistent://${call.name}`);
+    return topic ? handle(call, topic) : missing(call.name);
+  });
+}
+
+function creating(partitionsOf: (body: unknown) => number): Handler {
+  return ofNamespace(({ broker, name, body }) => {
+    if (partitionNames(broker.disk, name).length > 0) return failure(409, 'This topic already exists');
+    broker.createClassic(name, partitionsOf(body));
+    return DONE;
+  });
+}
+
+export const CLASSIC_ROUTES: readonly Route[] = [
+  route(
+    'GET persistent/NAMESPACE',
+    ofNamespace(({ broker, name }) =>
+      ok([...broker.disk.topics.keys()].filter((one) => one.startsWith(`persistent://${name}/`))),
+    ),
+  ),
+  route(
+    'GET persistent/NAMESPACE/partitioned',
+    ofNamespace(({ broker, name }) =>
+      ok(
+        [...broker.disk.partitions.keys()].flatMap((one) =>
+          partsOf(one).namespace === name ? `persistent://${one}` : [],
+        ),
+      ),
+    ),
+  ),
+  route(
+    'PUT persistent/TOPIC',
+    creating(() => 0),
+  ),
+  route('PUT persistent/TOPIC/partitions', creating(Number)),
+  route(
+    'GET persistent/TOPIC/partitions',
+    ofNamespace(({ broker: { disk }, name }) =>
+      partitionNames(disk, name).length > 0
+        ? ok({ partitions: disk.partitions.get(name) ?? 0, deleted: false })
+        : missing(name),
+    ),
+  ),
+  route(
+    'GET persistent/TOPIC/partitioned-stats',
+    ofNamespace(({ broker, name }) => {
+      const partitions = broker.disk.partitions.get(name);
+      if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
+      const all = partitionNames(broker.disk, name).map((one) => [one, topicStatistics(broker.createTopic(one))]);
+      return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
+    }),
+  ),
+  route(
+    'GET persistent/TOPIC/stats',
+    ofClassic((_, topic) => ok(topicStatistics(topic))),
+  ),
+  route(
+    'GET persistent/TOPIC/internalStats',
+    ofClassic((_, topic) => ok(internalStatistics(topic))),
+  ),
+  route(
+    'GET persistent/TOPIC/internal-info',
+    ofClassic((_, { stored: { createdAtMs, terminatedAt } }) =>
+      ok({
+        creationDate: new Date(createdAtMs).toISOString(),
+        terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
+      }),
+    ),
+  ),
+  route(
+    'GET persistent/TOPIC/properties',
+    ofNamespace(() => ok({})),
+  ),
+  route(
+    'PUT persistent/TOPIC/compaction',
+    ofClassic((_, topic) => {
+      topic.compact();
+      return DONE;
+    }),
+  ),
+  route(
+    'GET persistent/TOPIC/compaction',
+    ofClassic((_, { stored }) => ok({ status: stored.compacted ? 'SUCCESS' : 'NOT_RUN' })),
+  ),
+  route(
+    'PUT persistent/TOPIC/subscription/*',
+    ofClassic(({ more: [name = ''], body }, topic) => {
+      if (topic.subscriptions.has(name)) return failure(409, 'Subscription already exists for topic');
+      topic.subscribe(name, body === undefined ? 'latest' : 'earliest');
+      return DONE;
+    }),
+  ),
+  route(
+    'DELETE persistent/TOPIC/subscription/*',
+    ofClassic(({ more: [name = ''], query }, topic) => {
+      const subscription = topic.subscriptions.get(name);
+      if (subscription === undefined) return failure(404, 'Subscription not found');
+      if (query.get('force') === 'true') subscription.closeConsumers();
+      return topic.unsubscribe(name) ? DONE : failure(412, 'Subscription has active connected consumers');
+    }),
+  ),
+  route('GET persistent/TOPIC/(?:retention|messageTTL|backlogQuotaMap|subscriptionExpirationTime)', () =>
+    failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.'),
+  ),
+];

@@ -1,0 +1,27 @@
+/** What the commands of this folder share. */
+import { ALL_MUTANTS, type SourceChange } from '../simulator/mutants.js';
+import { buildModule, timesFound } from '../simulator/mutated.js';
+
+/** Builds the worlds and the product into one module, with changes in the sources. */
+export function buildWorlds(...changes: readonly SourceChange[]): Promise<typeof import('./search.js')> {
+  const outdated = changes.find((change) => timesFound(change) !== 1);
+  if (outdated !== undefined) refuse(`the text of "${outdated.what}" must be in ${outdated.file} exactly once`);
+  return buildModule('test/world/search.ts', ...changes);
+}
+
+export function mutantNamed(part: string): SourceChange {
+  const [found, ...others] = ALL_MUTANTS.filter(({ what }) => what.includes(part));
+  if (found !== undefined && others.length === 0) return found;
+  return refuse(`the mutant is "${part}": this text must be in the description of exactly one`);
+}
+
+export function integer(name: string, given: string): number {
+  return /^[1-9]\d{0,9}$/.test(given)
+    ? Number(given)
+    : refuse(`--${name} is "${given}": it must be a positive integer`);
+}
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
+}

@@ -1,0 +1,45 @@
+/**
+ * Marks on rare branches of recovery. `npm run world -- --marks` builds the sources with a counter around each condition, and fails
+ * if one was never true. So a world cannot claim to test a branch that it does not reach.
+ */
+import type { SourceChange } from '../simulator/mutants.js';
+
+/** For each file in src, what has happened when a condition is true, and the condition. Its text is in the file exactly once. */
+const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'runtime/step-backs/check.ts': {
+    'a source has gone back in time': 'withSource && !(await this.sourceHolds())',
+    'a destination has lost copies': 'lost.size > 0',
+  },
+  'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
+  'runtime/recovery/fencing.ts': { 'a process learns that another has replaced it': "result.type === 'fenced'" },
+  'adapters/pulsar/admin/subscribing.ts': {
+    'a subscription meets an empty terminated segment': 'terminated === true && storageSize === 0 && !isThere',
+  },
+  'adapters/pulsar/admin/leftovers.ts': { 'a terminated segment is active': 'terminated.value.includes(segmentId)' },
+  'adapters/pulsar/remote/producer.ts': {
+    'a seal closes a producer': "probe.type === 'refused' && probe.code === SERVER_ERROR.topicTerminated",
+  },
+  'adapters/pulsar/reading/sealed-end.ts': {
+    'a sealed segment ends in an empty ledger': 'end.entryId < 0n && (await this.isLast(cursor))',
+  },
+  'adapters/pulsar/source/segment-lock.ts': {
+    'a ledger is deleted during a brief absence': 'entryAt(start) === undefined && !isAfter(upTo, this.emptyUpTo)',
+  },
+};
+
+export const MARK_CHANGES: readonly SourceChange[] = Object.entries(MARKS).flatMap(([file, marks]) =>
+  Object.entries(marks).map(([what, from]) => {
+    return { what, file, from, to: `globalThis.countMark(${JSON.stringify(what)}, ${from})` };
+  }),
+);
+
+/** Returns how often each mark has been reached, from now on. */
+export function countMarks(): ReadonlyMap<string, number> {
+  const counts = new Map(MARK_CHANGES.map(({ what }) => [what, 0]));
+  const countMark = (what: string, condition: unknown) => {
+    if (condition) counts.set(what, (counts.get(what) ?? 0) + 1);
+    return condition;
+  };
+  Object.assign(globalThis, { countMark });
+  return counts;
+}
