@@ -7,7 +7,7 @@ import { Inner, Outer } from './fields.js';
 import { keyValue } from './keyvalue.js';
 import { type CompressionType, compressionCode, type Stamp } from './metadata.js';
 import { type EntryBuffers, frameEntry } from './restamp.js';
-import { WireWriter, writeUint32 } from './wire.js';
+import { copyBytes, WireWriter, writeUint32 } from './wire.js';
 
 /** The entry metadata that a producer sets, excluding batch fields. The `metadata` of a parsed `Entry` also fits this type. */
 export interface OuterFields {
@@ -70,10 +70,41 @@ export interface EncodeMessageOptions {
   readonly checksum?: boolean;
 }
 
-/** Builds a message for `encodeBatch`. */
+/** Builds a message for `encodeBatch`. Each result takes about 2 KB, so write very large batches with `writeEntry`. */
 export function batchMessage(fields: MessageFields): BatchMessage {
-  checkPayload(fields.payload);
+  return new BatchMessage(new BatchTable(recordsOf([fields]), 1, 0), 0);
+}
+
+/** Writes messages as one batch. It needs less memory than `encodeBatch`, because it builds no object for each message. @internal */
+export function encodeFields(messages: readonly MessageFields[], options: EncodeBatchOptions): EntryBuffers {
+  const table = new BatchTable(recordsOf(messages), messages.length, 0);
+  return frameBatch(table.bytes, table.count, (index) => new BatchMessage(table, index), options);
+}
+
+/** Returns the uncompressed payload of a batch. */
+function recordsOf(messages: readonly MessageFields[]): Uint8Array {
   const writer = new WireWriter();
+  let payloadBytes = 0;
+  const ends = messages.map((fields) => {
+    writeInner(writer, fields);
+    payloadBytes += fields.payload.length;
+    return writer.size;
+  });
+  const metadata = writer.written();
+  const region = new Uint8Array(4 * messages.length + metadata.length + payloadBytes);
+  let [at, start] = [0, 0];
+  for (const [index, { payload }] of messages.entries()) {
+    const end = ends[index] as number;
+    at = copyBytes(region, writeUint32(region, at, end - start), metadata, start, end);
+    region.set(payload, at);
+    at += payload.length;
+    start = end;
+  }
+  return region;
+}
+
+function writeInner(writer: WireWriter, fields: MessageFields): void {
+  checkPayload(fields.payload);
   for (const [key, value] of fields.properties ?? []) writer.bytesField(Inner.properties, keyValue(key, value));
   if (fields.partitionKey !== undefined) writer.bytesField(Inner.partitionKey, keyBytes(fields.partitionKey));
   writer.uint64(Inner.payloadSize, fields.payload.length);
@@ -84,22 +115,25 @@ export function batchMessage(fields: MessageFields): BatchMessage {
   if (fields.sequenceId !== undefined) writer.uint64(Inner.sequenceId, fields.sequenceId);
   if (fields.nullValue !== undefined) writer.uint32(Inner.nullValue, Number(fields.nullValue));
   if (fields.nullPartitionKey !== undefined) writer.uint32(Inner.nullPartitionKey, Number(fields.nullPartitionKey));
-  const metadata = writer.written();
-  const record = new Uint8Array(4 + metadata.length + fields.payload.length);
-  writeUint32(record, 0, metadata.length);
-  record.set(metadata, 4);
-  record.set(fields.payload, 4 + metadata.length);
-  return new BatchMessage(new BatchTable(record, 1, 0), 0);
 }
 
 /** Writes messages as one batch. Throws `codecUnavailable`. */
 export function encodeBatch(messages: readonly BatchMessage[], options: EncodeBatchOptions): EntryBuffers {
+  return frameBatch(concatRecords(messages), messages.length, (index) => messages[index] as BatchMessage, options);
+}
+
+function frameBatch(
+  region: Uint8Array,
+  count: number,
+  messageAt: (index: number) => BatchMessage,
+  options: EncodeBatchOptions,
+): EntryBuffers {
   const { compression, codecs, outer } = options;
-  const region = concatRecords(messages);
   let lowest = 0xffff;
   let highest = 0;
   let sequenceId: bigint | undefined;
-  for (const message of messages) {
+  for (let index = 0; index < count; index++) {
+    const message = messageAt(index);
     const hash = message.bucketHash;
     lowest = Math.min(lowest, hash);
     highest = Math.max(highest, hash);
@@ -109,12 +143,12 @@ export function encodeBatch(messages: readonly BatchMessage[], options: EncodeBa
       if (sequenceId === undefined || signed > sequenceId) sequenceId = signed;
     }
   }
-  const stamped = options.stamp !== false && messages.length > 0;
+  const stamped = options.stamp !== false && count > 0;
   const metadata = encodeOuter(outer, {
     sequenceId: sequenceId ?? outer.sequenceId,
     compression,
     uncompressedSize: compression === 'none' ? undefined : region.length,
-    numMessagesInBatch: messages.length,
+    numMessagesInBatch: count,
     highestSequenceId: sequenceId,
     stamp: stamped ? { min: lowest, max: highest } : undefined,
   });
@@ -137,11 +171,13 @@ export function encodeMessage(body: Uint8Array, options: EncodeMessageOptions): 
 }
 
 function concatRecords(messages: readonly BatchMessage[]): Uint8Array {
-  const records = messages.map((message) => [message.metadataBytes, message.payload] as const);
-  const length = records.reduce((sum, [metadata, payload]) => sum + 4 + metadata.length + payload.length, 0);
+  const length = messages.reduce(
+    (sum, { metadataBytes, payload }) => sum + 4 + metadataBytes.length + payload.length,
+    0,
+  );
   const region = new Uint8Array(length);
   let at = 0;
-  for (const [metadata, payload] of records) {
+  for (const { metadataBytes: metadata, payload } of messages) {
     at = writeUint32(region, at, metadata.length);
     region.set(metadata, at);
     region.set(payload, at + metadata.length);

@@ -2,7 +2,7 @@
 import { IsthmusError, show } from '../errors.js';
 import { type BatchMessage, readBatch } from './batch.js';
 import type { Codecs, DecodeLimits } from './codec.js';
-import { batchMessage, encodeBatch, encodeMessage, type MessageFields } from './encode.js';
+import { encodeFields, encodeMessage, type MessageFields } from './encode.js';
 import { type Entry, openPayload, parseEntry } from './entry.js';
 import { SOURCE_POSITION_PROPERTY } from './fields.js';
 import type { CompressionType, EntryMetadata } from './metadata.js';
@@ -54,7 +54,7 @@ export function writeEntry(messages: readonly MessageFields[], options: WriteEnt
   if (messages.length === 1) return encodeMessage(payload, { outer: { ...fields, ...common }, compression, codecs });
   const { partitionKey, partitionKeyB64, orderingKey } = fields;
   const outer = { ...common, partitionKey, partitionKeyB64, orderingKey };
-  return encodeBatch(messages.map(batchMessage), { outer, compression, codecs });
+  return encodeFields(messages, { outer, compression, codecs });
 }
 
 /**

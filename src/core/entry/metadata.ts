@@ -341,7 +341,7 @@ export class EntryMetadata {
     while (reader.next()) {
       if (reader.field !== Outer.compactedIndexes) continue;
       if (reader.wireType === VARINT) indexes.push(reader.low);
-      else indexes.push(...packedNumbers(this.bytes, reader.valueStart, reader.valueEnd));
+      else for (const index of packedNumbers(this.bytes, reader.valueStart, reader.valueEnd)) indexes.push(index);
     }
     return indexes;
   }

@@ -303,6 +303,11 @@ export class WireWriter {
     this.copy(source, reader.valueStart, reader.valueEnd);
   }
 
+  /** The number of bytes written so far. */
+  get size(): number {
+    return this.length;
+  }
+
   /** Clears the writer, but keeps its buffer for reuse. */
   clear(): void {
     this.length = 0;

@@ -241,3 +241,14 @@ function checkTiling(segments: ReadonlyMap<number, Segment>): void {
   if (next !== RING_END + 1)
     refuse(`no active segment holds ${next}..65535, a gap`, 'active segments must tile the ring');
 }
+
+/** A stored layout lists each boundary of each bucket, with up to 6 bytes. */
+const MAX_STORED_BUCKETS = 2 ** 22;
+
+/** Throws `tooLarge` if the first layout of a topic is too large to store. @internal */
+export function checkStorable(layout: Layout): Layout {
+  const buckets = layout.active.reduce((sum, { entryBucketSplits }) => sum + entryBucketSplits.length + 1, 0);
+  if (buckets <= MAX_STORED_BUCKETS) return layout;
+  const what = `${layout.active.length} segments have ${buckets} buckets together`;
+  throw new IsthmusError('tooLarge', `${what}: a topic has at most ${MAX_STORED_BUCKETS}`);
+}
