@@ -82,7 +82,7 @@ describe('a broker on a storage with limits', () => {
     const { broker, topic, fill, left } = await onSmallStorage();
     await fill(50);
     for (const i of upTo(20)) await topic.subscribe(`s${i}`);
-    for (const i of upTo(60)) await topic.producer(`p${i}`).send(numbered(i, 1), { sequence: 1 });
+    for (const i of upTo(60)) await topic.producer(`p${i}`.padEnd(150, '.')).send(numbered(i, 1), { sequence: 1 });
     await broker.deleteTopic('orders');
     expect([await broker.topics(), await left()]).toEqual([[], []]);
   });
@@ -119,11 +119,11 @@ describe('a record', () => {
   it('does not grow with the number of producers that number their sends', async () => {
     const { seen, topic } = await onSmallStorage();
     const send = (i: number) => topic.producer(`producer ${i}`).send(numbered(i, 1), { sequence: 1 });
-    for (const i of upTo(50)) await send(i);
+    for (const i of upTo(250)) await send(i);
     const { largestRecord } = seen;
-    for (const i of upTo(100)) await send(i);
-    expect([seen.largestRecord, await topic.producer('producer 99').lastSequence()]).toEqual([largestRecord, 1]);
-    expect(await drain(await topic.subscribe('s'))).toEqual(upTo(100));
+    for (const i of upTo(500)) await send(i);
+    expect([seen.largestRecord, await topic.producer('producer 499').lastSequence()]).toEqual([largestRecord, 1]);
+    expect(await drain(await topic.subscribe('s'))).toEqual(upTo(500));
   });
 
   it('does not grow with the segments that a source has replaced, and keeps those that are not replaced', async () => {

@@ -52,3 +52,16 @@ it('a process of the release and one of today share a storage, with its sequence
   }
   expect(byKey(numbers)).toEqual(byKey(upTo(200)));
 });
+
+it('if the release deletes a topic and creates it again, all numbered sends of many producers are stored', async () => {
+  const storage = memoryStorage();
+  const today = await (await brokerOn(storage)).createTopic('orders');
+  const release = await sdk.openBroker(storage, { cluster: 'east', remotes: [] });
+  const sendAll = () =>
+    Promise.all(upTo(50).map((i) => today.producer(`${i}`.padEnd(150, '.')).send(numbered(i, 1), { sequence: 1 })));
+  await sendAll();
+  await release.deleteTopic('orders');
+  await release.createTopic('orders');
+  await sendAll();
+  expect((await drain(await today.subscribe('s'))).toSorted((a, b) => a - b)).toEqual(upTo(50));
+});

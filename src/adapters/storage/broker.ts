@@ -1,7 +1,7 @@
 /** Opens a storage as the broker of one cluster, and creates and deletes its topics. */
 import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/errors.js';
-import { type CreateLayoutOptions, createLayout } from '../../core/layout/index.js';
+import { type CreateLayoutOptions, checkStorable, createLayout } from '../../core/layout/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
 import { defaultCodecs, systemClock, timeOfDay } from '../../platform/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
@@ -45,7 +45,10 @@ export interface Broker {
   topics(): Promise<readonly string[]>;
   /** Returns a topic without looking whether it exists. Throws `invalidArgument` unless the name has 1..200 bytes. */
   openTopic(name: string): BrokerTopic;
-  /** Creates a topic, by default with one segment. A topic that exists is returned unchanged. */
+  /**
+   * Creates a topic, by default with one segment. A topic that exists is returned unchanged. Rejects with `tooLarge` if its
+   * segments have more than 4,194,304 buckets together.
+   */
   createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs'>): Promise<BrokerTopic>;
   /**
    * Deletes a topic with its entries, subscriptions and cursors, in several transactions. After an error of the storage, call it
@@ -119,9 +122,10 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     createTopic: async (name, layoutOptions = {}) => {
       const store = storeOf(name);
       const { keys } = store;
-      const segmentKeys = store.segmentKeys(createLayout({ ...layoutOptions, nowMs: 0 }));
+      const planned = createLayout({ ...layoutOptions, nowMs: 0 });
       // Look first, because each process creates its topics at its start, and would otherwise lock their busy segments.
       if ((await records.get(keys.topic)) !== undefined) return openTopic(name);
+      const segmentKeys = store.segmentKeys(checkStorable(planned));
       const create = (transaction: Transaction) => {
         if (transaction.text(keys.topic) !== undefined) return true;
         if (transaction.text(keys.deleted) !== undefined) return false;
@@ -140,8 +144,9 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     },
     deleteTopic: async (name) => {
       const store = storeOf(name);
-      const { deleting = [] } = brokerIn(await records.read([BROKER]));
-      if (!deleting.includes(name)) await markDeleted(store);
+      const { deleting = [], topics } = brokerIn(await records.read([BROKER]));
+      // A topic is in both lists if an earlier release has created it again during its deletion.
+      if (!deleting.includes(name) || topics.includes(name)) await markDeleted(store);
       for (const deleted of new Set([name, ...deleting])) await clearDeleted(storeOf(deleted));
     },
     watchTopics: async (_, onUpdate, signal) => {

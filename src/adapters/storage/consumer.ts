@@ -115,7 +115,7 @@ class TopicConsumer implements Consumer {
   }
 
   private followSwitch(values: Values): void {
-    this.switched.follow(values, (segmentId, next) => this.progress.skipTo(segmentId, next));
+    this.switched.follow(values, this.progress.generation, (segmentId, next) => this.progress.skipTo(segmentId, next));
   }
 
   private async nextSegment(signal: AbortSignal): Promise<readonly [number, SegmentRecord]> {

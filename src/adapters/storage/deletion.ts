@@ -1,11 +1,12 @@
 /** Deletes a topic in two parts: one transaction ends it, and many short ones delete its entries and records. */
 import { parseLayout } from '../../core/layout/index.js';
-import { BROKER, type BrokerRecord, type Key, type LogRecord } from './format.js';
+import { BROKER, type BrokerRecord } from './format.js';
 import { seal } from './layouts.js';
 import type { Transaction } from './records.js';
+import { clearOutdatedSequences } from './sequences.js';
 import { aheadKey, subscriptionKeys } from './subscription.js';
 import type { TopicStore } from './topic-store.js';
-import { type Guard, guarded, trimLog } from './trim.js';
+import { guarded, trimLog } from './trim.js';
 
 /** After this, the topic does not exist. Rejects with `invalidOperation` if it did not exist before. */
 export async function markDeleted(topic: TopicStore): Promise<void> {
@@ -17,15 +18,22 @@ export async function markDeleted(topic: TopicStore): Promise<void> {
       topic,
       layout.active.map(({ segmentId }) => segmentId),
     );
-    isDone = await guarded(records, { key: keys.topic, text }, [BROKER, keys.deleted], (transaction) => {
-      transaction.put(keys.deleted, transaction.get(keys.topic));
-      transaction.put(keys.topic, undefined);
-      changeLists(transaction, ({ topics, deleting = [] }) => ({
-        topics: topics.filter((other) => other !== name),
-        deleting: [...deleting, name],
-      }));
-      return true;
-    });
+    isDone = await guarded(
+      records,
+      { key: keys.topic, text },
+      [BROKER, keys.deleted, keys.sequences],
+      (transaction) => {
+        transaction.put(keys.deleted, transaction.get(keys.topic));
+        transaction.put(keys.topic, undefined);
+        // An earlier release can create the topic again before the rest is deleted, and would drop sends with these numbers.
+        transaction.put(keys.sequences, undefined);
+        changeLists(transaction, ({ topics, deleting = [] }) => ({
+          topics: topics.filter((other) => other !== name),
+          deleting: [...deleting, name],
+        }));
+        return true;
+      },
+    );
   }
 }
 
@@ -35,37 +43,26 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   const values = await records.read([keys.deleted]);
   const [record, text] = [values.get(keys.deleted), values.text(keys.deleted)];
   if (record === undefined || text === undefined) return;
-  // The guard protects a new topic of this name from a process that is late.
-  const guard = { key: keys.deleted, text };
+  // The guard protects a new topic of this name, also one that an earlier release has created without waiting for this function.
+  const marker = { key: keys.deleted, text };
+  const guard = { ...marker, absent: keys.topic };
   const segments = topic.segmentKeys(parseLayout(record.layout));
   for (const key of segments) await trimLog(records, guard, key, Number.POSITIVE_INFINITY);
-  await clearSequences(topic, guard);
+  await clearOutdatedSequences(records, keys);
   const all = [
     ...segments,
     ...subscriptionKeys(topic, record).flatMap((key) => [key, aheadKey(key)]),
     ...record.remotes.map((remote) => keys.cursors(remote)),
-    ...[keys.sequences, keys.producers, `${keys.topic}/audits`, `${keys.topic}/failovers`],
+    ...[keys.sequences, `${keys.topic}/audits`, `${keys.topic}/failovers`],
   ];
   while (all.length > 0) {
     const some = all.splice(0, keysPerStep(topic));
     await guarded(records, guard, some, (transaction) => deleteAll(transaction, some));
   }
-  await guarded(records, guard, [BROKER], (transaction) => {
+  await guarded(records, marker, [BROKER], (transaction) => {
     transaction.put(keys.deleted, undefined);
     changeLists(transaction, ({ deleting = [] }) => ({ deleting: deleting.filter((other) => other !== name) }));
   });
-}
-
-/** Deletes the sequence numbers that have records of their own, and the log that names them. */
-async function clearSequences(topic: TopicStore, guard: Guard): Promise<void> {
-  const { keys, records } = topic;
-  const key: Key<LogRecord> = keys.producers;
-  for (let log = await records.get(key); log !== undefined && log.start < log.end; log = await records.get(key)) {
-    const names = await records.storage.read(key, log.start, { maxEntries: keysPerStep(topic), maxBytes: 1_000_000 });
-    const some = names.map(({ bytes }) => keys.sequence(Buffer.from(bytes).toString()));
-    await guarded(records, guard, some, (transaction) => deleteAll(transaction, some));
-    if (!(await trimLog(records, guard, key, (names.at(-1)?.index ?? log.end) + 1))) return;
-  }
 }
 
 const keysPerStep = ({ records }: TopicStore): number => Math.min(50, records.limits.write.maxEntries);

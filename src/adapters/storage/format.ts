@@ -79,7 +79,7 @@ export class TopicKeys {
   /** The record of the topic while it is being deleted. */
   readonly deleted: Key<TopicRecord>;
   /** Its log has the names of the producers whose sequence number is in a record of its own. */
-  readonly producers: Key<LogRecord>;
+  readonly producers: Key<LogRecord & Partial<OfTopic>>;
   /** The last sequence number of each of the first producers that number their sends. */
   readonly sequences: Key<readonly (readonly [producer: string, sequence: number])[]>;
 

@@ -15,7 +15,7 @@ import { checkName } from './format.js';
 import { STAMP_BYTES } from './limits.js';
 import { checkMessages } from './message-check.js';
 import type { Transaction } from './records.js';
-import { Sequences } from './sequences.js';
+import { clearOutdatedSequences, hasOutdatedSequences, Sequences } from './sequences.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
 /** How a producer compresses entries, and how long it waits for a layout change. */
@@ -78,6 +78,7 @@ export class TopicProducer implements Producer {
   send(messages: readonly MessageFields[], { sequence }: SendOptions = {}): Promise<void> {
     return new Promise((resolve, reject) => {
       checkMessages(messages);
+      this.checkSizes(messages);
       if (sequence !== undefined) checkInteger('sequence', sequence, 1);
       this.waiting.push({ messages, sequence, resolve, reject });
       if (!this.isWriting) void this.writeAll();
@@ -85,7 +86,18 @@ export class TopicProducer implements Producer {
   }
 
   async lastSequence(): Promise<number> {
-    return this.sequences.last(await this.topic.records.read(this.sequences.keys));
+    const { keys, records } = this.topic;
+    const values = await records.read([keys.topic, ...this.sequences.keys]);
+    return this.sequences.last(values, values.get(keys.topic)?.generation);
+  }
+
+  /** Refuses a payload that cannot fit, before any message is copied or compressed. */
+  private checkSizes(messages: readonly MessageFields[]): void {
+    const isCompressed = (this.options.compression ?? 'none') !== 'none';
+    for (const { payload } of messages) {
+      const excess = excessOf(isCompressed ? 0 : payload.length, payload.length, this.topic.settings.maxEntryBytes);
+      if (excess !== undefined) throw new IsthmusError('tooLarge', `a message needs at least ${excess}`);
+    }
   }
 
   private async writeAll(): Promise<void> {
@@ -107,6 +119,7 @@ export class TopicProducer implements Producer {
       throw error;
     });
     if (refused === undefined) return this.waitForLayout(state);
+    if (refused === 'outdated') return clearOutdatedSequences(this.topic.records, this.topic.keys);
     if (refused instanceof Error) {
       if (group.length > 1) return this.writeGroup(state, group.slice(0, group.length >> 1));
       return this.waiting.shift()?.reject(refused);
@@ -117,22 +130,32 @@ export class TopicProducer implements Producer {
     }
   }
 
-  /** Returns undefined, and stores nothing, unless all segments of the sends take entries. */
+  /**
+   * Stores nothing and returns undefined unless all segments of the sends take entries. Stores nothing and returns `outdated` if
+   * the sequence numbers of a deleted topic must be cleared first.
+   */
   private store(
     { generation, layout }: TopicState,
     group: readonly Encoded[],
-  ): Promise<Map<Pending, Error> | undefined> {
+  ): Promise<Map<Pending, Error> | 'outdated' | undefined> {
     const { keys, records } = this.topic;
     const segmentIds = new Set(group.flatMap(({ entries }) => entries.map(({ segmentId }) => segmentId)));
     const locked: string[] = Array.from(segmentIds, (segmentId) => keys.segment(segmentId));
-    if (group.some(({ send }) => send.sequence !== undefined)) locked.push(...this.sequences.keys);
+    const isNumbered = group.some(({ send }) => send.sequence !== undefined);
+    // Sends without messages have no segment that shows whether the topic still exists.
+    const needsTopic = isNumbered && segmentIds.size === 0;
+    if (isNumbered) locked.push(...this.sequences.keys);
+    if (needsTopic) locked.push(keys.topic);
     return records.update(locked, (transaction) => {
       const isOpen = (segmentId: number) => {
         const segment = transaction.get(keys.segment(segmentId));
         if (segment?.generation !== generation || segment.sealed) return false;
         return segment.createdAtMs === undefined || segment.createdAtMs === layout.segments.get(segmentId)?.createdAtMs;
       };
-      return [...segmentIds].every(isOpen) ? this.append(transaction, generation, group) : undefined;
+      if (![...segmentIds].every(isOpen)) return undefined;
+      if (needsTopic && transaction.get(keys.topic)?.generation !== generation) return undefined;
+      if (isNumbered && hasOutdatedSequences(transaction, keys, generation)) return 'outdated';
+      return this.append(transaction, generation, group);
     });
   }
 
@@ -173,7 +196,9 @@ export class TopicProducer implements Producer {
     const entries = writeEntries(layout, messages, options).map(({ segmentId, buffers }) => {
       return { segmentId, bytes: joinBuffers(buffers) };
     });
-    const [excess] = entries.flatMap(({ bytes }) => excessOf(bytes, maxEntryBytes, compression) ?? []);
+    const [excess] = entries.flatMap(
+      ({ bytes }) => excessOf(bytes.length, openedSize(bytes, compression), maxEntryBytes) ?? [],
+    );
     if (excess === undefined) return entries;
     if (messages.length > 1) return halves();
     throw new IsthmusError('tooLarge', `a message needs ${excess}`);
@@ -187,7 +212,7 @@ export class TopicProducer implements Producer {
     let last: number | undefined;
     for (const { send, entries } of group) {
       if (send.sequence !== undefined) {
-        const expected = (last ?? this.sequences.last(transaction)) + 1;
+        const expected = (last ?? this.sequences.last(transaction, generation)) + 1;
         if (send.sequence > expected) {
           const rule = `the next one of producer ${show(name)} is ${expected}`;
           refused.set(send, new IsthmusError('invalidArgument', `sequence is ${send.sequence}: ${rule}`));
@@ -197,7 +222,7 @@ export class TopicProducer implements Producer {
       }
       for (const { segmentId, bytes } of entries) getOrCreate(bySegment, segmentId, () => []).push(bytes);
     }
-    if (last !== undefined) this.sequences.put(transaction, last);
+    if (last !== undefined) this.sequences.put(transaction, generation, last);
     for (const [segmentId, entries] of bySegment) {
       topic.append(transaction, segmentId, topic.segmentIn(transaction, segmentId, generation), entries);
     }
@@ -216,12 +241,15 @@ export class TopicProducer implements Producer {
   }
 }
 
-/** Describes the limit that an entry exceeds; undefined if there is none. */
-function excessOf(entry: Uint8Array, maxEntryBytes: number, compression: CompressionType): string | undefined {
+function openedSize(entry: Uint8Array, compression: CompressionType): number {
+  return compression === 'none' ? entry.length : (parseEntry(entry).metadata.uncompressedSize ?? 0);
+}
+
+/** Describes the limit that an entry exceeds, given its size as stored and without compression; undefined if there is none. */
+function excessOf(stored: number, opened: number, maxEntryBytes: number): string | undefined {
   const limit = maxEntryBytes - STAMP_BYTES;
-  if (entry.length > limit)
-    return `${entry.length} bytes; the limit is ${limit}: raise \`maxEntryBytes\` of openBroker on all clusters`;
-  const opened = compression === 'none' ? entry.length : (parseEntry(entry).metadata.uncompressedSize ?? 0);
+  if (stored > limit)
+    return `${stored} bytes; the limit is ${limit}: raise \`maxEntryBytes\` of openBroker on all clusters`;
   if (opened <= DEFAULT_MAX_UNCOMPRESSED_BYTES) return undefined;
   return `${opened} bytes without compression; consumers read at most ${DEFAULT_MAX_UNCOMPRESSED_BYTES}`;
 }

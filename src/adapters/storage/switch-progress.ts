@@ -102,9 +102,11 @@ export class SwitchedMessages {
   }
 
   /** If the record has changed, calls `skipTo` with the first entry of each segment that the switch has not acknowledged. */
-  follow(values: Values, skipTo: (segmentId: number, next: number) => void): void {
+  follow(values: Values, generation: number, skipTo: (segmentId: number, next: number) => void): void {
     if (values.text(this.key) === this.text) return;
-    const { segments = {}, next = {} } = values.get(this.key) ?? {};
+    const record = values.get(this.key);
+    // An earlier release leaves this record when it deletes the topic.
+    const { segments = {}, next = {} } = record?.generation === generation ? record : {};
     this.text = values.text(this.key);
     this.segments = new Map(Object.entries(segments).map(([id, runs]) => [Number(id), ackSetsOf(runs)]));
     for (const [id, index] of Object.entries(next)) skipTo(Number(id), index);

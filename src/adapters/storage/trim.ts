@@ -1,6 +1,6 @@
 /** Deletes the first entries of a log in short transactions, between which producers go on. */
 import type { Key, LogRecord } from './format.js';
-import type { Records, Transaction } from './records.js';
+import type { Records, Transaction, Values } from './records.js';
 
 /** The first transaction deletes only so many entries, because each can have megabytes. */
 const FIRST_STEP = 16;
@@ -11,6 +11,8 @@ const STEP_MS = 100;
 export interface Guard {
   readonly key: string;
   readonly text: string;
+  /** A record that must not exist. */
+  readonly absent?: string;
 }
 
 /** Deletes the entries before an index. Returns false as soon as the guard has changed. */
@@ -42,7 +44,10 @@ export function guarded<Result>(
   keys: readonly string[],
   work: (transaction: Transaction) => Result,
 ): Promise<Result | undefined> {
-  return records.update([guard.key, ...keys], (transaction) =>
-    transaction.text(guard.key) === guard.text ? work(transaction) : undefined,
+  const absent = guard.absent === undefined ? [] : [guard.absent];
+  const holds = (values: Values) =>
+    values.text(guard.key) === guard.text && absent.every((key) => values.text(key) === undefined);
+  return records.update([guard.key, ...absent, ...keys], (transaction) =>
+    holds(transaction) ? work(transaction) : undefined,
   );
 }
