@@ -5,7 +5,6 @@ export * from './concurrency.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';
-export * from './lmdb-folder.js';
 export * from './meter.js';
 export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';

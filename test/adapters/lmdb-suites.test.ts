@@ -26,9 +26,9 @@ const tablesOf = (topic: LmdbTopic) => (topic as unknown as { readonly state: To
 /** Makes the next transaction that stores an entry throw. */
 function failNextWrite(topic: LmdbTopic): void {
   const { entries } = tablesOf(topic);
-  const { putSync } = entries;
-  entries.putSync = () => {
-    entries.putSync = putSync;
+  const { put } = entries;
+  entries.put = () => {
+    entries.put = put;
     throw new Error('the disk is full');
   };
 }
@@ -40,13 +40,11 @@ async function reopenedTopic() {
   const open = async () => {
     const opened = await openTopic(await folder.open());
     for (const table of Object.values(tablesOf(opened))) {
-      for (const name of ['putSync', 'removeSync']) {
-        const write = table[name].bind(table);
-        table[name] = (...call: unknown[]) => {
-          step();
-          return write(...call);
-        };
-      }
+      const put = table.put.bind(table);
+      table.put = (...call: unknown[]) => {
+        step();
+        return put(...call);
+      };
     }
     return opened;
   };

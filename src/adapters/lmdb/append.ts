@@ -1,6 +1,6 @@
 /** Stores an entry and updates the segment's dedup state in one transaction, so that both are consistent after a crash. */
 import type { Acceptance, Offer } from '../../core/dedup/index.js';
-import { type EntryBuffers, formatSourcePosition } from '../../core/entry/index.js';
+import { type EntryBuffers, formatSourcePosition, joinBuffers } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import type { AppendResult } from './append-result.js';
 import { entryKey, positionOf } from './entry-keys.js';
@@ -41,7 +41,7 @@ export function appendEntry(
     if (answer.type !== 'accept') return answer;
     acceptance = answer;
   }
-  transaction.tables.entries.putSync(entryKey(topic.id, segmentId, row.entries), joined(buffers));
+  transaction.tables.entries.put(entryKey(topic.id, segmentId, row.entries), joinBuffers(buffers));
   transaction.putSegment(topic.id, segmentId, { state: 'open', entries: row.entries + 1 });
   if (acceptance !== undefined && producer !== undefined) {
     acceptance.commit();
@@ -54,15 +54,4 @@ export function appendEntry(
 function checkPositions({ position, completeTo }: Offer): void {
   formatSourcePosition(position);
   if (completeTo !== undefined && completeTo !== null) formatSourcePosition(completeTo);
-}
-
-let scratch = new Uint8Array(64 * 1024);
-
-/** Concatenates an entry's head and payload in a buffer that the next call reuses. This is safe: LMDB's `put` copies it. */
-function joined(buffers: EntryBuffers): Uint8Array {
-  const length = sizeOf(buffers);
-  if (scratch.length < length) scratch = new Uint8Array(2 * length);
-  scratch.set(buffers.head);
-  scratch.set(buffers.payload, buffers.head.length);
-  return scratch.subarray(0, length);
 }

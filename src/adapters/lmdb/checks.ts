@@ -9,6 +9,10 @@ export function checkName(what: string, name: unknown): void {
   refuse(what, name, `a name is a text of 1 to ${MOST_LENGTH} characters without a zero`);
 }
 
-export function refuse(what: string, value: unknown, rule: string, options?: { cause: unknown }): never {
-  throw new IsthmusError('invalidArgument', `${what} ${show(value)}: ${rule}`, options);
+export function refusal(what: string, value: unknown, rule: string, options?: { cause: unknown }): IsthmusError {
+  return new IsthmusError('invalidArgument', `${what} ${show(value)}: ${rule}`, options);
+}
+
+export function refuse(what: string, value: unknown, rule: string): never {
+  throw refusal(what, value, rule);
 }

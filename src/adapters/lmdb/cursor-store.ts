@@ -37,8 +37,8 @@ function write(
   }
   if (later > 0) return { type: 'fenced', session: later };
   for (const [segmentId, row] of rows) {
-    if (row === undefined) cursors.removeSync([topicId, remoteCluster, segmentId]);
-    else cursors.putSync([topicId, remoteCluster, segmentId], row);
+    if (row === undefined) cursors.remove([topicId, remoteCluster, segmentId]);
+    else cursors.put([topicId, remoteCluster, segmentId], row);
   }
   return { type: 'written' };
 }

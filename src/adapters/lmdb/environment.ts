@@ -1,13 +1,9 @@
-/**
- * One LMDB environment in a folder, and its tables. The LMDB option `overlappingSync` is off. Otherwise, a replicator could
- * read and send entries before they are safe on disk.
- */
-import { type Database, open, type RootDatabase } from 'lmdb';
+/** The folder of a store, and its tables. */
+import { compareKeys, open, type RootDatabase } from 'lmdb';
 import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { checkVersion, messageOf, show } from '../../core/errors.js';
-import { preparedFolder, syncFolder } from '../../platform/index.js';
-import { refuse } from './checks.js';
-import { transact } from './transact.js';
+import { checkVersion, show } from '../../core/errors.js';
+import { type Folder, type FolderPlan, openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
+import { refusal, refuse } from './checks.js';
 
 export interface TopicRow {
   readonly id: number;
@@ -34,21 +30,21 @@ export interface SubscriptionRow {
 
 /** The LMDB tables. If a key is a list, its first element is the topic id. */
 export interface Tables {
-  readonly topics: Database<TopicRow, string>;
+  readonly topics: Table<TopicRow, string>;
   /** The layout of each topic in Pulsar's JSON format, by topic id. */
-  readonly layouts: Database<string, number>;
+  readonly layouts: Table<string, number>;
   /** The state of each segment, by topic id and segment id. */
-  readonly segments: Database<SegmentRow, [number, number]>;
+  readonly segments: Table<SegmentRow, [number, number]>;
   /** The dedup state, with one row per topic, segment and producer. */
-  readonly windows: Database<DedupSnapshot, [number, number, string]>;
+  readonly windows: Table<DedupSnapshot, [number, number, string]>;
   /** How far each segment was replicated, by topic id, remote cluster and source segment id. */
-  readonly cursors: Database<CursorRow, [number, string, number]>;
+  readonly cursors: Table<CursorRow, [number, string, number]>;
   /** The id of the last entry that a replicator has acknowledged, by topic id, remote cluster and segment id. */
-  readonly acknowledged: Database<number, [number, string, number]>;
+  readonly acknowledged: Table<number, [number, string, number]>;
   /** The acknowledgements of consumer subscriptions, keyed by topic id, subscription name and segment id. */
-  readonly subscriptions: Database<SubscriptionRow, [number, string, number]>;
+  readonly subscriptions: Table<SubscriptionRow, [number, string, number]>;
   /** The bytes of each entry. The function `entryKey` returns the key of an entry. */
-  readonly entries: Database<Uint8Array, Uint8Array>;
+  readonly entries: Table<Uint8Array, Uint8Array>;
 }
 
 /** The version of the table format. A folder with another version is refused, and never converted. */
@@ -65,27 +61,34 @@ export class Environment {
 
   private constructor(
     readonly folder: string,
-    private readonly root: RootDatabase<unknown, string>,
-    private readonly opened: Tables,
+    private readonly opened: Folder<Tables>,
   ) {}
 
   /**
-   * Opens the environment in a folder, and creates the folder if needed. Throws `invalidArgument` if this process has the folder
-   * open already, or if the folder contains data that this version cannot read.
+   * Opens the environment in a folder, and creates the folder if needed. Rejects with `invalidArgument` if this process has the
+   * folder open already, or if the folder contains data that this version cannot read.
    */
-  static open(path: string): Environment {
+  static async open(path: string): Promise<Environment> {
     const folder = preparedFolder(path);
     if (openFolders.has(folder)) refuse('store', folder, 'this process has it open already; share that store');
-    const root = openRoot(folder);
+    openFolders.add(folder);
     try {
-      checkFormat(folder, root);
-      const tables = openTables(root);
-      syncFolder(folder);
-      openFolders.add(folder);
-      return new Environment(folder, root, tables);
+      const opened = await openStoreFolder(folder, (root, table): Tables => {
+        checkFormat(folder, root);
+        return {
+          topics: table('topics', { encoding: 'json' }),
+          layouts: table('layouts', { encoding: 'string' }),
+          segments: table('segments', { encoding: 'json' }),
+          windows: table('windows', { encoding: 'json' }),
+          cursors: table('cursors', { encoding: 'json' }),
+          acknowledged: table('acknowledged', { encoding: 'json' }),
+          subscriptions: table('subscriptions', { encoding: 'json' }),
+          entries: table('entries', { encoding: 'binary', keyEncoding: 'binary' }),
+        };
+      });
+      return new Environment(folder, opened);
     } catch (error) {
-      // If closing the environment fails too, ignore that error, so that the first one is reported.
-      root.close().catch(() => {});
+      openFolders.delete(folder);
       throw error;
     }
   }
@@ -93,63 +96,28 @@ export class Environment {
   /** The LMDB tables. Throws if the store is closed. */
   get tables(): Tables {
     if (this.closed) throw new Error(`the store ${show(this.folder)} is closed`);
-    return this.opened;
+    return this.opened.tables;
   }
 
-  /**
-   * Runs work in one transaction over all tables, and resolves once it is on disk. If the work throws, nothing is stored, and the
-   * promise rejects with that error.
-   */
+  /** Runs work in one transaction over all tables, as `Folder.transact` does. The work may run again. */
   async transaction(work: (tables: Tables) => void): Promise<void> {
     const { tables } = this;
-    try {
-      await transact(this.root, () => work(tables));
-    } catch (error) {
-      throw await withReason(error);
-    }
+    await this.opened.transact(() => work(tables));
   }
 
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
-    await this.root.close();
+    await this.opened.close();
     openFolders.delete(this.folder);
   }
 }
 
-/** Throws `invalidArgument` if LMDB cannot open the folder. */
-export function openRoot(folder: string): RootDatabase<unknown, string> {
-  try {
-    return open(folder, {
-      // Set this option, because LMDB would otherwise treat a folder with a dot in its name as a file.
-      noSubdir: false,
-      overlappingSync: false,
-      // If lmdb-js batched writes automatically, a failed commit would end the process with an unhandled rejection.
-      eventTurnBatching: false,
-      encoding: 'json',
-    });
-  } catch (error) {
-    refuse('store', folder, `LMDB cannot open it: ${messageOf(error)}`, { cause: error });
-  }
-}
-
-/** True if the LMDB commit itself failed, leaving the state on disk unknown. False if the transaction's callback threw. */
-export function isCommitFailure(error: unknown): boolean {
-  return error instanceof Error && 'commitError' in error;
-}
-
-/**
- * Returns an error with the reason of a failed commit. lmdb-js reports the reason only by rejecting a promise. Without a handler,
- * this rejection would end the process.
- */
-export async function withReason(error: unknown): Promise<unknown> {
-  if (!isCommitFailure(error)) return error;
-  const { commitError } = error as { commitError: Promise<unknown> };
-  const reason = await commitError.then(
-    () => error,
-    (cause: unknown) => cause,
-  );
-  return Object.assign(new Error(`the commit failed: ${messageOf(reason)}`, { cause: reason }), { commitError });
+/** Rejects with `invalidArgument` if LMDB cannot open the folder. */
+export function openStoreFolder<T>(path: string, tables: FolderPlan<T>['tables']): Promise<Folder<T>> {
+  const unusable = (reason: string, cause: unknown) =>
+    refusal('store', path, `LMDB cannot open it: ${reason}`, { cause });
+  return openFolder({ lmdb: { open, compareKeys }, path, unusable, tables });
 }
 
 function checkFormat(folder: string, root: RootDatabase<unknown, string>): void {
@@ -168,17 +136,4 @@ function checkFormat(folder: string, root: RootDatabase<unknown, string>): void 
     refuse('store', folder, `it is of format ${show(format)}, and this version reads format ${FORMAT}`);
   }
   meta.putSync('format', FORMAT);
-}
-
-function openTables(root: RootDatabase<unknown, string>): Tables {
-  return {
-    topics: root.openDB('topics', { encoding: 'json' }),
-    layouts: root.openDB('layouts', { encoding: 'string' }),
-    segments: root.openDB('segments', { encoding: 'json' }),
-    windows: root.openDB('windows', { encoding: 'json' }),
-    cursors: root.openDB('cursors', { encoding: 'json' }),
-    acknowledged: root.openDB('acknowledged', { encoding: 'json' }),
-    subscriptions: root.openDB('subscriptions', { encoding: 'json' }),
-    entries: root.openDB('entries', { encoding: 'binary', keyEncoding: 'binary' }),
-  };
 }

@@ -17,7 +17,7 @@ export function recordLayout(
 ): readonly number[] {
   for (const segmentId of next.segments.keys()) refuseDeleted(transaction, topicId, segmentId);
   transaction.flush();
-  transaction.tables.layouts.putSync(topicId, JSON.stringify(formatLayout(next)));
+  transaction.tables.layouts.put(topicId, JSON.stringify(formatLayout(next)));
   // Process parent segments, which have lower ids, before the child segments that inherit their dedup state.
   const ascending = [...next.segments.values()].sort((a, b) => a.segmentId - b.segmentId);
   for (const segment of ascending) {

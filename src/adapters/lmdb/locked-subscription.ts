@@ -46,7 +46,7 @@ export function lockSubscription(topic: TopicState, name: string, holders: Set<s
         const progress = progressOf(tables, segmentId);
         progress.acknowledge(acknowledgement, topic.lastPosition(segmentId));
         const ackSets = Array.from(progress.ackSets, ([entryId, words]) => [entryId, words.map(String)] as const);
-        tables.subscriptions.putSync([topic.id, name, segmentId], { place: progress.place, ackSets });
+        tables.subscriptions.put([topic.id, name, segmentId], { place: progress.place, ackSets });
       });
     },
     async close() {

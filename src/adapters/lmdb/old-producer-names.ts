@@ -29,7 +29,7 @@ export function adoptOldProducer(topic: TopicState, sourceCluster: string, sourc
   if (times.length === 0 || times.some((publishTimeMs) => publishTimeMs < source.createdAtMs)) return;
   for (const { segmentId, row } of rows) {
     const parts = Object.entries(row).map(([part, byName]) => [part, { [name]: byName[oldName] }]);
-    topic.environment.tables.windows.putSync([topic.id, segmentId, name], Object.fromEntries(parts));
+    topic.environment.tables.windows.put([topic.id, segmentId, name], Object.fromEntries(parts));
   }
 }
 

@@ -12,7 +12,7 @@ const ROWS = 1024;
 
 /** Removes what is left of all deleted segments in the store. Rejects if the store stops. */
 export async function removeDeleted(environment: Environment, queue: WriteQueue): Promise<void> {
-  const deleted = [...environment.tables.segments.getRange({}).filter(({ value }) => value.state === 'deleted')];
+  const deleted = [...environment.tables.segments.getRange({})].filter(({ value }) => value.state === 'deleted');
   for (const { key } of deleted) {
     while (await queue.transact((transaction) => removeSome(transaction, ...key))) {
       // Each batch of deletions goes through the write queue, so it can share a transaction with appends.
@@ -26,14 +26,14 @@ function removeSome(transaction: WriteTransaction, topicId: number, segmentId: n
   if (transaction.segment(topicId, segmentId)?.state !== 'deleted') return false;
   const range = { start: entryKey(topicId, segmentId, 0), end: entryKey(topicId, segmentId + 1, 0), limit: ROWS };
   const entries = [...tables.entries.getKeys(range)];
-  for (const key of entries) tables.entries.removeSync(key);
+  for (const key of entries) tables.entries.remove(key);
   if (entries.length === ROWS) return true;
   const windows = [...tables.windows.getKeys({ ...rowsOf(topicId, segmentId), limit: ROWS })];
-  for (const key of windows) tables.windows.removeSync(key);
+  for (const key of windows) tables.windows.remove(key);
   if (windows.length === ROWS) return true;
   for (const table of [tables.acknowledged, tables.subscriptions]) {
     for (const key of [...table.getKeys({ start: [topicId], end: [topicId + 1] })]) {
-      if (key[2] === segmentId) table.removeSync(key);
+      if (key[2] === segmentId) table.remove(key);
     }
   }
   transaction.putSegment(topicId, segmentId, undefined);

@@ -23,13 +23,13 @@ export function entrySource(topic: TopicState, remoteCluster: string): EntrySour
         const { entries = 0 } = transaction.segment(topic.id, segmentId) ?? {};
         // Ignore an acknowledgement if the subscription was released, or if the entry does not exist or is already acknowledged.
         if (released || entryId >= entries || entryId <= topic.acknowledgedId(segmentId, remoteCluster)) return;
-        transaction.tables.acknowledged.putSync([topic.id, remoteCluster, segmentId], entryId);
+        transaction.tables.acknowledged.put([topic.id, remoteCluster, segmentId], entryId);
       }),
     async release() {
       released = true;
       await topic.queue.transact(({ tables: { acknowledged } }) => {
         const range = { start: [topic.id, remoteCluster], end: [topic.id, remoteCluster, ''] };
-        for (const key of [...acknowledged.getKeys(range)]) acknowledged.removeSync(key);
+        for (const key of [...acknowledged.getKeys(range)]) acknowledged.remove(key);
       });
     },
   };

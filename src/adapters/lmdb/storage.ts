@@ -1,11 +1,10 @@
 /** A storage for `openBroker` in an LMDB folder. */
-import type { Database, RootDatabase } from 'lmdb';
 import { IsthmusError, show } from '../../core/errors.js';
-import { preparedFolder, syncFolder } from '../../platform/index.js';
+import { type Folder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { BrokerStorage, LogEntry, StorageChange } from '../../ports/index.js';
 import { refuse } from './checks.js';
-import { openRoot, withReason } from './environment.js';
-import { transact } from './transact.js';
+import { openStoreFolder } from './environment.js';
 
 /** The storage of one cluster in a folder. */
 export interface LmdbStorage extends BrokerStorage {
@@ -13,23 +12,21 @@ export interface LmdbStorage extends BrokerStorage {
   close(): Promise<void>;
 }
 
-interface OpenFolder {
-  readonly root: RootDatabase<unknown, string>;
-  readonly records: Database<string, Uint8Array>;
-  readonly logs: Database<Uint8Array, Uint8Array>;
-  users: number;
+interface Tables {
+  readonly records: Table<string, Uint8Array>;
+  readonly logs: Table<Uint8Array, Uint8Array>;
 }
 
 const TABLES = ['storage-records', 'storage-logs'] as const;
 const INDEX_BYTES = 8;
 
-/** All storages of this process on one folder share its environment, because LMDB's locks belong to the process. */
-const folders = new Map<string, OpenFolder>();
+/** All storages of this process on one folder share it, so that they need one thread, and their updates share commits. */
+const folders = new Map<string, { readonly opening: Promise<Folder<Tables>>; users: number }>();
 
 /**
  * Opens the storage in a folder, and creates it if there is none. It needs no server. Several processes of one machine may open
- * the same folder, which must be on a local disk. Their updates take turns, so a process that freezes inside one holds up the
- * others. Rejects with `invalidArgument` if the folder has other data, such as the topics of `openStore`.
+ * the same folder, which must be on a local disk. Their updates take turns, so a process that is suspended inside one holds up
+ * the others. Rejects with `invalidArgument` if the folder has other data, such as the topics of `openStore`.
  *
  * @example
  * ```ts
@@ -38,19 +35,21 @@ const folders = new Map<string, OpenFolder>();
  */
 export async function lmdbStorage(path: string): Promise<LmdbStorage> {
   const folder = preparedFolder(path);
-  const opened = folders.get(folder) ?? openFolder(folder);
-  folders.set(folder, opened);
-  opened.users++;
-  const { root, records, logs } = opened;
+  const shared = getOrCreate(folders, folder, () => ({ opening: openTables(folder), users: 0 }));
+  shared.users++;
+  const opened = await shared.opening.catch((error: unknown) => {
+    if (folders.get(folder) === shared) folders.delete(folder);
+    throw error;
+  });
+  const { records, logs } = opened.tables;
   const updates = new Set<Promise<unknown>>();
   let closing: Promise<void> | undefined;
   const checkOpen = () => {
     if (closing !== undefined) throw new IsthmusError('invalidState', `the storage ${show(folder)} is closed`);
   };
-  /** lmdb-js keeps one snapshot for a turn of the event loop, which would miss the updates of other processes. */
   const refresh = () => {
     checkOpen();
-    root.resetReadTxn();
+    opened.refresh();
   };
   const valuesOf = (keys: readonly string[]) => keys.map((key) => records.get(keyOf(key)));
 
@@ -73,30 +72,27 @@ export async function lmdbStorage(path: string): Promise<LmdbStorage> {
     async update(keys, decide) {
       checkOpen();
       // LMDB has one writer at a time, so all keys are locked.
-      const update = transact(root, () => write(opened, decide(valuesOf(keys))));
+      const update = opened.transact(() => write(opened.tables, decide(valuesOf(keys))));
       updates.add(update);
       try {
         await update;
-      } catch (error) {
-        throw await withReason(error);
       } finally {
         updates.delete(update);
       }
     },
     close() {
       closing ??= Promise.allSettled(updates).then(async () => {
-        if (--opened.users > 0) return;
+        if (--shared.users > 0) return;
         folders.delete(folder);
-        await root.close();
+        await opened.close();
       });
       return closing;
     },
   };
 }
 
-function openFolder(folder: string): OpenFolder {
-  const root = openRoot(folder);
-  try {
+function openTables(folder: string): Promise<Folder<Tables>> {
+  return openStoreFolder(folder, (root, table): Tables => {
     // LMDB stores the names of all tables as keys of its root table.
     const strange = [...root.getKeys()].find((name) => !TABLES.some((table) => table === name));
     if (strange !== undefined) {
@@ -104,23 +100,19 @@ function openFolder(folder: string): OpenFolder {
       const what = isOldStore ? 'it has the topics of `openStore`' : `it contains ${show(strange)}`;
       refuse('storage', folder, `${what}. Give \`lmdbStorage\` a folder of its own`);
     }
-    const records = root.openDB<string, Uint8Array>(TABLES[0], { encoding: 'string', keyEncoding: 'binary' });
-    const logs = root.openDB<Uint8Array, Uint8Array>(TABLES[1], { encoding: 'binary', keyEncoding: 'binary' });
-    syncFolder(folder);
-    return { root, records, logs, users: 0 };
-  } catch (error) {
-    // Report the first error, also if closing fails.
-    root.close().catch(() => undefined);
-    throw error;
-  }
+    return {
+      records: table(TABLES[0], { encoding: 'string', keyEncoding: 'binary' }),
+      logs: table(TABLES[1], { encoding: 'binary', keyEncoding: 'binary' }),
+    };
+  });
 }
 
-function write({ records, logs }: OpenFolder, { puts, deletes, appends, trims }: StorageChange): void {
-  for (const { key, value } of puts) records.putSync(keyOf(key), value);
-  for (const key of deletes) records.removeSync(keyOf(key));
-  for (const { log, index, bytes } of appends) logs.putSync(entryKeyOf(log, index), bytes);
+function write({ records, logs }: Tables, { puts, deletes, appends, trims }: StorageChange): void {
+  for (const { key, value } of puts) records.put(keyOf(key), value);
+  for (const key of deletes) records.remove(keyOf(key));
+  for (const { log, index, bytes } of appends) logs.put(entryKeyOf(log, index), bytes);
   for (const { log, before } of trims) {
-    for (const key of [...logs.getKeys(rangeOf(log, 0, before))]) logs.removeSync(key);
+    for (const key of [...logs.getKeys(rangeOf(log, 0, before))]) logs.remove(key);
   }
 }
 

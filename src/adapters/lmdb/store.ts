@@ -3,7 +3,7 @@
  * them only then. So a replicated entry cannot be missing on the source after a power failure.
  */
 import { checkInteger, show } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
+import { checkStorable, type Layout } from '../../core/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import { checkName, refuse } from './checks.js';
 import { Environment, type TopicRow } from './environment.js';
@@ -53,7 +53,7 @@ const MOST_MAX_ENTRY_BYTES = 2 ** 30;
  * @deprecated Use `lmdbStorage` with `openBroker`.
  */
 export async function openStore(path: string): Promise<LmdbStore> {
-  return new LmdbStore(Environment.open(path));
+  return new LmdbStore(await Environment.open(path));
 }
 
 /**
@@ -141,10 +141,11 @@ function makeTopic(transaction: WriteTransaction, name: string, cluster: string,
   const stored = topics.get(name);
   if (stored !== undefined) return stored;
   if (layout === undefined) refuse('topic', name, 'it is new, and a new topic needs a layout');
+  checkStorable(layout);
   let id = 1;
   for (const { value } of topics.getRange({})) id = Math.max(id, value.id + 1);
   const row = { id, cluster };
-  topics.putSync(name, row);
+  topics.put(name, row);
   recordLayout(transaction, id, undefined, layout);
   return row;
 }

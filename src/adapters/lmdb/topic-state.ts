@@ -116,10 +116,12 @@ export class TopicState {
   page(segmentId: number, from: number, to: number, limits: ReadLimits): StoredEntry[] {
     const start = entryKey(this.id, segmentId, from);
     const end = entryKey(this.id, segmentId, Math.min(to, from + limits.maxEntries));
-    let next = from;
     const stored = this.environment.tables.entries.getRange({ start, end });
-    const entries = stored.map(({ value }) => ({ position: positionOf(segmentId, next++), bytes: value }));
-    return firstEntries(entries, limits);
+    function* entries(): Generator<StoredEntry> {
+      let next = from;
+      for (const { value } of stored) yield { position: positionOf(segmentId, next++), bytes: value };
+    }
+    return firstEntries(entries(), limits);
   }
 }
 

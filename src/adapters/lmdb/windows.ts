@@ -19,7 +19,7 @@ export function loadWindow({ windows }: Tables, topicId: number, segmentId: numb
 export function inheritWindow(tables: Tables, topicId: number, layout: Layout, child: Segment): void {
   const window = inheritedWindow(child.parentIds, layout, (id) => loadWindow(tables, topicId, id));
   for (const producer of Object.keys(window.snapshot().producers)) {
-    tables.windows.putSync([topicId, child.segmentId, producer], window.snapshot(producer));
+    tables.windows.put([topicId, child.segmentId, producer], window.snapshot(producer));
   }
 }
 

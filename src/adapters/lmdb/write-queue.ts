@@ -3,14 +3,16 @@
  * transaction is on disk, it reports their results in order.
  */
 import { IsthmusError, messageOf } from '../../core/errors.js';
-import { type Environment, isCommitFailure } from './environment.js';
+import { CommitFailure } from '../../lmdb-folder/index.js';
+import { callHost } from '../../platform/index.js';
+import type { Environment } from './environment.js';
 import { WriteTransaction } from './write-transaction.js';
 
 export interface Work<T> {
   readonly bytes: number;
   /**
    * Performs the write in an LMDB transaction shared with other writes. An `IsthmusError` does not roll the transaction back, so
-   * this method must not throw one after it has modified any data.
+   * this method must not throw one after it has modified any data. It runs again if another process has written first.
    */
   run(transaction: WriteTransaction): T;
   /** Called once the write is on disk. */
@@ -65,17 +67,17 @@ export class WriteQueue {
 
   private async commit(): Promise<void> {
     let batch: Work<unknown>[] = [];
-    const outcomes: (() => void)[] = [];
+    let outcomes: (() => void)[] = [];
     try {
       await this.environment.transaction((tables) => {
-        batch = this.take();
+        if (batch.length === 0) batch = this.take();
         const transaction = new WriteTransaction(tables);
-        for (const work of batch) outcomes.push(attempt(work, transaction));
+        outcomes = batch.map((work) => attempt(work, transaction));
         transaction.flush();
       });
     } catch (error) {
       // Refuse all further writes, because the state on disk is unknown after a failed commit.
-      if (isCommitFailure(error)) this.stopped ??= stoppedBy(error);
+      if (error instanceof CommitFailure) this.stopped ??= stoppedBy(error);
       for (const work of batch) report(() => work.failed(error));
       if (batch.length === 0) this.refuseAll(error);
       return;
@@ -112,15 +114,9 @@ function attempt(work: Work<unknown>, transaction: WriteTransaction): () => void
   }
 }
 
-/** Runs a callback and rethrows its error asynchronously, so that the remaining callbacks still run. */
+/** Runs a callback, which may be the application's. If it throws, the remaining callbacks still run. */
 function report(tell: () => void): void {
-  try {
-    tell();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
-  }
+  callHost('the callback of a write', tell);
 }
 
 function stoppedBy(error: unknown): StoreStopped {

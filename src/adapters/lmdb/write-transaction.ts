@@ -45,10 +45,10 @@ export class WriteTransaction {
   flush(): void {
     for (const [topicId, segments] of this.topics) {
       for (const [segmentId, { row, changed, windows }] of segments) {
-        if (changed && row === undefined) this.tables.segments.removeSync([topicId, segmentId]);
-        if (changed && row !== undefined) this.tables.segments.putSync([topicId, segmentId], row);
+        if (changed && row === undefined) this.tables.segments.remove([topicId, segmentId]);
+        if (changed && row !== undefined) this.tables.segments.put([topicId, segmentId], row);
         for (const [producer, { window, changed: moved }] of windows) {
-          if (moved) this.tables.windows.putSync([topicId, segmentId, producer], window.snapshot());
+          if (moved) this.tables.windows.put([topicId, segmentId, producer], window.snapshot());
         }
       }
     }

@@ -1,12 +1,13 @@
 /** A key-value store, in memory or on disk with LMDB. */
-import type { RootDatabase } from 'lmdb';
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
-import { preparedFolder, syncFolder } from '../../platform/index.js';
+import { IsthmusError, show } from '../../core/errors.js';
+import { openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
 
 export interface Tables {
   get(key: string): unknown;
   /** Stores all values or none; undefined removes a key. On disk, the values are safe once it resolves. */
   write(changes: ReadonlyMap<string, unknown>): Promise<void>;
+  /** True once another process has written to the folder. All later writes of this one are refused. */
+  isTaken(): boolean;
   close(): Promise<void>;
 }
 
@@ -20,11 +21,12 @@ export function memoryTables(): Tables {
         else values.set(key, value);
       }
     },
+    isTaken: () => false,
     close: async () => undefined,
   };
 }
 
-type Database = RootDatabase<unknown, string>;
+type Database = Table<unknown, string>;
 
 /** The key that identifies the newest writer process. All older writers are fenced. */
 const OWNER = 'owner';
@@ -34,7 +36,7 @@ const FORMAT_KEY = 'format';
 /** Raise this number when an older version would misread the keys or values. An older version ignores keys that it does not know. */
 const FORMAT = 1;
 
-/** The folders that this process has open. If it opened one twice, LMDB would block the whole process for ever. */
+/** The folders that this process has open. A second sender on one of them would fence the first. */
 const OPEN_FOLDERS = new Set<string>();
 
 /**
@@ -43,50 +45,50 @@ const OPEN_FOLDERS = new Set<string>();
  * written to the folder, all writes of this one are refused.
  */
 export async function lmdbTables(folder: string): Promise<Tables> {
-  const { open } = await import('lmdb').catch((cause: unknown) => {
+  const lmdb = await import('lmdb').catch((cause: unknown) => {
     throw new IsthmusError('invalidArgument', 'a sender with a folder needs the package lmdb: npm install lmdb', {
       cause,
     });
   });
   const path = preparedFolder(folder);
   if (OPEN_FOLDERS.has(path)) throw unusable(folder, 'another sender of this process uses it');
-  let database: Database;
-  try {
-    database = open(path, { noSubdir: false, overlappingSync: false, eventTurnBatching: false });
-  } catch (cause) {
-    throw unusable(folder, messageOf(cause), { cause });
-  }
-  try {
-    checkFormat(folder, database);
-  } catch (error) {
-    await database.close();
-    throw error;
-  }
   OPEN_FOLDERS.add(path);
-  syncFolder(path);
+  const opened = await openFolder({
+    lmdb,
+    path,
+    unusable: (reason, cause) => unusable(folder, reason, { cause }),
+    tables(_, table): Database {
+      const root = table<unknown, string>();
+      checkFormat(folder, root);
+      return root;
+    },
+  }).catch((error: unknown) => {
+    OPEN_FOLDERS.delete(path);
+    throw error;
+  });
+  const database = opened.tables;
   const owner = `${process.pid} ${performance.timeOrigin} ${Math.random()}`;
   let hasWritten = false;
+  const isTaken = () => hasWritten && database.get(OWNER) !== owner;
   return {
     get: (key) => database.get(key),
-    write: (changes) =>
-      // Use a child transaction, because only there does LMDB undo all changes when the function throws.
-      database.childTransaction(() => {
+    isTaken,
+    async write(changes) {
+      await opened.transact(() => {
         if (!hasWritten) {
           // Check again, because a newer version may have converted the folder since this process opened it.
           checkFormat(folder, database);
-          database.putSync(OWNER, owner);
-          database.putSync(FORMAT_KEY, FORMAT);
-        } else if (database.get(OWNER) !== owner) {
+          database.put(OWNER, owner);
+          database.put(FORMAT_KEY, FORMAT);
+        } else if (isTaken()) {
           throw new IsthmusError('invalidArgument', `folder ${show(folder)}: another process uses it now`);
         }
-        hasWritten = true;
-        for (const [key, value] of changes) {
-          if (value === undefined) database.removeSync(key);
-          else database.putSync(key, value);
-        }
-      }),
+        for (const [key, value] of changes) database.put(key, value);
+      });
+      hasWritten = true;
+    },
     async close() {
-      await database.close();
+      await opened.close();
       OPEN_FOLDERS.delete(path);
     },
   };
@@ -96,21 +98,21 @@ export async function lmdbTables(folder: string): Promise<Tables> {
 function checkFormat(folder: string, database: Database): void {
   const [firstKey] = database.getKeys({ limit: 1 });
   if (firstKey === undefined) return;
-  const format = database.doesExist(FORMAT_KEY) ? readFormat(database) : undefined;
+  const format = read(database, FORMAT_KEY);
   if (typeof format === 'number' && format > FORMAT) {
     throw unusable(folder, `it has format ${format}, and this version reads format ${FORMAT}: upgrade this process`);
   }
   // Every write of a sender stores the owner.
-  if (!database.doesExist(OWNER)) {
+  if (read(database, OWNER) === undefined) {
     const found = `it contains other data, with the key ${show(firstKey)}, for example the topics of \`openStore\``;
     throw unusable(folder, `${found}: give the sender a folder of its own`);
   }
   if (format !== undefined && format !== FORMAT) throw unusable(folder, `its format number is ${show(format)}`);
 }
 
-function readFormat(database: Database): unknown {
+function read(database: Database, key: string): unknown {
   try {
-    return database.get(FORMAT_KEY);
+    return database.get(key);
   } catch {
     return 'unreadable';
   }
