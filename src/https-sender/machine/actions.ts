@@ -1,6 +1,6 @@
 /** Decides how a send queue continues after an answer: for example, it retries, sends smaller requests or waits. */
 
-import { childrenListing, listingRequest } from './answers.js';
+import { childrenListing, isBodyTooLarge, listingRequest } from './answers.js';
 import { DEFAULT_CAPABILITIES, emptyBatchClass, emptyBatchRequest } from './capabilities.js';
 import { count } from './counters.js';
 import { goesRaw } from './encode.js';
@@ -123,7 +123,9 @@ function recapacitate(queue: KeyQueue, result: Result): void {
   remoteAnswered(queue, result);
   queue.sender.log.log({ type: 'fewerMessages', level: 'warn', remote: queue.remote.name });
   // Batches of up to 100 messages are retried at the same size. Back off, because the server will probably refuse them again.
-  if (result.records <= 100) queue.backOff();
+  if (result.records > DEFAULT_CAPABILITIES.maxMessages) return;
+  queue.condition = { state: 'unavailable', status: result.status };
+  queue.backOff();
 }
 
 /**
@@ -157,12 +159,12 @@ function remoteAnswered(queue: KeyQueue, { isCurrent }: Result): void {
 
 /**
  * Blocks the send queue at its first record, which is retried later in a request of its own. The application is asked about the
- * record only if the answer blames that record. Any other error could apply to all records, and a policy would drop them all.
+ * record only if the target server blames it. Any other error could apply to all records, and a policy would drop them all.
  */
 function block(queue: KeyQueue, state: StalledState, { status, index, outcome }: Result): void {
   const { sender, front, blocked: before } = queue;
   if (front === undefined) return;
-  const isBlamed = state === 'record_too_large' || (state === 'rejected_record' && index === 0);
+  const isBlamed = state !== 'unavailable' && (index === 0 || isBodyTooLarge(outcome));
   const asks = isBlamed && sender.hub.asksAboutRefusals && before?.decision === undefined;
   const { offset, key, payload } = front.record;
   const refusal = { offset, state, status, reason: reasonOf(outcome) };

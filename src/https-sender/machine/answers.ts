@@ -35,6 +35,11 @@ export function errorText(answer: HttpAnswer): string | undefined {
   return typeof error === 'string' ? error : undefined;
 }
 
+/** True if the target server itself refuses the size of a request. The limit of a proxy says nothing about the records. */
+export function isBodyTooLarge(outcome: HttpOutcome): boolean {
+  return outcome.type === 'answer' && outcome.status === 413 && errorText(outcome) === 'request body too large';
+}
+
 export function isGoNotFound({ status, contentType, body }: HttpAnswer): boolean {
   return (
     status === 404 &&

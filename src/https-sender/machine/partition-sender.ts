@@ -43,6 +43,8 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   private readonly losses = new LossCounter();
   isEnding = false;
   private isDetached = false;
+  /** True from a failed read of the source partition, or a failed write of the cursor, until such a call succeeds. */
+  private hasSourceFailed = false;
   private stalled: Stall | undefined;
   private notBeforeMs = 0;
   readonly log: PartitionLog;
@@ -81,6 +83,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     const worst = worstOf([
       state === 'ready' ? undefined : { state },
       this.stalled,
+      this.hasSourceFailed && !record.paused ? { state: 'unavailable' } : undefined,
       check.stop && { state: check.stop.state },
       ...(record.paused ? [] : [remote.health.failure, check.failed]),
       ...this.queues.flatMap((queue) => [queue.condition, queue.refused]),
@@ -124,6 +127,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     if (this.phase !== 'reading') return;
     this.hub.agenda.delete(this);
     if (this.isDetached) return this.gone();
+    this.hasSourceFailed = false;
     this.nextOffset = slab.nextOffset;
     this.slabRecords = slab.records.length;
     if (slab.lost !== undefined) this.losses.missed(slab.lost);
@@ -134,11 +138,14 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   }
 
   readFailed(): void {
-    if (this.phase === 'reading') this.continue(this.hub.nowMs + SOURCE_RETRY_MS);
+    if (this.phase !== 'reading') return;
+    this.hasSourceFailed = !this.isDetached;
+    this.continue(this.hub.nowMs + SOURCE_RETRY_MS);
   }
 
   written(): void {
     if (this.phase !== 'writing' || this.nextOffset === undefined) return;
+    this.hasSourceFailed = false;
     const lost = this.losses.take();
     if (lost !== undefined) {
       this.link.counters.fanoutChildDroppedMessages += lost.records;
@@ -153,6 +160,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   writeFailed(): void {
     if (this.phase !== 'writing') return;
     if (this.isDetached) return this.gone();
+    this.hasSourceFailed = true;
     this.phase = 'unwritten';
     this.hub.agenda.set(this, this.hub.nowMs + SOURCE_RETRY_MS);
   }

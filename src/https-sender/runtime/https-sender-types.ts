@@ -37,7 +37,10 @@ export interface HttpsSenderStatus {
   readonly state: SenderState | 'stopped' | NonNullable<LinkRefusal['class']>;
   /** The HTTP status of the answer that caused the state. */
   readonly status?: number;
-  /** The target server's explanation why it refuses the blocked record, or the code of a TLS error. It can quote the payload. */
+  /**
+   * The target server's explanation why it refuses the blocked record, the code of a TLS error, or that another process uses the
+   * folder. It can quote the payload.
+   */
   readonly reason?: string;
   /** The number of stored records that the target server does not have yet; undefined until the folder is open. */
   readonly unsent: number | undefined;

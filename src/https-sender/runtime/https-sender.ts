@@ -29,6 +29,10 @@ import { replicatorPorts, type SenderReplicationOptions, type SenderReplicationP
 
 const REMOTE = 'target';
 const CHECK_RETRY_MS = 6_000;
+/** The target server locks a user out after five wrong passwords in quick succession. */
+const LOGIN_RETRY_MS = 30_000;
+/** The folder has this key from a change of the URL or the user until the target server has passed the checks with them. */
+const UNCHECKED = 'unchecked';
 const POLL_MS = 20;
 const STOP_TIMEOUT_MS = 3_000;
 /** The largest payload in bytes that a target server accepts. */
@@ -111,7 +115,9 @@ class FolderSender implements HttpsSender {
     const { links: [link] = [], remotes: [remote] = [] } = this.running?.sender.status() ?? {};
     const { offset = 0, sentAhead = 0 } = link?.partitions[0] ?? {};
     const unsent = this.running?.store.topics.count(OUTBOX, 0, offset + sentAhead);
-    const { state = this.refusal?.class ?? 'unknown', status } = link?.summary ?? {};
+    if (this.running?.store.tables.isTaken())
+      return { state: 'unavailable', reason: 'another process uses the folder now', unsent };
+    const { state = this.refusal?.class ?? 'unknown', status } = (this.refusal === undefined && link?.summary) || {};
     const blocked = this.blockedRecord();
     const reason =
       state === 'tls_failed' ? remote?.dials.tlsFailure : state === blocked?.state ? blocked.reason : undefined;
@@ -135,7 +141,13 @@ class FolderSender implements HttpsSender {
   }
 
   async acceptTarget(): Promise<void> {
-    const answer = await this.use(({ sender }) => sender.resume(OUTBOX, { acceptTarget: true }));
+    const resume = () => this.use(({ sender }) => sender.resume(OUTBOX, { acceptTarget: true }));
+    let answer = await resume();
+    // Checks are paced, and the sender may just have made one itself.
+    if (answer.type === 'refused' && answer.retryAfterMs !== undefined) {
+      await sleepOrAbort(systemClock, answer.retryAfterMs, this.stopping.signal);
+      answer = await resume();
+    }
     if (answer.type === 'done') this.warn(answer.warnings);
     done(answer);
   }
@@ -181,6 +193,10 @@ class FolderSender implements HttpsSender {
     const { remote: to, queues, logger, onRefused } = this.options;
     try {
       await store.topics.create(OUTBOX);
+      const before = store.registry.current.remotes[0]?.binding ?? remote.binding;
+      if (before.url !== remote.binding.url || before.username !== remote.binding.username) {
+        await store.tables.write(new Map([[UNCHECKED, true]]));
+      }
       await store.registry.setRemote(remote);
       const [link] = store.registry.current.links;
       // If the configured target topic has changed since the last run, send the remaining records to the new topic.
@@ -199,26 +215,34 @@ class FolderSender implements HttpsSender {
       { keys, guard, onRefused: decide, stopTimeoutMs: STOP_TIMEOUT_MS },
     );
     sender.start();
-    sender.takePartition(OUTBOX, 0);
     this.running = { store, sender };
     this.attaching = this.attach(this.running);
     return this.running;
   }
 
-  /** Retries the initial checks of the target server until they succeed, and then persists the replication link. */
+  /** Starts to send. For a new link, URL or user, it first repeats the checks of the target server until they pass. */
   private async attach({ store, sender }: Running): Promise<void> {
     const { remote, queues } = this.options;
     const { signal } = this.stopping;
     const link = { parent: OUTBOX, child: OUTBOX, remote: REMOTE, topic: remote.topic, queues };
-    while (!signal.aborted && store.registry.current.links.length === 0) {
-      const answer = await sender.attach({ ...link, from: 'earliest' });
-      if (answer.type === 'done') return this.warn(answer.warnings);
+    const isAttached = () => store.registry.current.links.length > 0;
+    const isUnchecked = store.tables.get(UNCHECKED) !== undefined;
+    while (!signal.aborted && (isUnchecked || !isAttached())) {
+      const answer = await (isAttached() ? sender.test(link) : sender.attach({ ...link, from: 'earliest' }));
+      if (answer.type === 'done') {
+        this.warn(answer.warnings);
+        // If this write fails, the next start only repeats the checks.
+        if (isUnchecked) await store.tables.write(new Map([[UNCHECKED, undefined]])).catch(() => undefined);
+        break;
+      }
       if (answer.reason !== this.refusal?.reason && !signal.aborted) {
         this.log('error', 'the target is not ready, so records wait', { reason: answer.reason });
       }
       this.refusal = answer;
-      await sleepOrAbort(systemClock, CHECK_RETRY_MS, signal);
+      await sleepOrAbort(systemClock, answer.class === 'auth_failed' ? LOGIN_RETRY_MS : CHECK_RETRY_MS, signal);
     }
+    this.refusal = undefined;
+    sender.takePartition(OUTBOX, 0);
   }
 }
 

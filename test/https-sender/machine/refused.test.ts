@@ -49,6 +49,10 @@ it('a late "skip" does not drop a record that the target server has accepted mea
 
 it.each([
   ['a 400 that names no record', failure(400, 'invalid json: x')],
+  ['the 413 of a proxy', edge(413)],
+  ['a 413 in JSON that names no record', failure(413, 'Payload Too Large')],
+  ['a 413 that names a record outside the request', failure(413, 'message 11: message too large')],
+  ['a limit of fewer than 100 records', failure(400, 'too many messages: at most 5')],
   ['another 4xx', failure(422, 'no')],
   ['a 409', failure(409, 'topic is a delay child')],
   ['a 500', failure(500, 'the disk is full')],
@@ -60,10 +64,21 @@ it.each([
   expect([world.state('c') === 'running', stallLogs(world).includes('skipped')]).toEqual([false, false]);
 });
 
-it('the application is asked about a single record that a proxy refuses as too large', () => {
+it.each(['message 0: message too large', 'request body too large'])(
+  'the application is asked about a single record to which the target server answers "%s"',
+  (error) => {
+    const world = started(manyRecords(1), { decide: () => ['skip', 1] }, answering(failure(413, error)));
+    world.run(1_000);
+    expect([stallLogs(world), world.isDrained]).toEqual([['skipped'], true]);
+  },
+);
+
+it('a record that a proxy refuses as too large blocks its queue, and arrives once the proxy accepts it', () => {
   const world = started(manyRecords(1), { decide: () => ['skip', 1] }, answering(edge(413)));
   world.run(1_000);
-  expect([stallLogs(world), world.isDrained]).toEqual([['skipped'], true]);
+  expect([world.state('c'), world.sender.blockedRecord('child', 0)?.offset]).toEqual(['record_too_large', 0]);
+  world.run(40_000, () => world.isDrained);
+  expect(payloads(world)).toEqual(['{"n":0}']);
 });
 
 it('a run of refused records does not upload the remaining records once for each refused one', () => {

@@ -189,10 +189,13 @@ describe('partitions that are paused or released, and lost records', () => {
     world.failWrites = true;
     world.attach('c', 'child', 0, manyRecords(10));
     world.run(5_000);
-    expect([world.logs, counters(world).links.child?.fanoutChildDroppedMessages]).toEqual([[], 0]);
+    expect([stallLogs(world), counters(world).links.child?.fanoutChildDroppedMessages]).toEqual([
+      ['stalled unavailable'],
+      0,
+    ]);
     world.failWrites = false;
     world.run(5_000);
-    expect(world.logs).toEqual([
+    expect(world.logs.filter(({ type }) => type === 'lost')).toEqual([
       { type: 'lost', level: 'error', parent: 'orders', partition: 0, child: 'child', from: 0, to: 3, records: 4 },
     ]);
     expect([payloads(world).length, counters(world).links.child?.fanoutChildDroppedMessages]).toEqual([6, 4]);
@@ -371,4 +374,14 @@ describe('invalid events', () => {
     expect(refusal(() => run(made))).toBe('invalidArgument');
     expect(JSON.stringify(made.sender.report())).toBe(before);
   });
+});
+
+it('a partition whose cursor cannot be stored reports `unavailable` until the write succeeds', () => {
+  const world = started(manyRecords(3));
+  world.failWrites = true;
+  world.run(5_000);
+  expect(world.state('c')).toBe('unavailable');
+  world.failWrites = false;
+  world.run(5_000);
+  expect([world.state('c'), world.isDrained]).toEqual(['running', true]);
 });
