@@ -99,7 +99,7 @@ function bodyOf(req: IncomingMessage, res: ServerResponse): ReadableStream<Uint8
 /** Discards the rest of the request body. With unread bytes, the connection would be reset and the answer lost. */
 function discardRest(req: IncomingMessage): void {
   if (req.complete && req.readableEnded) return;
-  const timer = setTimeout(() => req.destroy(), DISCARD_MS);
+  const timer = setTimeout(() => req.destroy(), DISCARD_MS).unref();
   req.on('close', () => clearTimeout(timer));
   req.on('error', () => undefined);
   req.resume();

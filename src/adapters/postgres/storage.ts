@@ -1,6 +1,7 @@
 /** `BrokerStorage` in two tables. Advisory locks order the transactions that use the same keys. */
 import type { PoolClient, QueryResult } from 'pg';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { callHost } from '../../platform/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
@@ -38,7 +39,8 @@ export interface PostgresStorage extends BrokerStorage {
 
 /** Connects, and creates the tables if they are missing. Rejects with `invalidArgument` for an invalid option. */
 export async function openPostgresStorage(options: PostgresStorageOptions): Promise<PostgresStorage> {
-  const { url, schema = 'isthmus', listen, onError = () => undefined } = options;
+  const { url, schema = 'isthmus', listen } = options;
+  const onError = (error: unknown) => callHost('onError', () => options.onError?.(error));
   // The message does not show the value, because a URL can contain a password.
   if (typeof url !== 'string' || !/^postgres(ql)?:\/\/./.test(url)) {
     throw new IsthmusError('invalidArgument', 'url must start with postgres:// or postgresql://');
