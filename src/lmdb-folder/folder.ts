@@ -1,6 +1,6 @@
 /** Opens an LMDB folder. Reads run on the calling thread, and commits on a thread of their own. */
 import type * as Lmdb from 'lmdb';
-import { messageOf, show } from '../core/errors.js';
+import { IsthmusError, messageOf, show } from '../core/errors.js';
 import { blockingWriter } from './blocking-writer.js';
 import { syncFolder } from './files.js';
 import { type AnyTable, Table, type TableContext, type TableOptions } from './table.js';
@@ -61,7 +61,7 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
   } catch (error) {
     // Report the first error, also if closing fails.
     await root.close().catch(() => undefined);
-    throw error;
+    throw error instanceof IsthmusError ? error : plan.unusable(messageOf(error), error);
   }
   syncFolder(path);
   const writer = await startThread(path, OPTIONS, all).catch((error: unknown) => {
