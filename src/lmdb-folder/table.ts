@@ -47,7 +47,7 @@ export class Draft {
   }
 }
 
-/** What the tables of one folder share. */
+/** The state that the tables of one folder share. */
 export interface TableContext {
   /** Set while the work of a transaction runs. */
   draft: Draft | undefined;
