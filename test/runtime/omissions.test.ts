@@ -103,3 +103,17 @@ it('if the source cannot show a restore, the cursor of a pruned segment is kept 
   expect((await cursors.load()).get(0)?.incompleteUpTo).toEqual(at(0));
   await replicator.stop();
 });
+
+it('the cursor of segment 0 stays when that segment is pruned, because it has the creation time of the topic', async () => {
+  const [a, b] = clusters();
+  a.change((layout) => splitSegment(splitSegment(layout, 0, { nowMs: 1 }), 1, { nowMs: 2 }));
+  const cursors = a.cursors('b');
+  const { holds: _, ...source } = a.source('b');
+  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs });
+  replicator.start();
+  await until(async () => [0, 1].every((id) => replicator.hasDrained(id)) && (await cursors.load()).has(2));
+  a.change((layout) => pruneSegment(pruneSegment(layout, 0), 1));
+  await until(async () => !(await cursors.load()).has(1));
+  await replicator.stop();
+  expect((await cursors.load()).get(0)).toMatchObject({ createdAtMs: 0, drained: true });
+});

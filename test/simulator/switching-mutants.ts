@@ -104,12 +104,6 @@ const HISTORY_CHANGES = [
     from: 'if (witness && (await',
     to: 'if (false && (await',
   },
-  {
-    what: 'the creation time of a topic is forgotten with its first segment',
-    file: 'runtime/replicator/deleted-segments.ts',
-    from: 'id !== 0 && ',
-    to: '',
-  },
 ];
 
 /** Errors in what the adapter for Pulsar reports. The simulator does not run that adapter. */
@@ -129,6 +123,13 @@ const ADAPTER_CHANGES = [
 ];
 
 export const SWITCHING_MUTANTS = [
+  {
+    what: 'the creation time of a topic is forgotten with its first segment',
+    file: 'runtime/replicator/deleted-segments.ts',
+    from: 'id !== 0 && ',
+    to: '',
+    test: 'runtime/omissions.test.ts',
+  },
   {
     what: 'a switch does not wait for a replication that has not started',
     file: 'runtime/subscriptions/arrival.ts',
