@@ -291,8 +291,9 @@ describe('a restored source has given new entries to a drained segment, and seal
   it('a process that has written no cursor stops calling the segment drained when the cursors go back', async () => {
     const made = world('readBack', 'b');
     const restoreRemote = await sealTwice(made);
-    const [owner, other] = [made.start(GETS_CLAIMS), made.start(GETS_NO_CLAIM)];
+    const owner = made.start(GETS_CLAIMS);
     await made.pass(10_000);
+    const other = made.start(GETS_NO_CLAIM);
     await made.stop(owner);
     expect(other.hasDrained(0)).toBe(true);
     restoreRemote();
