@@ -8,11 +8,15 @@ import { type Codec, type Codecs, refuse, useNativeCrc32c } from '../core/entry/
 import { asBuffer, orUndefined } from './or-undefined.js';
 import { zstdCodec } from './zstd.js';
 
+/** The packages are loaded once, so later calls wait for no file. */
+let loading: Promise<readonly (Codec | undefined)[]> | undefined;
+
 /** The codecs of this process. zstd comes from Node (22.15 and newer), from zstd-napi, or from the wasm package. */
 export async function defaultCodecs(): Promise<Codecs> {
   // Use native code for checksums in the whole process. For large entries, this is several times faster.
   useNativeCrc32c((bytes, previous) => crc32c(asBuffer(bytes), previous));
-  const [lz4, snappy, zstd] = await Promise.all([lz4Codec(), snappyCodec(), zstdCodec()]);
+  loading ??= Promise.all([lz4Codec(), snappyCodec(), zstdCodec()]);
+  const [lz4, snappy, zstd] = await loading;
   return {
     ...(lz4 === undefined ? {} : { lz4 }),
     zlib: zlibCodec,
