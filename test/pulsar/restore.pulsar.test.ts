@@ -6,7 +6,14 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../scripts/real-brokers/brokers.js';
-import { PulsarAdmin, pulsarSource, restoreSegments, topicRequests } from '../../src/adapters/pulsar/index.js';
+import { rest } from '../../scripts/real-brokers/rest.js';
+import {
+  PulsarAdmin,
+  pulsarSource,
+  replaceTerminated,
+  restoreSegments,
+  topicRequests,
+} from '../../src/adapters/pulsar/index.js';
 import { openLane, Stage, Topic } from './remote-stage.js';
 import { expectOk } from './stage.js';
 
@@ -98,4 +105,24 @@ it('restoreSegments changes nothing if all segment topics exist, and never recre
   expect((await missing(reader)).length).toBe(left.length);
   await stage.end();
   expect(await restoreSegments(admin, 'public/default/there-is-none')).toMatchObject({ type: 'notFound' });
+});
+
+it('no subscription is blocked on a segment that a broker has left active, terminated and empty', async () => {
+  const stage = new Stage(cluster);
+  const [first] = expectOk(await admin.scalableLayout(topic.name)).active;
+  if (first === undefined) throw new Error('the topic has no segment');
+  expectOk(await admin.terminateSegment(topic.name, first));
+  await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
+  const requests = topicRequests(admin, topic.name);
+  const refusal = () => requests.ensureSubscription('late').then(() => 'created', String);
+  await expect.poll(refusal).toContain('segment 0 is active, but terminated and empty');
+  expect(await admin.putSubscription(topic.name, 'queue')).toMatchObject({ type: 'ok' });
+
+  expect(expectOk(await replaceTerminated(admin, topic.name))).toEqual([0]);
+  await requests.ensureSubscription('late');
+  const startsAtEnd = (await requests.isSealedEmpty?.(0, 'late')) === true;
+  const place = { topic: await topic.segmentTopic(0), subscription: 'late', durable: true, startsAtEnd } as const;
+  const result = await stage.client().subscribe(place, { onEntry: () => undefined, onClosed: () => undefined });
+  expect([startsAtEnd, result.type]).toEqual([true, 'subscribed']);
+  await stage.end();
 });
