@@ -34,7 +34,10 @@ export async function staleSegment(
   return (await allEnded(checks)).flat()[0];
 }
 
-/** True if a segment ends before an entry that it has had, or has another one at its position. */
+/**
+ * True if a segment ends before an entry that it has had, has another one at its position, or lacks it and keeps an older one. A
+ * segment that keeps nothing up to that position proves nothing, because it may have deleted the entry.
+ */
 export async function hasForgotten(
   from: SubscriptionCluster,
   segmentId: number,
@@ -44,14 +47,20 @@ export async function hasForgotten(
 ): Promise<boolean> {
   if (!hasReached(end, position)) return true;
   if (checksum === undefined) return false;
-  const first = deferred<StoredEntry>();
-  const reader = await from.read(segmentId, positionBefore(position), first.resolve);
-  try {
-    const entry = await withSignals([signal], (reading) =>
-      Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
-    );
-    return entry !== undefined && isSameEntry(entry.position, position) && entryChecksum(entry.bytes) !== checksum;
-  } finally {
-    await reader.close();
-  }
+  const firstAfter = async (after: SourcePosition | undefined) => {
+    const first = deferred<StoredEntry>();
+    const reader = await from.read(segmentId, after, first.resolve);
+    try {
+      return await withSignals([signal], (reading) =>
+        Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
+      );
+    } finally {
+      await reader.close();
+    }
+  };
+  const entry = await firstAfter(positionBefore(position));
+  if (entry !== undefined && isSameEntry(entry.position, position)) return entryChecksum(entry.bytes) !== checksum;
+  // A restored Pulsar topic continues in a new ledger, so its end can be after the entries that it has forgotten.
+  const oldest = await firstAfter(undefined);
+  return oldest !== undefined && !hasReached(oldest.position, position);
 }
