@@ -92,6 +92,15 @@ export const CLASSIC_TOPICS: Inputs = {
     'partitions by the hash of Java': dividing(varied, classic(7, 'java'), partition(5)),
     'partitions by the hash of Go': dividing(varied, classic(7, 'go'), partition(5)),
     'a topic without partitions gets all keys': dividing(MIXED, classic(1), partition(5)),
+    'the first partition can get all keys': dividing(MIXED, classic(2, 'sourcePartition'), partition(4)),
+    'the highest bit of the hash of Go counts in a rectangle': {
+      ...dividing(batch(['key-27', 'anna']), ONE),
+      ...stored({ modulus: 3, remainder: 2, hash: 'go' }),
+    },
+    'the segment hash of the host is the high half of murmur3': {
+      ...dividing(varied, classic(3), { ...WHOLE, segmentHash: 'firstTwoBytes' }),
+      ...stored({ modulus: 3, remainder: 0 }),
+    },
     'the source partition gets all keys': dividing(MIXED, classic(2, 'sourcePartition'), partition(5)),
     'a move from a scalable topic gives each bucket hash a part': dividing(
       batch(['emil', 'jan', 'anna', undefined, ZERO_KEY, 'emil', 'ben']),
@@ -127,9 +136,14 @@ export const CLASSIC_TOPICS: Inputs = {
     },
   },
   planParts: {
+    'a topic without partitions is accepted': { messages: [], sourceRange: FULL_RANGE, remote: classic(1) },
     'partitions are refused': { messages: [], sourceRange: FULL_RANGE, remote: classic(2) },
   },
   checkFit: {
+    'the range of a partition need not have all hashes': {
+      sourceRange: FULL_RANGE,
+      remote: { cluster: 'west', active: classic(1).active.map((one) => ({ ...one, range: { start: 5, end: 6 } })) },
+    },
     'partitions beside other segments are refused': {
       sourceRange: FULL_RANGE,
       remote: { cluster: 'west', active: [...classic(1).active, ...routing('', ONE).remote.active] },

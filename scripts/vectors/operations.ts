@@ -72,7 +72,7 @@ export const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('h
 const entryOf = (text: string) => parseEntry(Buffer.from(text, 'hex'));
 
 function sourceOf({ segmentHash, ...source }: SourceJson): SourceSegment {
-  return { ...source, segmentHash: segmentHash && (([high = 0, low = 0]) => high * 256 + low) };
+  return { ...source, segmentHash: segmentHash && (([high = 0xff, low = 0xff]) => high * 256 + low) };
 }
 
 function stampOf({ schemaVersion, ...copy }: CopyJson): RestampOptions {

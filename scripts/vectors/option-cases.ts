@@ -82,7 +82,7 @@ export const OPTIONS: Inputs = {
       schemaVersion: '0002',
     },
     'the segment hash of the host chooses the segment, and not the bucket': dividing(
-      batch(['anna', 'emil', 'jan', undefined]),
+      batch(['anna', 'emil', 'jan', undefined, '']),
       shape([0x6000, 0x6a61], 2),
       OWN_HASH,
     ),

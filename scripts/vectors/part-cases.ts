@@ -110,6 +110,10 @@ export const RE_BATCHER: Inputs = {
       ...planning(ONE, UPPER.range, [undefined, 0], [0x8001, 0], [0, 0]),
       ...stored({ start: 0x8000, end: 0x8000 }),
     },
+    'a rectangle that covers only the end of the source range has only its own keys': {
+      ...planning(ONE, LOWER.range, [1, 1]),
+      ...stored({ start: 2, end: 0xffff }),
+    },
     'a rectangle that covers the source range also has keys outside it': {
       ...planning(QUARTERS, LOWER.range, [0x9000, 1]),
       ...stored(LOWER.range),

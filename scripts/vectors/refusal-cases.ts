@@ -4,6 +4,9 @@ import { batch, COPY, dividing, MIXED, ONE, remoteOf, routing, single, withField
 import { shape } from './inputs.js';
 import type { Inputs } from './operations.js';
 
+/** A value of the wrong type. */
+const untyped = (value: unknown) => value as never;
+
 const WIDE = { start: 0, end: 0x10000 };
 const cellsOf = (...ends: [number, number][]) => ({
   cells: ends.map(([start, end]) => ({ range: { start, end }, entryBucketSplits: [] })),
@@ -18,6 +21,8 @@ const BAD_SHAPES = Object.entries({
   'an overlap': cellsOf([0, 5], [5, 0xffff]),
   'an empty range': cellsOf([0, 4], [5, 4], [5, 0xffff]),
   'a hash that is no integer': cellsOf([0, 4.5], [5.5, 0xffff]),
+  'a number as the bucket boundaries': { cells: [{ range: FULL_RANGE, entryBucketSplits: untyped(4) }] },
+  'a segment without a range': { cells: [{ range: untyped(undefined), entryBucketSplits: [] }] },
   'the bucket boundary 0': shape([], [0]),
   'the bucket boundary 65536': shape([], [0x10000]),
   'a repeated bucket boundary': shape([], [5, 5]),
@@ -53,8 +58,14 @@ const BAD_POSITIONS = [
 const wideDone = [{ range: WIDE, buckets: FULL_RANGE }];
 
 export const REFUSALS: Inputs = {
-  parseShape: forEachBadShape((bad) => ({ shape: bad })),
-  joinShapes: { ...forEachBadShape((a) => ({ a, b: ONE })), 'a bad second shape': { a: ONE, b: SHORT } },
+  parseShape: { ...forEachBadShape((bad) => ({ shape: bad })), 'no cells': { shape: {} } },
+  joinShapes: {
+    ...forEachBadShape((a) => ({ a, b: ONE })),
+    'no cells': { a: untyped({}), b: ONE },
+    'null as a shape': { a: untyped(null), b: ONE },
+    'null as a cell': { a: { cells: [untyped(null)] }, b: ONE },
+    'a bad second shape': { a: ONE, b: SHORT },
+  },
   siblingBoundaries: {
     'a bad shape': { shape: SHORT, base: [] },
     'a base out of order': { shape: ONE, base: [2, 1] },
@@ -74,6 +85,9 @@ export const REFUSALS: Inputs = {
       ...next,
       localMarks: { segments: [], buckets: [{ range: FULL_RANGE, boundaries: [0] }] },
     },
+    'no local marks': { ...next, localMarks: untyped(undefined) },
+    'no list of bucket marks': { ...next, localMarks: untyped({ segments: [] }) },
+    'null as a bucket mark': { ...next, localMarks: { segments: [], buckets: [untyped(null)] } },
     'a negative segment limit': { ...next, foldLimit: -1 },
     'a negative bucket limit': { ...next, bucketLimit: -1 },
   },
@@ -83,6 +97,10 @@ export const REFUSALS: Inputs = {
       ...fit,
       remote: { cluster: 'west', active: shape([5]).cells.map((cell) => ({ ...cell, segmentId: 1 })) },
     },
+    'no remote': { ...fit, remote: untyped(undefined) },
+    'null as a segment': { ...fit, remote: { cluster: 'west', active: [untyped(null)] } },
+    'a segment without an id': { ...fit, remote: { cluster: 'west', active: untyped(ONE.cells) } },
+    'null as the stamp': { ...fit, stamp: untyped(null) },
     'a source range above 65535': { ...fit, sourceRange: WIDE },
     'a negative source range': { ...fit, sourceRange: { start: -1, end: 5 } },
     'a stamp above 65535': { ...fit, stamp: { min: 0, max: 0x10000 } },
@@ -99,11 +117,13 @@ export const REFUSALS: Inputs = {
   },
   restamp: {
     'an empty name of a cluster': { entry: MIXED, ...COPY, replicatedFrom: '' },
+    'a number as the name of a cluster': { entry: MIXED, ...COPY, replicatedFrom: untyped(5) },
     'a bucket hash above 65535': { entry: MIXED, ...COPY, bucketHash: 0x10000 },
   },
   planParts: {
     'a segment hash above 65535': { ...plan, messages: [{ segmentHash: 0x10000, bucketHash: 0 }] },
     'a negative bucket hash': { ...plan, messages: [{ segmentHash: 0, bucketHash: -1 }] },
+    'null as a rectangle': { ...plan, done: [untyped(null)] },
     'stored segment hashes above 65535': { ...plan, done: wideDone },
     'negative stored bucket hashes': { ...plan, done: [{ range: FULL_RANGE, buckets: { start: -1, end: 5 } }] },
   },
@@ -114,8 +134,13 @@ export const REFUSALS: Inputs = {
     'a batch with fewer messages than it declares': dividing(withFields(batch(['anna']), '5802'), ONE),
     'a batch with more messages than it declares': dividing(withFields(MIXED, '5802'), ONE),
   },
+  producerKey: {
+    'no segment id': untyped({ cluster: 'east', createdAtMs: 1 }),
+    'no creation time': untyped({ cluster: 'east', segmentId: 1 }),
+  },
   comparePositions: Object.fromEntries(BAD_POSITIONS.map((a) => [`the text ${JSON.stringify(a)}`, { a, b: '7:1' }])),
   offer: {
+    'a number as the producer': offering({ producer: 5 }),
     'a lowest hash above 65535': offering({ lowestHash: 0x10000 }),
     'a source range above 65535': offering({ sourceRange: WIDE }),
     'a checksum above 32 bits': offering({ checksum: 2 ** 32 }),

@@ -44,6 +44,16 @@ const coldBuckets = (...boundaries: number[]): ColdMarks => ({
   buckets: [{ range: FULL_RANGE, boundaries }],
 });
 
+const marksOn = (boundary: number, ...ranges: [number, number][]): ColdMarks => ({
+  segments: [],
+  buckets: ranges.map(([start, end]) => ({ range: { start, end }, boundaries: [boundary] })),
+});
+
+/** A shape with these segment boundaries, and a list of bucket boundaries for each segment. */
+const withBuckets = (boundaries: number[], ...lists: number[][]): Shape => ({
+  cells: shape(boundaries).cells.map(({ range }, i) => ({ range, entryBucketSplits: lists[i] ?? [] })),
+});
+
 /** Both clusters have the shape `local`, unless `more` has other peers. */
 function pair(
   local: Shape,
@@ -63,6 +73,7 @@ function pair(
 
 const peers = (...shapes: Shape[]) => shapes.map((one, i) => ({ cluster: `peer-${i}`, shape: one }));
 const adopting = (local: Shape, more: Partial<NextShapeInput>) => pair(local, NO_MARKS, NO_MARKS, more);
+const merging = (more: Partial<NextShapeInput>) => pair(shape([1]), cold(1), NO_MARKS, { foldLimit: 1, ...more });
 const [halves, quarters] = [shape([0x8000]), shape([0x4000, 0x8000, 0xc000])];
 const [middle, all] = [cold(0x8000), cold(0x4000, 0x8000, 0xc000)];
 
@@ -82,6 +93,7 @@ export const MERGE_RULE: Inputs = {
       base: [0x5555],
     },
     'the midpoint of a later initial segment': { shape: shape([0x5555, 0x8000, 0xaaab, 0xc000]), base: [0x5555] },
+    'the midpoint of an upper half': { shape: shape([0x5555, 0xaaab, 0xc000, 0xd556]), base: [0x5555] },
     'of equal trailing zeros, the lowest boundary is the first split': { shape: shape([1, 3, 5]), base: [] },
     'an initial boundary that the shape lacks is ignored': { shape: halves, base: [0x5555] },
     ...randomCases(
@@ -178,6 +190,38 @@ export const MERGE_RULE: Inputs = {
       },
       coldBuckets(0x4000, 0x8000, 0xc000),
     ),
+    'a bucket mark may end at the first hash of a segment': adopting(shape([5], [0xffff]), {
+      peers: [],
+      localMarks: marksOn(0xffff, [0, 5], [6, 0xffff]),
+    }),
+    'the bucket limit may be 65536': adopting(shape([], [0x4000]), { equalWidth: true, bucketLimit: 0x10000 }),
+    'peers that are in order stay in order': adopting(shape([]), {
+      peers: peers(shape([0x4000]), shape([0xc000])),
+      foldLimit: 2,
+    }),
+    'a local segment of one hash keeps its buckets': adopting(withBuckets([1], [5], [6]), {}),
+    'a segment of one hash adopts the buckets of a peer': adopting(shape([]), {
+      peers: peers(withBuckets([1], [5], [6])),
+    }),
+    'the mark of a peer need cover only the overlap': adopting(halves, {
+      peers: [{ cluster: 'west', shape: shape([], [5]), coldMarks: marksOn(5, [0x8000, 0xffff]) }],
+    }),
+    'one segment beyond the bucket limit leaves a peer out': adopting(withBuckets([5], [1, 2], [3]), {
+      peers: peers(withBuckets([5], [], [4])),
+      bucketLimit: 2,
+    }),
+    'a segment of one hash may stay beyond the bucket limit': adopting(withBuckets([1], [1, 2], []), {
+      peers: peers(shape([5])),
+      bucketLimit: 2,
+    }),
+    'beyond the segment limit, a peer may use the room that a merge makes': merging({ peers: peers(halves) }),
+    'a peer with too many segments does not keep others from that room': merging({
+      peers: peers(shape([0x8000, 0xc000]), halves),
+    }),
+    'a peer with too many buckets in one segment does not keep others from that room': merging({
+      peers: peers(withBuckets([0x8000], [5, 6], []), halves),
+      bucketLimit: 2,
+    }),
     ...randomCases(arbMergeInput()),
   },
 };
