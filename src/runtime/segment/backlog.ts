@@ -257,8 +257,16 @@ export class BacklogWatch {
     if (!(isBlocked || segment.isIdle()) || segment.ending.aborted) return;
     const position = await orUndefined(() => this.source.acknowledged(segment.segmentId));
     const isNew = position !== undefined && !hasReached(settled, position) && !hasReached(this.resendsUpTo, position);
-    const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle() && segment.skipsMarkers;
-    if (isNew && isStill) segment.onMoved(position);
+    if (!isNew) return;
+    const areMarkers = !isBlocked && segment.skipsMarkers && (await this.isWaitingAfter(position));
+    const isStill = isBlocked ? segment.report().unsettledEntries > 0 : segment.isIdle() && areMarkers;
+    if (isStill) segment.onMoved(position);
+  }
+
+  /** False while the read still opens. It may then find entries before the position, or a gap. */
+  private async isWaitingAfter(position: SourcePosition): Promise<boolean> {
+    const ask = async () => (await this.source.waitsAfter?.(this.segment.segmentId, position)) ?? true;
+    return (await orUndefined(ask)) === true;
   }
 }
 

@@ -88,6 +88,9 @@ class World {
     refuseReaders: () => {
       this.readers = { delayMs: 0, areRefused: true };
     },
+    refuseReadersSlowly: () => {
+      this.readers = { delayMs: 6_000, areRefused: true };
+    },
     closeReaders: () => {
       const readers = [...this.broker.consumers].filter(({ subscription }) => subscription !== SUBSCRIPTION);
       for (const { end } of readers) end({ type: 'closedByBroker' });
@@ -315,6 +318,24 @@ it.each(['retain write unload', 'write unload unload', 'retain write marker unlo
     await world.play('stop');
   },
 );
+
+describe.each([
+  ['a segment', createLayout({ segments: 1, nowMs: 1 })],
+  ['a partition of a classic topic', classicLayout(1)],
+])('in %s, while the first read waits for a reader that is then refused', (_, layout) => {
+  it.each([
+    ['deleted entries are reported', 'write expire roll', { missing: 3, isReported: true }],
+    ['expired entries that are still stored are sent', 'write expire', { missing: 0, isReported: false }],
+    ['an expired marker is no loss', 'marker expire', { missing: 0, isReported: false }],
+  ])('%s', async (_, story, outcome) => {
+    const world = new World();
+    Object.assign(world, { layout, remote: world.destination.remote('a', { dedup: 'readBack' }) });
+    await world.play(`start write stop refuseReadersSlowly start ${story} serveReaders`);
+    await world.play('resume resume resume stop start');
+    expect({ missing: world.missing, isReported: world.losses.length > 0 }).toEqual(outcome);
+    await world.play('stop');
+  });
+});
 
 describe('a source that deletes ledgers', () => {
   it.each([
