@@ -23,6 +23,7 @@ import { orAborted } from '../../src/platform/index.js';
 import { acceptLosses } from '../../src/runtime/index.js';
 import { Process, type ProcessHost } from '../../src/simulator/process.js';
 import { Timeline } from '../../src/simulator/timeline.js';
+import { encodeEntry } from '../support/stage-entries.js';
 
 const codecs = await defaultCodecs();
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i);
@@ -170,6 +171,66 @@ it.each(HOSTS)(
     expect(problemsOf(replicator, clock.now())).toContainEqual(expect.stringMatching(/^messagesMaybeLost: .* deleted/));
   },
 );
+
+it.each([
+  ['window', 'a'],
+  ['readBack', 'c'],
+] as const)(
+  'with dedup by %s and the cursors on %s, lost copies of a segment that is pruned just after the step back are reported once',
+  async (dedup, keeper) => {
+    const { b, start, stop, prepare, write, split, prune, pass, copies, clock } = world(dedup, keeper);
+    const replicator = start();
+    const restore = await prepare(b);
+    split();
+    write(70, 5);
+    await pass(15_000);
+    restore();
+    write(75, 1);
+    for (let i = 0; i < 1_500 && replicator.status().stepBacks === undefined; i++) await pass(100);
+    prune(0);
+    await pass(5_000);
+    await stop(replicator);
+    const next = start();
+    await pass(5_000);
+    expect(copies()).toEqual([...numbers(0, 20), ...numbers(70, 6)]);
+    expect(next.status().losses).toHaveLength(1);
+    expect(problemsOf(next, clock.now())).toContainEqual(expect.stringMatching(/^messagesMaybeLost: .* deleted/));
+  },
+);
+
+it('a parent segment that is pruned after all was sent again is no loss, even if the remote has pruned the last copies', async () => {
+  const { b, start, prepare, write, split, prune, pass, copies, clock } = world('window', 'a');
+  const replicator = start();
+  const restore = await prepare(b);
+  split();
+  write(70, 5);
+  await pass(15_000);
+  restore();
+  await pass(150_000);
+  expect(copies()).toEqual(numbers(0, 75));
+  b.change((layout) => splitSegment(layout, 0, { nowMs: clock.now() }));
+  await pass(15_000);
+  b.change((layout) => pruneSegment(layout, 0));
+  prune(0);
+  await pass(150_000);
+  expect(replicator.status().losses ?? []).toEqual([]);
+});
+
+it('an encrypted batch that a split of the remote holds up is sent when a restore undoes the split', async () => {
+  const { a, b, start, pass, clock } = world('window', 'a');
+  // The batch has no stamp, so it fits only a segment with one bucket.
+  b.change((layout) => rebucketSegment(layout, 0, [], { nowMs: clock.now() }));
+  const restore = b.backUp();
+  b.change((layout) => splitSegment(layout, 1, { nowMs: clock.now() }));
+  const replicator = start();
+  const held = () => replicator.status().segments[0]?.held?.reason;
+  a.append(0, { head: encodeEntry('encrypted', ['2.7', '9.1'], clock.now()), payload: new Uint8Array() });
+  await pass(3_000);
+  expect(held()).toBe('encryptedBatch');
+  restore();
+  await pass(5_000);
+  expect([held(), b.entries(1).length]).toEqual([undefined, 1]);
+});
 
 const never = () => new Promise<never>(() => undefined);
 /** Lets a replicator share the segments with other processes. It gets each claim, or none. */

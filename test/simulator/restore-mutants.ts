@@ -80,12 +80,6 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: '',
   }),
   withRestores('readBack', {
-    what: 'restore: an earlier layout of the remote is taken for a later one',
-    file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
-    to: '',
-  }),
-  withRestores('readBack', {
     what: 'restore: a gap at the start of the entries that are sent again is no loss',
     file: 'runtime/replicator/losses.ts',
     from: "isResent && held === 'entries'",
@@ -127,6 +121,20 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: CHECK,
     from: '!this.hasDeletedParent',
     to: 'true',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a parent segment that is pruned just after the step back is not reported',
+    file: CHECK,
+    from: 'this.withDeletedParents(record);',
+    to: 'undefined;',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: an earlier layout of the remote is taken for a later one',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
+    to: '',
     test: BACK_IN_TIME,
   },
   {

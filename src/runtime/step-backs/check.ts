@@ -79,16 +79,27 @@ export class StepBackCheck {
     if (lost.size > 0) {
       const step = stepBack('remote', this.nowMs, await copies.completeUpTo(lost), record.settled);
       const rewound = afterRemoteWentBack(record, step, lost);
-      // A copy that is kept vouches for the parents, which were sent earlier.
-      if (step.from !== undefined || !this.hasDeletedParent) return own(rewound);
-      const loss = { certainty: 'possible', atMs: step.atMs, cause: DELETED_PARENTS } as const;
-      return own({ ...rewound, losses: withLoss(rewound.losses, loss) });
+      return own(this.withDeletedParents(rewound) ?? rewound);
     }
     const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;
     if (stranger !== undefined) {
       return own(afterSourceWentBack(record, stepBack('source', this.nowMs, record.settled, stranger), true));
     }
-    return lastCopies.length > 0 ? new Map() : this.ancestorsWithLostCopies(segmentId, new Set());
+    if (lastCopies.length > 0) return new Map();
+    // The source can delete a parent after the step back was found, and before the parent is sent again.
+    const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to) && !record.losses;
+    const reported = isResent ? undefined : this.withDeletedParents(record);
+    return reported === undefined ? this.ancestorsWithLostCopies(segmentId, new Set()) : own(reported);
+  }
+
+  /** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */
+  private withDeletedParents(record: CursorRecord): CursorRecord | undefined {
+    const { stepBack: step, losses } = record;
+    // A copy that is kept vouches for the parents, which were sent earlier.
+    if (step?.side !== 'remote' || step.from !== undefined || !this.hasDeletedParent) return undefined;
+    if (losses?.some(({ cause, atMs }) => cause === DELETED_PARENTS && atMs >= step.atMs)) return undefined;
+    const loss = { certainty: 'possible', atMs: Math.max(this.nowMs, step.atMs), cause: DELETED_PARENTS } as const;
+    return { ...record, losses: withLoss(losses, loss) };
   }
 
   private get hasDeletedParent(): boolean {
