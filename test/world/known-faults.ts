@@ -3,7 +3,7 @@
  * and fails when it no longer shows the fault, so that its row is removed.
  */
 import type { Rule, Violation } from './judges/violation.js';
-import type { Plan } from './plan/plan.js';
+import { has, type Plan } from './plan/plan.js';
 
 export interface KnownFault {
   readonly what: string;
@@ -20,6 +20,30 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     // A cut-over is refused while such a report stands.
     rules: ['truth: false alarm', 'progress: cut-over'],
     explains: (_, violations) => violations.some(({ rule }) => rule === 'truth: false alarm'),
+  },
+  {
+    what: 'a restored source sends messages again that were unacknowledged in its backup, if their copies are deleted',
+    seed: 56,
+    rules: ['messages: duplicate of a deleted copy'],
+    explains: (plan) => has(plan, 'restore'),
+  },
+  {
+    what: 'a switch soon after a restore of the old cluster acknowledges copies of messages that this cluster has forgotten',
+    seed: 56,
+    rules: ['consumers: unprocessed'],
+    explains: (plan) => has(plan, 'restore') && has(plan, 'switch'),
+  },
+  {
+    what: 'without convergeLayouts, a terminated segment that is still active is never replaced',
+    seed: 53,
+    rules: ['progress: terminated segment'],
+    explains: ({ mix }) => !mix.convergeLayouts,
+  },
+  {
+    what: 'a destination is restored while isthmus runs, the source has deleted the missing messages, and no loss is reported',
+    seed: 7,
+    rules: ['truth: loss shown as a mere restore'],
+    explains: (plan) => has(plan, 'restore'),
   },
 ];
 

@@ -8,10 +8,12 @@ import type { SourceChange } from '../simulator/mutants.js';
 const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'runtime/step-backs/check.ts': {
     'a source has gone back in time': 'withSource && !(await this.sourceHolds())',
-    'a destination has lost copies': 'lost.size > 0',
   },
   'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
-  'runtime/recovery/fencing.ts': { 'a process learns that another has replaced it': "result.type === 'fenced'" },
+  'adapters/pulsar/state/log.ts': {
+    'a broker keeps the name of a dead producer':
+      "opened.type === 'refused' && opened.code === SERVER_ERROR.producerBusy",
+  },
   'adapters/pulsar/admin/subscribing.ts': {
     'a subscription meets an empty terminated segment': 'terminated === true && storageSize === 0 && !isThere',
   },

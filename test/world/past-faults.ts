@@ -1,6 +1,7 @@
 /** Faults that releases have had, each with the mutants that take its fix out. Random seeds must find them. */
 import type { Rule } from './judges/violation.js';
-import type { Plan } from './plan/plan.js';
+import { LOSSES } from './plan/losses.js';
+import { has, type Plan, sendsAtEnd } from './plan/plan.js';
 
 export interface PastFault {
   readonly what: string;
@@ -8,16 +9,19 @@ export interface PastFault {
   readonly mutants: readonly string[];
   /** The rules of which the fault violates one. */
   readonly rules: readonly Rule[];
-  /** The first seed that finds it. A search starts here, and goes on if a change has shifted the schedules. */
-  readonly seed: number;
-  /** False for a plan that lacks a feature or a kind of happening without which the fault cannot occur. It saves time. */
+  /**
+   * The first seed that finds it. A search starts here, and goes on if a change has shifted the schedules. Absent while no seed is
+   * known; the fault is then searched only if the command names it.
+   */
+  readonly seed?: number;
+  /** False for a plan that lacks the features or the kinds of happenings that the fault needs. Its world is not run. */
   needs(plan: Plan): boolean;
 }
 
-export const has = ({ happenings }: Plan, ...kinds: readonly string[]): boolean =>
-  happenings.some(({ kind }) => kinds.includes(kind));
-
 const STOPS: readonly Rule[] = ['progress: stuck', 'progress: problem stays', 'leftovers: backlog'];
+const destroys = ({ happenings }: Plan) => happenings.some(({ kind }) => kind in LOSSES);
+const hasOn = ({ happenings }: Plan, kind: string, cluster: string) =>
+  happenings.some((one) => one.kind === kind && one.cluster === cluster);
 const sleeps = ({ mix }: Plan) => mix.sleepAfterMs !== undefined && !mix.audit && !mix.follows;
 
 export const PAST_FAULTS: readonly PastFault[] = [
@@ -25,32 +29,52 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a switch acknowledges messages that the old cluster has lost with its topic',
     mutants: ['the messages of a deleted topic count as stored on its cluster'],
     rules: ['consumers: unprocessed'],
-    seed: 1,
-    needs: (plan) => plan.mix.consumer !== undefined && has(plan, 'recreateTopic'),
+    seed: 528,
+    needs: (plan) => hasOn(plan, 'recreateTopic', 'a') && has(plan, 'switch', 'failOver'),
   },
   {
     what: 'a sleeping topic hides a loss',
     mutants: ['supervisor: sleep: a topic rests before its reader has judged the gap'],
     rules: ['truth: silent loss'],
-    seed: 1,
-    needs: (plan) => sleeps(plan) && has(plan, 'timeToLive', 'expireSubscriptions', 'deleteSubscription'),
+    needs: (plan) =>
+      sleeps(plan) &&
+      !sendsAtEnd(plan.seed) &&
+      has(plan, 'timeToLive', 'clearBacklog') &&
+      has(plan, 'unloadTopic') &&
+      has(plan, 'stopAllProcesses', 'killProcess', 'stopProcess'),
   },
   {
     what: 'a sleeping topic does not notice that its subscription is gone',
     mutants: ['supervisor: sleep: a deleted subscription is not noticed'],
     rules: ['progress: no subscription'],
-    seed: 1,
-    needs: (plan) => sleeps(plan) && has(plan, 'deleteSubscription', 'expireSubscriptions'),
+    seed: 3993,
+    needs: (plan) => sleeps(plan) && has(plan, 'deleteSubscription') && !sendsAtEnd(plan.seed),
+  },
+  {
+    what: 'a restored source doubles a segment that was pruned after the backup',
+    mutants: ['restore: a pruned segment that a backup brings back has no cursor, with dedup by readBack'],
+    rules: ['messages: duplicate', 'messages: duplicate of a deleted copy'],
+    needs: (plan) => hasOn(plan, 'restore', 'a') && has(plan, 'split', 'merge', 'rebucket'),
+  },
+  {
+    what: 'messages are never sent after restores of the source and of the destination',
+    mutants: ['restore: an empty backlog proves a drained cursor'],
+    rules: ['progress: stuck', 'truth: green'],
+    needs: (plan) =>
+      hasOn(plan, 'restore', 'a') && hasOn(plan, 'restore', 'b') && has(plan, 'split', 'merge', 'rebucket'),
   },
   {
     what: 'a consumer that the broker closes while it opens stays dead',
     mutants: [
       'adapter: a close that overtakes the answer to Subscribe is ignored',
       'adapter: a consumer whose requests keep failing is not replaced',
+      'adapter: a connection on which a request keeps failing is not replaced',
     ],
     rules: STOPS,
-    seed: 1,
-    needs: (plan) => has(plan, 'unloadTopic', 'unloadAll'),
+    seed: 549,
+    needs: (plan) =>
+      plan.happenings.some(({ kind, trigger }) => kind.startsWith('unload') && trigger === 'subscribe') &&
+      !destroys(plan),
   },
   {
     what: 'a subscription at the start of an empty terminated segment blocks its name',
@@ -59,21 +83,19 @@ export const PAST_FAULTS: readonly PastFault[] = [
       'adapter: the pin is registered on the topic after a failed Subscribe',
     ],
     rules: STOPS,
-    seed: 1,
-    needs: (plan) => has(plan, 'killBroker', 'stopBroker'),
+    seed: 312,
+    needs: (plan) => plan.mix.startsLate && has(plan, 'terminateSegment') && !destroys(plan),
   },
   {
     what: 'a healthy cluster is called unreachable, because no direction has used its state topic',
     mutants: ['adapter: a state topic that no direction uses is not connected'],
     rules: ['progress: problem stays'],
-    seed: 14,
     needs: (plan) => plan.mix.processes.length > 1,
   },
   {
     what: 'a direction stays blocked if its destination is restored and its source has deleted a segment',
     mutants: ['adapter: after a restore, the cursor of a deleted segment cannot be closed'],
     rules: ['progress: problem stays'],
-    seed: 109,
     needs: (plan) => has(plan, 'restore'),
   },
 ];

@@ -9,12 +9,14 @@ import { PAST_FAULTS, type PastFault } from './past-faults.js';
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { first: text, seeds: text } });
 const seeds = integer('seeds', values.seeds ?? '3000');
-const chosen = PAST_FAULTS.filter(({ what }) => positionals.every((part) => what.includes(part)));
+const chosen = PAST_FAULTS.filter(({ what, seed }) =>
+  positionals.length === 0 ? seed !== undefined : positionals.every((part) => what.includes(part)),
+);
 const mended = await buildWorlds();
 
 let found = 0;
 for (const fault of chosen) {
-  const result = await find(fault, values.first === undefined ? fault.seed : integer('first', values.first));
+  const result = await find(fault, values.first === undefined ? (fault.seed ?? 1) : integer('first', values.first));
   if (result !== undefined) found++;
   console.log(`${fault.what}\n  ${result ?? `NOT FOUND in ${seeds} seeds`}`);
 }

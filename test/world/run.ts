@@ -2,12 +2,12 @@
 import type { SupervisorStatus } from '../../src/index.js';
 import { leftovers } from './judges/leftovers.js';
 import { judgeMessages } from './judges/messages.js';
-import { unfinishedWork } from './judges/progress.js';
+import { terminatedSegments, unfinishedWork } from './judges/progress.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
 import type { Violation } from './judges/violation.js';
 import { Loop } from './machine/loop.js';
 import { withSimulatedNode } from './machine/replace-node.js';
-import { KINDS, type Plan } from './plan/plan.js';
+import { KINDS, type Plan, sendsAtEnd } from './plan/plan.js';
 import { sourcesOf } from './plan/work.js';
 import { World } from './world.js';
 
@@ -49,9 +49,11 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     for (const cluster of sourcesOf(mix))
       for (const topic of mix.topics) world.producer(cluster).sendToEachSegment(topic);
   };
-  for (const program of world.programs) program.start();
+  const destroys = happenings.some(({ kind }) => KINDS.get(kind)?.destroys);
+  const startMs = mix.startsLate && !destroys ? (happenings[happenings.length >> 1]?.atMs ?? 0) : 0;
+  for (const program of world.programs) loop.after(startMs, () => program.start());
   // The manual promises no report for what is deleted before a direction has read its segments for the first time.
-  if (happenings.some(({ kind }) => KINDS.get(kind)?.destroys)) {
+  if (destroys) {
     await loop.run(WARM_UP_MS / 2);
     sendToEachSegment();
     await loop.run(WARM_UP_MS / 2);
@@ -61,8 +63,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   while (loop.nowMs < lastAtMs + JUDGE_MS) await observe(world);
   world.waiting = [];
   while (loop.nowMs < world.calmAtMs + RESTART_MS || world.operator.running > 0) await observe(world);
-  // A new message can hide that a direction had stopped, and its absence that a direction cannot send. So seeds differ in that.
-  if (loop.seed % 2 === 0) sendToEachSegment();
+  if (sendsAtEnd(loop.seed)) sendToEachSegment();
   if (mix.move !== undefined) await cutOver(world);
   if (world.violations.has('progress: cut-over')) return;
   await settle(world);
@@ -91,7 +92,8 @@ async function settle(world: World): Promise<void> {
     const statuses = await observe(world);
     const left = [...unfinishedWork(world, statuses), ...unreportedLosses(world, statuses), ...leftovers(world)];
     calm = left.length === 0 ? calm + 1 : 0;
-    if (world.loop.nowMs >= endMs) return world.report(left.slice(0, 1));
+    if (world.loop.nowMs >= endMs)
+      return world.report(left.length === 0 ? [] : [...terminatedSegments(world), ...left].slice(0, 1));
   }
 }
 

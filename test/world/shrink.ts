@@ -9,13 +9,11 @@ export interface Failure {
   readonly violation: Violation;
 }
 
-const MAX_RUNS = 80;
-
 /** Leaves out ever smaller groups of happenings, as long as the same rule is violated. */
-export async function shrink(failure: Failure): Promise<Failure> {
+export async function shrink(failure: Failure, maxRuns = 80): Promise<Failure> {
   let [shortest, runs] = [failure, 0];
   for (let size = Math.ceil(failure.plan.happenings.length / 2); size >= 1; size = size > 1 ? Math.ceil(size / 2) : 0) {
-    for (let end = shortest.plan.happenings.length; end > 0 && runs++ < MAX_RUNS; end -= size) {
+    for (let end = shortest.plan.happenings.length; end > 0 && runs++ < maxRuns; end -= size) {
       const happenings = shortest.plan.happenings.filter((_, i) => i < end - size || i >= end);
       const plan = { ...shortest.plan, happenings };
       const violation = (await runWorld(plan)).violations.find(({ rule }) => rule === failure.violation.rule);

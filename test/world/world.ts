@@ -109,8 +109,7 @@ export class World {
       onAcknowledged: (acknowledged) => this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat()),
       onDeleted(entries) {
         for (const payload of entries.flatMap(({ payloads }) => payloads)) {
-          const message = record.messages.get(payload);
-          if (message?.origin === name) message.deletedAtMs = loop.nowMs;
+          record.messages.get(payload)?.deletedAtMs.set(name, loop.nowMs);
         }
       },
     });

@@ -1,7 +1,23 @@
 /** Runs the whole program on a simulated Pulsar. README.md in this folder explains the worlds and their judges. */
 import { expect, it } from 'vitest';
-import { KNOWN_FAULTS } from './known-faults.js';
-import { drawPlan, runWorld } from './search.js';
+import { KNOWN_FAULTS, knownFault } from './known-faults.js';
+import { describeFailure, drawPlan, runWorld, search, shrink } from './search.js';
+
+const SEEDS = 40;
+
+/** The events that the fixed seeds must have, so that the judges have something to judge. */
+const EVENTS = [
+  ...[
+    'broker:split',
+    'broker:merge',
+    'broker:pruned',
+    'broker:trimmed',
+    'broker:closeOvertakes',
+    'broker:subscriptionExpired',
+  ],
+  ...['killProcess', 'killBroker', 'restore', 'recreateTopic', 'processHangsForEver'],
+  ...['switch:applied', 'acknowledgedForApplication', 'cutOver:applied', 'verify:equal'],
+];
 
 async function traceOf(seed: number): Promise<string[]> {
   const lines: string[] = [];
@@ -9,14 +25,37 @@ async function traceOf(seed: number): Promise<string[]> {
   return lines;
 }
 
-it('a seed gives the same trace again, also after another world has run', async () => {
-  const [first, other, again] = [await traceOf(3), await traceOf(4), await traceOf(3)];
-  expect(again).toEqual(first);
-  expect(other).not.toEqual(first);
-  expect(first.filter((line) => / p\d has ended$/.test(line)).length).toBeGreaterThan(0);
+it('no judge objects to the worlds of the fixed seeds', { timeout: 900_000 }, async () => {
+  const events = new Set<string>();
+  for await (const { failure, counts } of search(1, SEEDS)) {
+    if (failure !== undefined) expect.fail(describeFailure(await shrink(failure)));
+    for (const event of counts.keys()) events.add(event);
+  }
+  expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
 });
 
-it.for(KNOWN_FAULTS)('seed $seed still shows a known fault: $what', async ({ seed, rules }) => {
-  const { violations } = await runWorld(drawPlan(seed));
-  expect(rules).toContain(violations[0]?.rule);
+it('a seed gives the same trace again, also after another world has run', { timeout: 300_000 }, async () => {
+  // The first world replicates and kills processes. The second moves a classic topic.
+  const traces = [await traceOf(3), await traceOf(15)];
+  expect([await traceOf(3), await traceOf(15)]).toEqual(traces);
+  expect(traces[0]?.some((line) => / p\d has ended$/.test(line))).toBe(true);
+  expect(traces[1]?.some((line) => /stores .* of persistent:/.test(line))).toBe(true);
+});
+
+it.for(KNOWN_FAULTS)('seed $seed still shows a known fault: $what', { timeout: 300_000 }, async (fault) => {
+  const plan = drawPlan(fault.seed);
+  const { violations } = await runWorld(plan);
+  expect(violations.map(({ rule }) => knownFault(plan, violations, rule))).toContain(fault);
+});
+
+it('a shortened schedule violates the same rule, and its description says how to repeat it', {
+  timeout: 300_000,
+}, async () => {
+  const plan = drawPlan(KNOWN_FAULTS[0]?.seed ?? 1);
+  const [violation] = (await runWorld(plan)).violations;
+  if (violation === undefined) return expect.fail('this test needs a seed that fails');
+  const shortest = await shrink({ plan, violation }, 6);
+  expect(shortest.plan.happenings.length).toBeLessThan(plan.happenings.length);
+  expect((await runWorld(shortest.plan)).violations).toContainEqual(shortest.violation);
+  expect(describeFailure(shortest)).toContain(`--first ${plan.seed} --seeds 1`);
 });

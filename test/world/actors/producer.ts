@@ -50,7 +50,7 @@ export class Producer {
     const common = { topic, origin: broker.name, publishedAtMs: broker.loop.nowMs, subscriptions };
     const message = (of: string): Outgoing => {
       const [number, payload] = [++this.sent, `${broker.name}${this.sent}`];
-      this.record.messages.set(payload, { ...common, payload, key: of, number });
+      this.record.messages.set(payload, { ...common, payload, key: of, number, deletedAtMs: new Map() });
       return { key: of, payload };
     };
     const first = message(key);

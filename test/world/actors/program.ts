@@ -22,6 +22,7 @@ export class Program {
 
   start(): void {
     const { loop, name } = this;
+    if (this.isHungForEver) return;
     loop.trace(() => `${name} starts`);
     this.lives.push({ fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY });
     this.process = new Process(loop, name);
@@ -44,7 +45,7 @@ export class Program {
       loop.trace(() => `${this.name} has ended`);
       life.untilMs = loop.nowMs;
       process.kill(how === 'hostLost');
-      loop.after(downMs, () => this.isHungForEver || this.start());
+      loop.after(downMs, () => this.start());
     };
     if (how !== 'stopped' || supervisor === undefined) return end();
     process.after(0, () => void supervisor.stop().then(() => process.after(0, end)));

@@ -75,6 +75,7 @@ export interface Written {
   /** For a classic topic, the partition. */
   readonly segmentId: number;
   readonly entry: Entry;
+  readonly atMs: number;
 }
 
 export interface Disk {

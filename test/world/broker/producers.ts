@@ -11,7 +11,7 @@ export interface Producer {
   readonly access: number;
   /** The epoch that a returning holder of exclusive access had. */
   readonly epoch: number | undefined;
-  /** Called when the producer may send. Only one with exclusive access gets an epoch. */
+  /** Called when the producer may send. A topic has an epoch once a producer has had exclusive access. */
   onReady(epoch: number | undefined): void;
   onWaiting(): void;
   /** The position is undefined for a duplicate. */
@@ -77,7 +77,7 @@ export class Producers {
     }
     this.connected.set(name, producer);
     if (access !== ACCESS.shared) stored.epoch = epoch ?? (stored.epoch ?? -1) + 1;
-    producer.onReady(access === ACCESS.shared ? undefined : stored.epoch);
+    producer.onReady(stored.epoch);
     return undefined;
   }
 

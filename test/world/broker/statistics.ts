@@ -76,6 +76,7 @@ export function topicStatistics(topic: Topic): object {
       producerName: name,
       accessMode: ACCESS_NAMES[access],
     })),
+    terminated: topic.isTerminated,
     msgInCount: topic.messagesIn,
     storageSize: topic.ledgers.entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
     subscriptions: Object.fromEntries(subscriptions),

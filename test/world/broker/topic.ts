@@ -83,7 +83,7 @@ export class Topic {
     if (namespace !== STATE_NAMESPACE) {
       const what = () => (entry.isMarker ? 'a marker' : entry.payloads.join(' '));
       broker.trace(() => `stores ${what()} at ${showPosition(entry.position)} of ${this.name}`);
-      if (!entry.isMarker) broker.disk.history.push({ topic, segmentId, entry });
+      if (!entry.isMarker) broker.disk.history.push({ topic, segmentId, entry, atMs: broker.loop.nowMs });
     }
     for (const subscription of this.subscriptions.values()) subscription.deliverSoon();
     if (ledgers.current.entries.length >= broker.settings.entriesPerLedger) this.roll();

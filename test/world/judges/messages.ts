@@ -8,7 +8,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
   for (const { name, disk } of world.brokers) {
     const seen = new Set<string>();
     const latest = new Map<string, Message>();
-    for (const { topic, entry } of disk.history) {
+    for (const { topic, entry, atMs } of disk.history) {
       for (const payload of entry.payloads) {
         const message = world.record.messages.get(payload);
         if (message?.topic !== topic || message.origin !== (entry.origin?.replace(`:${topic}`, '') ?? name)) {
@@ -17,8 +17,16 @@ export function* judgeMessages(world: World): Iterable<Violation> {
         }
         const line = `${topic} ${message.origin} ${message.key}`;
         const before = latest.get(line);
-        if (seen.has(payload)) yield { rule: 'messages: duplicate', text: `${topic} on ${name} has ${payload} twice` };
-        else if (before !== undefined && before.number > message.number) {
+        if (seen.has(payload)) {
+          const wasDeleted = (message.deletedAtMs.get(name) ?? atMs) < atMs;
+          const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
+          if (!world.record.duplicates.has(`${name} ${payload} ${atMs}`)) {
+            yield { rule, text: `${topic} on ${name} has ${payload} twice` };
+          }
+          world.record.duplicates.add(`${name} ${payload} ${atMs}`);
+          continue;
+        }
+        if (before !== undefined && before.number > message.number) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
         seen.add(payload);

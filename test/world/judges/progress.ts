@@ -12,8 +12,8 @@ import type { Violation } from './violation.js';
 
 /** These reports stand until an operator accepts them. The judge of truth decides whether they are right. */
 const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer'];
-/** A move always lists what it cannot carry, such as the order of publish times. */
-const ADVICE = 'leftBehind';
+/** These describe the configuration: what a move cannot carry, and a source without a process beside it. */
+const ADVICE = ['leftBehind', 'farFromSource'];
 
 export function* unfinishedWork(world: World, statuses: readonly SupervisorStatus[]): Iterable<Violation> {
   const problems = statuses.flatMap((status) => status.problems);
@@ -32,12 +32,27 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
     yield { rule: 'progress: unnamed', text: `${brokenCluster} is broken, and the status shows ${shown}` };
   }
   for (const { code, cause, place } of problems) {
-    if (code === ADVICE || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
+    if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
     const parts = [place.cluster, place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
     yield { rule: 'progress: problem stays', text: `${code} at ${Object.values(place).join(' ')}: ${cause}` };
   }
   if (world.broken.size === 0) yield* unequalLayouts(world);
+}
+
+/** Such a segment takes no writes. If work is unfinished, it is the first suspect. */
+export function* terminatedSegments({ brokers, broken }: World): Iterable<Violation> {
+  for (const { name, disk } of brokers.filter((broker) => !broken.has(broker.name))) {
+    const active = [...disk.scalables].flatMap(([topic, layout]) =>
+      activeOf(layout).map((one) => segmentName(topic, one)),
+    );
+    for (const segment of active.filter((one) => disk.topics.get(one)?.terminatedAt !== undefined)) {
+      yield {
+        rule: 'progress: terminated segment',
+        text: `${segment} on ${name} is still active, and work is unfinished`,
+      };
+    }
+  }
 }
 
 /** The manual: an unload or a stop of isthmus opens the fence, and messages that pass it are reported. */

@@ -11,8 +11,8 @@ export interface Message {
   readonly publishedAtMs: number;
   /** The subscriptions that its topic had on the origin at that time, or had had since its creation. */
   readonly subscriptions: ReadonlySet<string>;
-  /** When its origin last deleted it. */
-  deletedAtMs?: number;
+  /** When each cluster last deleted it, or a copy of it. */
+  readonly deletedAtMs: Map<string, number>;
 }
 
 export interface Direction {
@@ -35,6 +35,8 @@ export class Record {
   readonly messages = new Map<string, Message>();
   /** The payloads that the consuming application has processed, on any cluster. */
   readonly processed = new Set<string>();
+  /** The duplicates that are judged. A later deletion must not change their rule. */
+  readonly duplicates = new Set<string>();
   readonly verdicts: (Direction & { readonly result: string })[] = [];
   /** By topic. `firstAtMs` is the start of the first attempt. */
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isRunning: boolean; isDone: boolean }>();

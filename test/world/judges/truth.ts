@@ -58,13 +58,15 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
       (one) => !one.isRetained && !mayBeSilent(world, direction, one, codes),
     );
     if (lost.length === 0) continue;
-    yield { rule: 'truth: silent loss', text: `${showDirection(direction)}: no report of ${showMessages(lost)}` };
+    const rule = codes.includes('clusterWentBack') ? 'truth: loss shown as a mere restore' : 'truth: silent loss';
+    yield { rule, text: `${showDirection(direction)}: no report of ${showMessages(lost)}` };
   }
 }
 
 /** The losses for which `limits.md` and `restoring.md` promise no report. */
 function mayBeSilent(world: World, direction: Direction, message: Missing, codes: readonly string[]): boolean {
-  const { publishedAtMs, deletedAtMs = Number.POSITIVE_INFINITY } = message;
+  const { publishedAtMs } = message;
+  const deletedAtMs = message.deletedAtMs.get(direction.from) ?? Number.POSITIVE_INFINITY;
   const causes = world.record.causesOf(direction);
   const restores = causes.filter(({ kind }) => kind === 'restore');
   const wasOnlyDisconnected = world.programs.some(({ lives }) =>

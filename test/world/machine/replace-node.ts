@@ -1,6 +1,6 @@
 /**
  * Replaces Node's clocks, timers, random numbers, sockets and HTTP requests for the code of simulated processes. All other code
- * keeps the real ones. So the product needs no option for tests, and runs with the defaults that users get.
+ * keeps the real ones, but cannot connect meanwhile. So the product needs no option for tests, and runs with the defaults that users get.
  */
 import crypto from 'node:crypto';
 import http from 'node:http';
@@ -21,7 +21,10 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
     const real = members[name] as Call;
     members[name] = (...args) => {
       const process = runningProcess();
-      return process === undefined ? real.apply(owner, args) : simulated(process, ...args);
+      if (process !== undefined) return simulated(process, ...args);
+      // Code of a simulated process gets here if it has waited for something real, such as a file or an `import()`.
+      if (owner === net || owner === http) throw new Error(`${name} was called outside of a simulated process`);
+      return real.apply(owner, args);
     };
     undo.push(() => {
       members[name] = real;

@@ -1,6 +1,7 @@
 /** The faults that delete no message: of brokers, of processes and of the network. */
-import { partsOf } from '../broker/disk.js';
-import type { Kind } from './happening.js';
+import { partsIn } from '../actors/parts.js';
+import { activeOf, segmentName } from '../broker/disk.js';
+import { chosen, type Kind } from './happening.js';
 
 function endOfBroker(share: number, how: 'killed' | 'stopped'): Kind {
   return {
@@ -21,11 +22,32 @@ function endOfProcess(share: number, how: 'killed' | 'hostLost' | 'stopped'): Ki
 }
 
 export const FAULTS = {
+  /** As in a rolling restart, it can happen several times. Applications may load the topic again at once. */
   unloadTopic: {
     share: 0.5,
+    ms: [50, 5_000],
     isSudden: true,
-    apply(_, { topic }, broker) {
-      for (const name of [...broker.loaded.keys()]) if (partsOf(name).topic === topic) broker.unload(name);
+    apply({ loop }, { topic, ms, choice }, broker) {
+      const unload = () => {
+        const names = broker.isUp ? partsIn(broker.disk, topic).map(({ name }) => name) : [];
+        for (const name of names) broker.unload(name);
+        if (choice % 4 > 0) for (const name of names) broker.topic(name);
+      };
+      unload();
+      for (let i = 0; i < choice % 3; i++) loop.after(ms >> i, unload);
+    },
+  },
+  /** A refused merge can leave such a segment. So can a kill during a split, after which the segment is loaded again. */
+  terminateSegment: {
+    share: 0.2,
+    fits: ({ move }) => move === undefined,
+    apply(_, happening, broker) {
+      const layout = broker.isUp ? broker.disk.scalables.get(happening.topic) : undefined;
+      const segment = layout && chosen(happening, activeOf(layout));
+      if (segment === undefined) return;
+      const name = segmentName(happening.topic, segment);
+      broker.topic(name)?.terminate();
+      if (happening.choice % 2 === 0) broker.unload(name);
     },
   },
   unloadAll: {

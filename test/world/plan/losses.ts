@@ -33,6 +33,17 @@ export const LOSSES = {
       for (const to of world.mix.clusters) broker.controller.unsubscribe(topic, `isthmus.${to}`);
     },
   },
+  clearBacklog: {
+    ...ON_PURE_SOURCES,
+    share: 0.25,
+    apply(world, { cluster, topic }, broker) {
+      world.record.addCause({ kind: 'policy', cluster, topic });
+      for (const { subscriptions, ledgers } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
+        for (const to of world.mix.clusters)
+          subscriptions.get(`isthmus.${to}`)?.acknowledgeUpTo(ledgers.last, 'operator');
+      }
+    },
+  },
   /** Takes a backup now, and restores it when the time has passed. */
   restore: {
     share: 0.2,

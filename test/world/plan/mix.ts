@@ -27,6 +27,8 @@ export interface Mix {
   readonly policies: Policies;
   readonly broker: BrokerSettings;
   readonly latencyMs: number;
+  /** If true, the topics have a past when isthmus first starts. It is ignored in a world that can lose messages. */
+  readonly startsLate: boolean;
   /** If set, the topics are moved from `a` to `b` instead of replicated. */
   readonly move?: {
     /** The number of partitions of a classic source. Undefined for a scalable one. */
@@ -66,6 +68,7 @@ export function drawMix(dice: Dice): Mix {
       hasSuperUser: dice.chance(0.7),
     },
     latencyMs: dice.pick([1, 5, 40]),
+    startsLate: dice.chance(0.3),
   };
 }
 

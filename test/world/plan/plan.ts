@@ -1,5 +1,5 @@
 /** Draws the plan of a world from its seed: the mix, and the schedule of its happenings. */
-import { STEPS } from '../broker/broker.js';
+import { STEPS, type Step } from '../broker/broker.js';
 import { Dice } from '../machine/dice.js';
 import { FAULTS, LASTING_FAULTS } from './faults.js';
 import type { Happening, Kind } from './happening.js';
@@ -23,17 +23,28 @@ const MOVE_EVERY = 5;
 export function drawPlan(seed: number): Plan {
   const usual = drawMix(new Dice(seed, 'mix'));
   const mix = seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual;
-  const lengthMs = new Dice(seed, 'length').span(30_000, 240_000);
+  const dice = new Dice(seed, 'manner');
+  const manner = { lengthMs: dice.span(30_000, 240_000), triggers: [dice.pick(STEPS), dice.pick(STEPS)] };
+  const bursts = dice.pick([4, 30]);
+  // A later fault often heals an earlier one. So one seed in three has each kind only once.
+  const isQuiet = seed % 3 === 1;
   const happenings = Object.keys({ ...WORK, ...FAULTS, ...LOSSES }).flatMap((name) => {
-    const most = name === 'produce' ? 30 : name in LOSSES ? 3 : 6;
-    return draw(seed, mix, name, lengthMs, most);
+    if (isQuiet) return draw(seed, mix, name, manner, 1);
+    const most = name === 'produce' ? bursts : name in LOSSES ? 4 : 6;
+    return draw(seed, mix, name, manner, most);
   });
-  const lasting = Object.keys(LASTING_FAULTS).flatMap((name) => draw(seed, mix, name, lengthMs, 1));
+  const lasting = Object.keys(LASTING_FAULTS).flatMap((name) => draw(seed, mix, name, manner, 1));
   return { seed, mix, happenings: [...happenings, ...lasting.slice(0, 1)].sort((a, b) => a.atMs - b.atMs) };
 }
 
+/** What all happenings of a seed share: the time over which they are spread, and the steps for which sudden ones wait. */
+interface Manner {
+  readonly lengthMs: number;
+  readonly triggers: readonly Step['step'][];
+}
+
 /** Each kind has its own dice, so a new kind changes only the seeds in which it is turned on. */
-function draw(seed: number, mix: Mix, name: string, lengthMs: number, most: number): Happening[] {
+function draw(seed: number, mix: Mix, name: string, { lengthMs, triggers }: Manner, most: number): Happening[] {
   const dice = new Dice(seed, name);
   const { share, ms, isSudden, fits, clusters } = KINDS.get(name) as Kind;
   // A move ends with a cut-over that must succeed, which needs both clusters and all messages.
@@ -47,8 +58,17 @@ function draw(seed: number, mix: Mix, name: string, lengthMs: number, most: numb
     process: dice.pick(mix.processes),
     ms: ms === undefined ? 0 : dice.span(...ms),
     choice: dice.int(0, 99_999),
-    ...(isSudden && dice.chance(0.5) && { trigger: dice.pick([...STEPS, 'subscribe', 'send'] as const) }),
+    ...(isSudden && dice.chance(0.5) && { trigger: dice.pick(triggers) }),
   }));
+}
+
+/** A last message shows a direction that cannot send, but it also wakes one that has stopped. So only half of the seeds send one. */
+export function sendsAtEnd(seed: number): boolean {
+  return seed % 2 === 0;
+}
+
+export function has({ happenings }: Plan, ...kinds: readonly string[]): boolean {
+  return happenings.some(({ kind }) => kinds.includes(kind));
 }
 
 export function describeHappening({ atMs, kind, cluster, topic, process, ms, choice, trigger }: Happening): string {
