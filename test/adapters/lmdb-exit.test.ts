@@ -121,3 +121,9 @@ it.skipIf(process.platform === 'win32')(
     expect(first).toBe(last);
   },
 );
+
+it.skipIf(process.platform === 'win32')('large writes on a full disk do not crash the application', async () => {
+  const ending = 'keeps making large writes on a full disk';
+  const { end, stderr } = await start('lmdbStorage', ending, newFolder(), { before: 'ulimit -f 100000;' }).ended;
+  expect([end, stderr]).toEqual([0, expect.stringContaining('File too large')]);
+});

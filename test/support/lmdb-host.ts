@@ -60,6 +60,20 @@ const ENDINGS: Readonly<Record<string, (writer: Writer) => unknown>> = {
       print('still');
       standStill(Number.POSITIVE_INFINITY);
     }),
+  'keeps making large writes on a full disk': async ({ close }) => {
+    await close();
+    const storage = await lmdbStorage(folder);
+    for (let n = 0, failures = 0; failures < 150; n++) {
+      // The small writes use up the last bytes, so that the large ones fail at their first byte.
+      const bytes = new Uint8Array(failures === 0 || n % 4 === 0 ? 200_000 : 3_000);
+      const appends = Array.from({ length: 1 + ((n * 7) % 41) }, (_, i) => ({
+        log: 'large',
+        index: n * 100 + i,
+        bytes,
+      }));
+      await storage.update([], () => ({ puts: [], deletes: [], appends, trims: [] })).catch(() => failures++);
+    }
+  },
   'fills the disk': async (writer) => {
     await keepWriting(writer).catch((error: unknown) => print(error));
     await writer.close();
