@@ -108,6 +108,8 @@ export class Comparison {
     const kindOf = (type: ts.Type) =>
       isObject(type) ? 'an object' : checker.typeToString(checker.getBaseTypeOfLiteralType(type));
     for (const one of olds) {
+      // The type parameters of two declarations are never assignable to each other.
+      if (one.isTypeParameter() && nows.some((other) => other.isTypeParameter())) continue;
       const match = isObject(one) ? this.closest(one, nows.filter(isObject)) : undefined;
       if (match !== undefined) this.types(one, match, role, `${place}${olds.length > 2 ? this.tagOf(one) : ''}`);
       else if (role !== 'supplied' && !isObject(one) && !(one.isLiteral() && olds.length > 1)) continue;

@@ -10,6 +10,8 @@ export interface Port { read(id: number): Promise<string>; }
 export type Event = { readonly type: 'sent'; readonly bytes: number } | { readonly type: 'lost' };
 export interface Handle { readonly size: number; events(): readonly Event[]; }
 export declare function start(port: Port, options?: Options): Handle;
+export interface Maker<Made> { make(): Made | Promise<Made>; }
+export declare function use<Made>(maker: Maker<Made>): void;
 export declare class Window { constructor(size: number); offer(id: number): boolean; }
 `;
 
@@ -53,6 +55,12 @@ const CASES: readonly (readonly [change: string, from: string, to: string, findi
     'constructor(size: number',
     'constructor(size: bigint',
     ['new Window() argument 1 can no longer be number'],
+  ],
+  [
+    'a generic port that must return a promise',
+    'Made | Promise',
+    'Promise',
+    ['Maker.make() result can no longer be Made'],
   ],
   ['a new export', 'export interface Port', 'export declare const MORE: 1; export interface Port', []],
   ['a new optional method of a port', 'Port {', 'Port { close?(): void;', []],
