@@ -48,6 +48,13 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
     'const upTo = boundAt(start);',
     'const upTo = entryAt(start);',
   ),
+  {
+    what: 'a brief absence also excuses the ledgers that were deleted before it',
+    file: 'adapters/pulsar/source/segment-lock.ts',
+    from: ' && !isAfter(this.options.readUpTo, after)',
+    to: '',
+    test: 'adapters/pulsar/source.test.ts',
+  },
   inLedgers(
     'a reader that a time to live has moved is trusted',
     'segment-lock.ts',

@@ -28,7 +28,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     explains: (plan) => has(plan, 'restore'),
   },
   {
-    what: 'a switch soon after a restore of the old cluster acknowledges copies of messages that this cluster has forgotten',
+    what: 'a switch acknowledges copies of forgotten messages, if the restored segment keeps no older entry as evidence',
     seed: 56,
     rules: ['consumers: unprocessed'],
     explains: (plan) => has(plan, 'restore') && has(plan, 'switch'),
@@ -38,12 +38,6 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     seed: 53,
     rules: ['progress: terminated segment'],
     explains: ({ mix }) => !mix.convergeLayouts,
-  },
-  {
-    what: 'a destination is restored while isthmus runs, the source has deleted the missing messages, and no loss is reported',
-    seed: 7,
-    rules: ['truth: loss shown as a mere restore'],
-    explains: (plan) => has(plan, 'restore'),
   },
 ];
 

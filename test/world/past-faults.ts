@@ -87,6 +87,13 @@ export const PAST_FAULTS: readonly PastFault[] = [
     needs: (plan) => plan.mix.startsLate && has(plan, 'terminateSegment') && !destroys(plan),
   },
   {
+    what: 'a restored destination lacks messages that the source has deleted, and only the restore is reported',
+    mutants: ['a brief absence also excuses the ledgers that were deleted before it'],
+    rules: ['truth: loss shown as a mere restore'],
+    seed: 7,
+    needs: (plan) => has(plan, 'restore'),
+  },
+  {
     what: 'a healthy cluster is called unreachable, because no direction has used its state topic',
     mutants: ['adapter: a state topic that no direction uses is not connected'],
     rules: ['progress: problem stays'],

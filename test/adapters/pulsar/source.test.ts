@@ -526,6 +526,28 @@ describe('pulsarSource: claims', () => {
     expect(topic.backlog(0)).toBe(2);
   });
 
+  it('after a brief absence, deleted ledgers count as empty only after the entry that was read last', async () => {
+    const topic = new Topic(1);
+    const log = topic.broker.log(topic.topic(0));
+    const source = topic.source();
+    const reading = { ...PLENTY, reportsGaps: true };
+    const heldAfter = async (position: SourcePosition | undefined) => {
+      const claim = await source.claim(0, signal);
+      const { gap } = await source.read(0, position, reading);
+      await claim.release();
+      return gap?.held;
+    };
+    const claim = await source.claim(0, signal);
+    topic.append(0, 3);
+    const [first, , last = expect.unreachable()] = await readTo(source, 0, 3);
+    await source.acknowledge(0, last);
+    await claim.release();
+    log.unload();
+    log.unload();
+    expect([await heldAfter(last), await heldAfter(first)]).toEqual(['nothing', 'unknown']);
+    await source.close();
+  });
+
   it('a segment is locked again only when the broker can create a subscription there that was deleted meanwhile', async () => {
     const topic = new Topic(1);
     const [refusals, asked]: [unknown[], unknown[]] = [[], []];

@@ -34,8 +34,10 @@ export interface SegmentLockOptions extends FeedOptions {
   readonly startsAtEnd?: boolean;
   /** When this process last knew that the segment had no unread entries, by `Clock.now`; undefined if it does not know. */
   readonly caughtUpAtMs: number | undefined;
-  /** Is called when the lock is closed, with the value of `caughtUpAtMs` for the next lock. */
-  readonly onLeft: (caughtUpAtMs: number | undefined) => void;
+  /** The last entry that an earlier lock of this process has returned. */
+  readonly readUpTo: SourcePosition | undefined;
+  /** Is called when the lock is closed, with the values of `caughtUpAtMs` and `readUpTo` for the next lock. */
+  readonly onLeft: (caughtUpAtMs: number | undefined, readUpTo: SourcePosition | undefined) => void;
 }
 
 /**
@@ -199,7 +201,9 @@ export class SegmentLock implements FeedGuard {
     if (this.seen.length > 0) await this.markDelete();
     const upTo = boundAt(start);
     if (upTo === undefined || !isAfter(upTo, after)) return undefined;
-    if (entryAt(start) === undefined && !isAfter(upTo, this.emptyUpTo)) return { upTo, held: 'nothing' };
+    // A brief absence says nothing about the entries before it, which a restored remote needs again.
+    const isBrief = !isAfter(upTo, this.emptyUpTo) && !isAfter(this.options.readUpTo, after);
+    if (entryAt(start) === undefined && isBrief) return { upTo, held: 'nothing' };
     // A loaded topic remembers its last entry, even if the ledger is deleted.
     const { client, topic, readerName } = this.options;
     const last = entryAt(start) ?? entryAt(await lastPositionOf(client, topic, readerName));
@@ -267,8 +271,9 @@ export class SegmentLock implements FeedGuard {
   }
 
   async close(): Promise<void> {
-    const { clock, caughtUpAtMs, onLeft } = this.options;
-    onLeft(this.isCaughtUp ? clock.now() : this.handedOut === undefined ? caughtUpAtMs : undefined);
+    const { clock, caughtUpAtMs, readUpTo, onLeft } = this.options;
+    const atMs = this.isCaughtUp ? clock.now() : this.handedOut === undefined ? caughtUpAtMs : undefined;
+    onLeft(atMs, this.handedOut ?? readUpTo);
     await Promise.all([this.feed.close(), this.consumer.close()]);
   }
 }

@@ -93,6 +93,8 @@ class TopicSource implements PulsarSource {
   private missingAtMs: number | undefined;
   /** By segment id: when this process last knew that the segment had no unread entries, while it is not reading it. */
   private readonly caughtUpAtMs = new Map<number, number>();
+  /** By segment id: the last entry that a closed lock has returned. */
+  private readonly readUpTo = new Map<number, SourcePosition | undefined>();
   /** The exclusive consumers by segment id. Used only when this process replicates the topic alone. */
   private readonly locks = new Map<number, Promise<SegmentLock>>();
   private readonly markerWatchers = new Map<number, (position: SourcePosition) => void>();
@@ -139,7 +141,7 @@ class TopicSource implements PulsarSource {
   }
 
   private changed(before: Layout | undefined, { segments }: Layout): void {
-    for (const known of [this.caughtUpAtMs, this.lastAttempts])
+    for (const known of [this.caughtUpAtMs, this.readUpTo, this.lastAttempts])
       for (const id of known.keys()) if (!segments.has(id)) known.delete(id);
     const { idleUntilMs } = this.options;
     if (before === undefined && idleUntilMs !== undefined)
@@ -291,11 +293,24 @@ class TopicSource implements PulsarSource {
       const readerName = `${subscription}.read`;
       const isSealed = async () => (await this.topics.load()).segments.get(segmentId)?.state !== 'active';
       const caughtUpAtMs = this.caughtUpAtMs.get(segmentId);
-      const onLeft = (atMs: number | undefined) => {
+      const readUpTo = this.readUpTo.get(segmentId);
+      const onLeft = (atMs: number | undefined, last: SourcePosition | undefined) => {
+        this.readUpTo.set(segmentId, last);
         if (atMs === undefined) this.caughtUpAtMs.delete(segmentId);
         else this.caughtUpAtMs.set(segmentId, atMs);
       };
-      const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, caughtUpAtMs, onLeft };
+      const options = {
+        client,
+        clock,
+        topic,
+        subscription,
+        readerName,
+        bufferBytes,
+        isSealed,
+        caughtUpAtMs,
+        readUpTo,
+        onLeft,
+      };
       const startsAtEnd =
         this.mayLackSubscription(segmentId) && (await this.options.requests.isSealedEmpty?.(segmentId, subscription));
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
