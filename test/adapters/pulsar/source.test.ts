@@ -528,7 +528,7 @@ describe('pulsarSource: claims', () => {
 
   it('after a brief absence, deleted ledgers count as empty only after the entry that was read last', async () => {
     const topic = new Topic(1);
-    const log = topic.broker.log(topic.topic(0));
+    const log = topic.broker.create(topic.topic(0));
     const source = topic.source();
     const reading = { ...PLENTY, reportsGaps: true };
     const heldAfter = async (position: SourcePosition | undefined) => {
