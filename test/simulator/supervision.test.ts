@@ -33,7 +33,7 @@ it('a leader goes on after a late write of the leader before has fenced it', asy
 });
 
 it('topics sleep and wake under the same faults, and each direction ends with one owner', async () => {
-  const { failure, counts } = await simulateSupervisors({ seeds: [1, 2, 3], sleeps: true });
+  const { failure, counts } = await simulateSupervisors({ seeds: [1, 2, 3], steps: 60, sleeps: true });
   expect(failure).toBeUndefined();
   expect(['asleep', 'watch reports work', 'watch reports doubt'].filter((what) => !counts.has(what))).toEqual([]);
 });

@@ -34,10 +34,7 @@ export async function staleSegment(
   return (await allEnded(checks)).flat()[0];
 }
 
-/**
- * True if a segment ends before an entry that it has had, has another one at its position, or lacks it and keeps an older one. A
- * segment that keeps nothing up to that position proves nothing, because it may have deleted the entry.
- */
+/** True if a segment ends before an entry that it has had, has another one at its position, or is known to lack it. */
 export async function hasForgotten(
   from: SubscriptionCluster,
   segmentId: number,
@@ -47,20 +44,16 @@ export async function hasForgotten(
 ): Promise<boolean> {
   if (!hasReached(end, position)) return true;
   if (checksum === undefined) return false;
-  const firstAfter = async (after: SourcePosition | undefined) => {
-    const first = deferred<StoredEntry>();
-    const reader = await from.read(segmentId, after, first.resolve);
-    try {
-      return await withSignals([signal], (reading) =>
-        Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
-      );
-    } finally {
-      await reader.close();
-    }
-  };
-  const entry = await firstAfter(positionBefore(position));
-  if (entry !== undefined && isSameEntry(entry.position, position)) return entryChecksum(entry.bytes) !== checksum;
-  // A restored Pulsar topic continues in a new ledger, so its end can be after the entries that it has forgotten.
-  const oldest = await firstAfter(undefined);
-  return oldest !== undefined && !hasReached(oldest.position, position);
+  const first = deferred<StoredEntry>();
+  const reader = await from.read(segmentId, positionBefore(position), first.resolve);
+  try {
+    const entry = await withSignals([signal], (reading) =>
+      Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
+    );
+    if (entry !== undefined && isSameEntry(entry.position, position)) return entryChecksum(entry.bytes) !== checksum;
+    // The read leaves out markers, so only the cluster knows whether the entry is hidden, deleted or forgotten.
+    return (await from.holds?.(segmentId, { position, checksum })) === false;
+  } finally {
+    await reader.close();
+  }
 }

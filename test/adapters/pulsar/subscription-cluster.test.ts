@@ -8,6 +8,7 @@ import {
 } from '../../../src/adapters/pulsar/index.js';
 import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.js';
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
+import { hasForgotten } from '../../../src/runtime/subscriptions/stale-cursors.js';
 import { FakeClient } from './fake-client.js';
 import { MemoryBroker } from './memory-broker.js';
 
@@ -135,3 +136,19 @@ it('reading a backlog fails if the broker drops delivered entries, because the s
   onSegment.msgBacklog = 1;
   await outcome;
 }, 60_000);
+
+it.each([
+  ['keeps an older entry has forgotten it', true],
+  ['keeps no older entry may have deleted it', false],
+])('a segment that lacks an entry, continues in a new ledger, and %s', async (_, retains) => {
+  const broker = new MemoryBroker();
+  const log = broker.create(SEGMENT, 5n);
+  log.retains = retains;
+  log.append(ENTRY);
+  log.unload();
+  log.unload();
+  const cluster = clusterOf(broker.client());
+  const end = log.append(ENTRY);
+  const evidence = { position: { ledgerId: 5n, entryId: 3n }, checksum: 1 };
+  expect(await hasForgotten(cluster, 0, evidence, end, signal)).toBe(retains);
+});

@@ -42,6 +42,7 @@ class History {
   failures: Failure[] = [];
   /** True if the last request that carried records failed. The replication link must then not report `running`. */
   hasFailed = false;
+  hasUnstoredCursor = false;
   steps = { success: -1, stall: 0, empty: -1 };
   quiet: { readonly sinceMs: number; looks: number } | undefined;
   inFlight = 0;
@@ -94,6 +95,15 @@ export class Truth {
         else if (status !== undefined) history.failures.push({ step, states: ['unavailable'], status, offsets });
       }
     };
+  }
+
+  /** A link that cannot store its cursor sends nothing more, so it is unavailable until a write succeeds. */
+  wroteCursor(child: string, isStored: boolean): void {
+    const history = this.history(child);
+    if (!isStored)
+      history.failures.push({ step: ++this.step, states: ['unavailable'], status: undefined, offsets: [] });
+    else if (history.hasUnstoredCursor) history.steps.success = ++this.step;
+    history.hasUnstoredCursor = !isStored;
   }
 
   logged(event: RemoteSenderEvent): void {

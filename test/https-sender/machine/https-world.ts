@@ -164,8 +164,12 @@ export class HttpsWorld {
       write: async (...place: Parameters<Cursors['write']>) => {
         await sleep(1);
         if (life !== this.life) return;
-        if (this.failWrites) throw new Error('the disk is full');
+        if (this.failWrites) {
+          this.truth.wroteCursor(place[0], false);
+          throw new Error('the disk is full');
+        }
         await this.cursors.write(...place);
+        this.truth.wroteCursor(place[0], true);
       },
     };
     this.sender = createRemoteSender(
