@@ -1,4 +1,4 @@
-/** What the commands of this folder share. */
+/** The shared parts of the commands in this folder. */
 import { ALL_MUTANTS, type SourceChange } from '../simulator/mutants.js';
 import { buildModule, timesFound } from '../simulator/mutated.js';
 

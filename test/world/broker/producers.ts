@@ -58,7 +58,7 @@ export class Producers {
     const { name, access, epoch } = producer;
     const { stored, isTerminated } = this.topic;
     if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
-    // The producers that are fenced are not told.
+    // The fenced producers get no notification.
     if (access === ACCESS.exclusiveWithFencing) this.connected.clear();
     if (access === ACCESS.waitForExclusive && this.size > 0) {
       this.waiting.push(producer);

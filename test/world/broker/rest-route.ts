@@ -1,4 +1,4 @@
-/** What the routes of the admin REST API share. */
+/** The shared parts of the routes of the admin REST API. */
 import type { HttpAnswer } from '../machine/network.js';
 import type { Broker } from './broker.js';
 import { type Policies, partsOf } from './disk.js';

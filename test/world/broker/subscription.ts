@@ -15,7 +15,7 @@ export interface Consumer {
   onClosed(): void;
 }
 
-/** Who has acknowledged a message: the `clientVersion` of a consumer, or the broker for a time to live. */
+/** The origin of an acknowledgement: the `clientVersion` of a consumer, or the broker for a time to live. */
 export const BY_EXPIRY = 'expiry';
 
 /** A broker stores a cursor at most once in this time. It stores a later change at the next flush. */

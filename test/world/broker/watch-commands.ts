@@ -9,7 +9,7 @@ export class WatchCommands {
 
   constructor(private readonly connection: Connection) {}
 
-  /** A watch is not told that its topic is deleted. It gets the layout of the next topic with that name. */
+  /** A watch gets no notification that its topic is deleted. It gets the layout of the next topic with that name. */
   watchLayout({ sessionId, topic: name }: Body<'layoutLookup'>): void {
     const { connection } = this;
     const { topic } = partsOf(name);

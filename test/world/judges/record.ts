@@ -1,4 +1,4 @@
-/** What has really happened in a world, as far as the judges cannot read it from the disks of the brokers. */
+/** The events of a world that the judges cannot read from the disks of the brokers. */
 import type { Loop } from '../machine/loop.js';
 
 export interface Message {

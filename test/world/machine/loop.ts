@@ -36,7 +36,7 @@ export class LoopEvent {
 export class Process {
   state: 'running' | 'suspended' | 'dead' = 'running';
   readonly dice: Dice;
-  /** What the operating system does when the process ends, such as closing its sockets. */
+  /** The actions of the operating system when the process ends, such as closing its sockets. */
   readonly onEnd = new Set<() => void>();
   /** The events that became due while the process was suspended. */
   readonly overdue: LoopEvent[] = [];
@@ -52,7 +52,7 @@ export class Process {
     return this.loop.after(delayMs, run, this);
   }
 
-  /** Ends the process at once. If its host is lost, its peers are not told. */
+  /** Ends the process at once. If its host is lost, its peers get no notification. */
   kill(isHostLost = false): void {
     this.state = 'dead';
     if (!isHostLost) for (const end of [...this.onEnd]) end();

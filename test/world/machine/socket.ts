@@ -50,7 +50,7 @@ export class SimulatedSocket extends EventEmitter {
     this.up.send(() => this.server?.onClose());
   };
 
-  /** If the server is not told, it keeps its end until it misses an answer to its pings. */
+  /** If the server gets no notification, it keeps its end until it misses an answer to its pings. */
   private readonly cut = (tellsServer: boolean): void => {
     const { server } = this;
     this.server = undefined;

@@ -88,7 +88,7 @@ export const FAULTS = {
   },
 } satisfies Record<string, Kind>;
 
-/** A world has at most one of these. Nobody repairs it. */
+/** A world has at most one of these. It is never repaired. */
 export const LASTING_FAULTS = {
   brokerEndsForEver: {
     share: 0.06,

@@ -1,4 +1,4 @@
-/** What applications and operators do on an ordinary day. */
+/** The actions of applications and operators on an ordinary day. */
 import { activeOf, type Segment } from '../broker/disk.js';
 import { bucketsOf, type Change } from '../broker/layouts.js';
 import { chosen, type Happening, type Kind } from './happening.js';

@@ -19,7 +19,7 @@ export interface Addresses {
 export const LATEST = { ledgerId: 2n ** 63n - 1n, entryId: 2n ** 63n - 1n };
 export const FIRST = { ledgerId: 0n, entryId: 0n };
 
-/** What has not happened after this time counts as not happening. */
+/** An event that has not come after this time counts as absent. */
 const QUIET_MS = 2_000;
 const PATIENCE_MS = 150_000;
 const REQUEST_MS = 15_000;

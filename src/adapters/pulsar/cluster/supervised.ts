@@ -59,7 +59,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
     readPolicies: (selection) => readPolicies(selection, connection),
     conditions(selection) {
-      // Nothing else may need the state topic now, and a cluster must not count as unreachable because it was never asked.
+      // Nothing else may need the state topic now, and a cluster must not count as unreachable because it got no request.
       state.connectSoon();
       return [...stateConditions(name, state, selection), ...clientConditions(name, client)];
     },

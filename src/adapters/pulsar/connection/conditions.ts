@@ -1,4 +1,4 @@
-/** What the state topic and the client of a cluster show to be wrong. */
+/** The conditions that the state topic and the client of a cluster show. */
 import { NewerVersionError, show } from '../../../core/errors.js';
 import { type Condition, commandFor } from '../../../core/health/index.js';
 import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';

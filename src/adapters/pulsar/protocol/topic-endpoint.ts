@@ -1,4 +1,4 @@
-/** What a producer and a consumer have in common: how they open, how the broker closes them, and when they are replaced. */
+/** The common part of producers and consumers: how they open, how the broker closes them, and when they are replaced. */
 import { type AnswerName, reasonOf, refused, unreachable } from './commands.js';
 import type { Connection, MakeRequest, RequestResult } from './connection.js';
 import { Endpoint } from './endpoint.js';
