@@ -371,7 +371,7 @@ export type RegisterSchemaResult = { readonly type: 'registered'; readonly versi
 
 // ---- the client
 
-/** @internal A topic on a broker for which a request keeps failing. */
+/** A topic on a broker for which a request keeps failing. */
 export interface StuckTopic {
   readonly topic: string;
   readonly reason: string;
