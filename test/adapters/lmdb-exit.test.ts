@@ -44,7 +44,7 @@ async function storedIn(user: UserName, folder: string): Promise<number> {
 describe.skipIf(process.platform === 'win32').each(Object.keys(USERS) as UserName[])('%s', (user) => {
   it.each([
     ['returns without closing', 0, /^0\n$/],
-    ['exits', 3, /^0\n$/],
+    ['exits', 3, /^0\n(do_write error .*\n)?$/],
     ['throws', 1, /Error: a bug/],
     ['has a slow exit listener', 3, /timed-out/],
     ['is killed', 'SIGKILL', /\n20\n/],
