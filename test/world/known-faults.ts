@@ -34,6 +34,13 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     explains: (plan) => has(plan, 'restore') && has(plan, 'switch'),
   },
   {
+    // `verify` in segment-lock.ts finds the end of the segment before the empty ledger that the cursor has reached.
+    what: 'a subscription that is deleted after a rollover counts as a restore of the source, and deleted copies are sent again',
+    seed: 197_500_467,
+    rules: ['messages: duplicate of a deleted copy'],
+    explains: (plan) => has(plan, 'deleteSubscription') && has(plan, 'roll'),
+  },
+  {
     what: 'without convergeLayouts, a terminated segment that is still active is never replaced',
     seed: 53,
     rules: ['progress: terminated segment'],
