@@ -7,7 +7,7 @@ import { afterEach, it } from 'vitest';
 import { answerPeers, StateTopic, statePeerChannel } from '../../src/adapters/pulsar/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { createExchangeHandler } from '../../src/runtime/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { planningHost } from '../support/planning-host.js';
 import { until } from '../support/until.js';
 
@@ -20,14 +20,14 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-function newBroker(): MemoryBroker {
-  const broker = new MemoryBroker();
+function newBroker(): ModelBroker {
+  const broker = new ModelBroker();
   broker.create(STATE);
   return broker;
 }
 
 /** Starts the layout controller of one cluster, with its own connections, as in a separate process. */
-async function lead(topic: MemoryTopic, brokers: ReadonlyMap<string, MemoryBroker>): Promise<LayoutController> {
+async function lead(topic: MemoryTopic, brokers: ReadonlyMap<string, ModelBroker>): Promise<LayoutController> {
   const states = new Map(
     Array.from(brokers, ([name, broker]) => {
       const options = { client: broker.client(), topic: STATE, clock: systemClock, heartbeatMs: 100, timeoutMs: 300 };
@@ -64,12 +64,12 @@ it('while one cluster is unreachable, the other clusters adopt each other’s sp
   const [one, two] = await Promise.all(topics.map((topic) => lead(topic, brokers)));
   one?.operate({ type: 'split', segmentId: 0 });
   await until(() => haveSegments(topics, 3));
-  const down = brokers.get('c') as MemoryBroker;
-  down.isDeaf = true;
+  const down = brokers.get('c') as ModelBroker;
+  down.isSilent = true;
   two?.operate({ type: 'split', segmentId: 1 });
   await until(() => haveSegments([a, b], 4));
   one?.operate({ type: 'split', segmentId: a.layout.active[0]?.segmentId ?? 0 });
   await until(() => haveSegments([a, b], 5));
-  down.isDeaf = false;
+  down.isSilent = false;
   await until(() => haveSegments(topics, 5));
 });

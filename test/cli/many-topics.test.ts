@@ -7,7 +7,7 @@ import { narrowed } from '../../src/cli/check-narrowed.js';
 import { answerOperators, type CommandNotice } from '../../src/cli/operator-requests.js';
 import { readStatus } from '../../src/cli/processes.js';
 import { statusDocument } from '../../src/cli/status/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { adminOf, brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './operating.js';
 import { replicator, segment, statusView } from './status-view.js';
 
@@ -297,7 +297,7 @@ it('isthmus check with a pattern keeps the findings about its topics, their name
 });
 
 it('before the first run, isthmus status says that no process replicates, not that the clusters do not answer', async () => {
-  for (const name of brokers.keys()) brokers.set(name, new MemoryBroker());
+  for (const name of brokers.keys()) brokers.set(name, new ModelBroker());
   const states = connect('status');
   const read = (admins?: PulsarAdmin[]) =>
     readStatus(clustersOf(states, admins), parseCall(['status', '-c', 'my.yaml']));

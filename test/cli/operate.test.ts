@@ -29,7 +29,7 @@ import { readStatus } from '../../src/cli/processes.js';
 import { statusDocument } from '../../src/cli/status/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { createExchangeHandler } from '../../src/runtime/index.js';
-import type { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import type { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { planningHost } from '../support/planning-host.js';
 import { until } from '../support/until.js';
 import {
@@ -370,7 +370,7 @@ it('isthmus end --lost removes the subscription that keeps messages for a lost c
 it('isthmus verify finds removed, doubled and swapped copies, says what cannot be compared, and sends missing messages again', async () => {
   const topics = topicsOf(1);
   const segment = `segment://${TOPIC}/0000-ffff-0`;
-  const [a, b] = NAMES.map((name) => brokers.get(name)) as [MemoryBroker, MemoryBroker];
+  const [a, b] = NAMES.map((name) => brokers.get(name)) as [ModelBroker, ModelBroker];
   const nowMs = Date.now();
   const write = (value: string, publishTimeMs = nowMs) => {
     const message = { partitionKey: 'key', payload: Buffer.from(value) };

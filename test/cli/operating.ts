@@ -14,20 +14,20 @@ import { type Config, parseConfig } from '../../src/cli/config/index.js';
 import { type OperatedCluster, operate } from '../../src/cli/operate/index.js';
 import type { Terminal } from '../../src/cli/terminal.js';
 import { systemClock } from '../../src/platform/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { invocationOf } from './calls.js';
 
 export const STATE = 'persistent://public/isthmus/state';
 export const TOPIC = 'public/default/orders';
 export const NAMES = ['a', 'b'];
 
-export const brokers = new Map<string, MemoryBroker>();
+export const brokers = new Map<string, ModelBroker>();
 export const ends: (() => Promise<unknown>)[] = [];
 
 /** Gives each test of the calling file new clusters. */
 export function useClusters(): void {
   beforeEach(() => {
-    for (const name of NAMES) brokers.set(name, new MemoryBroker());
+    for (const name of NAMES) brokers.set(name, new ModelBroker());
     const segments = ['0000-ffff-0', '0000-7fff-0', '8000-ffff-1'].map((name) => `segment://${TOPIC}/${name}`);
     for (const broker of brokers.values()) for (const topic of [STATE, ...segments]) broker.create(topic);
   });
@@ -98,7 +98,7 @@ export function clustersOf(
 ): ReadonlyMap<string, OperatedCluster> {
   return new Map(
     Array.from(states, ([name, state], i) => {
-      const [client, admin] = [(brokers.get(name) as MemoryBroker).client(), admins[i] as PulsarAdmin];
+      const [client, admin] = [(brokers.get(name) as ModelBroker).client(), admins[i] as PulsarAdmin];
       return [
         name,
         {

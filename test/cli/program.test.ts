@@ -6,7 +6,7 @@ import type { Cluster } from '../../src/cli/cluster.js';
 import { parseConfig } from '../../src/cli/config/index.js';
 import { Program } from '../../src/cli/program.js';
 import { systemClock } from '../../src/platform/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { createOn, ISTHMUS, scalable, topic } from '../core/topic-creation/turns.js';
 import { serve } from '../support/http.js';
 import { MemoryTopicAdmins } from '../support/memory-topic-admins.js';
@@ -27,7 +27,7 @@ async function clusterOf(
     response.writeHead(answer === undefined ? 401 : 200);
     response.end(JSON.stringify(answer ?? { reason: 'the token has expired' }));
   });
-  const broker = new MemoryBroker();
+  const broker = new ModelBroker();
   for (const topic of [STATE, LOCK]) broker.create(topic);
   const client: Cluster['client'] = {
     ...broker.client(),

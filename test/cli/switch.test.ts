@@ -18,7 +18,7 @@ import {
 } from '../../src/core/index.js';
 import { formatStandbyPosition } from '../../src/core/subscriptions/index.js';
 import { systemClock } from '../../src/platform/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { invocationOf } from './calls.js';
 import { configOf } from './operating.js';
 
@@ -45,7 +45,7 @@ function mortal<T extends object>(target: T, changes: { left: number }, ...metho
 }
 
 class MemoryCluster {
-  readonly broker = new MemoryBroker();
+  readonly broker = new ModelBroker();
   readonly state: StateTopic;
 
   constructor(readonly name: string) {

@@ -1,11 +1,11 @@
-/** The results and exit codes of `isthmus verify`, on brokers in memory. */
+/** The results and exit codes of `isthmus verify`, on the model of a broker. */
 import { writeEntry } from 'isthmus';
 import { encodeMessage, joinBuffers, parseEntry, restamp, type SourcePosition } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import type { PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
-import type { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import type { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { adminOf, brokers, called, configOf, connect, TOPIC, topicsOf, useClusters } from './operating.js';
 
 useClusters();
@@ -22,7 +22,7 @@ const settle = (state: StateTopic, settled: SourcePosition) =>
 
 /** Writes one message of each age, in seconds, and stores a cursor after them. Only those in `copied` get a copy. */
 async function replicated(ages: readonly number[], copied: readonly number[]): Promise<StateTopic> {
-  const [a, b] = [brokers.get('a'), brokers.get('b')] as [MemoryBroker, MemoryBroker];
+  const [a, b] = [brokers.get('a'), brokers.get('b')] as [ModelBroker, ModelBroker];
   const state = connect('one').get('b') as StateTopic;
   for (const age of ages) {
     const options = { producerName: 'app', publishTimeMs: Date.now() - age * 1_000 };
@@ -77,7 +77,7 @@ it('verify expects a message that lists the name which the brokers of the destin
   const outer = { producerName: 'app', sequenceId: 0n, publishTimeMs: Date.now() };
   for (const replicateTo of [['pulsar-a'], ['pulsar-a', 'pulsar-b']]) {
     const bytes = joinBuffers(encodeMessage(Buffer.from('listed'), { outer: { ...outer, replicateTo } }));
-    await settle(state, (brokers.get('a') as MemoryBroker).append(SEGMENT, bytes));
+    await settle(state, (brokers.get('a') as ModelBroker).append(SEGMENT, bytes));
   }
   expect((await called(topics, `verify ${TOPIC}`)).said.slice(1, 3)).toEqual([
     `${DIRECTION}: different: 2 messages compared: 1 message missing`,

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { SERVER_ERROR, type TopicSchema } from '../../src/adapters/pulsar/protocol/index.js';
 import { schemaTranslator } from '../../src/adapters/pulsar/topic/schema.js';
 import type { SchemaTranslation, SchemaTranslator } from '../../src/ports/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { verdictOf } from '../support/verdict.js';
 
 const SOURCE = 'topic://public/default/x';
@@ -22,7 +22,7 @@ class Schemas {
   get client() {
     const refused = (code: number) => ({ type: 'refused', code, message: 'no' }) as const;
     return {
-      ...new MemoryBroker().client(),
+      ...new ModelBroker().client(),
       getSchema: async (_: string, version: Uint8Array) => {
         const content = this.at(version);
         if (this.isDown) return UNREACHABLE;

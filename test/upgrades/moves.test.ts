@@ -8,7 +8,7 @@ import { directionNames, keeperOf } from '../../src/adapters/pulsar/topic/direct
 import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { PREPARATION } from '../../src/runtime/cutover/preparation.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { GROUP, PREPARED } from './sample-values.js';
 
 it.each(RELEASES.slice(2).flatMap((release) => ['copying', 'fencing', 'done'].map((stage) => [release, stage])))(
@@ -17,7 +17,7 @@ it.each(RELEASES.slice(2).flatMap((release) => ['copying', 'fencing', 'done'].ma
     const file = new URL(`../fixtures/releases/${release}/moves.json`, import.meta.url);
     const sample = JSON.parse(readFileSync(file, 'utf8'));
     const topic = 'persistent://public/isthmus/state';
-    const broker = new MemoryBroker();
+    const broker = new ModelBroker();
     broker.create(topic);
     for (const [partitionKey, value] of sample.records as [string, string][]) {
       const outer = { producerName: 'old', sequenceId: 0n, publishTimeMs: 0, partitionKey };

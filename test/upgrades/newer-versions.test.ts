@@ -11,13 +11,13 @@ import { joinStatus, metricsText, readableStatus, statusDocument, statusText } f
 import { VERSION } from '../../src/cli/version.js';
 import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { replicator, statusView } from '../cli/status-view.js';
 
 const UPGRADE = /has version 2, and this process reads 1\..*upgrade this process$/;
 const STATE = 'persistent://public/isthmus/state';
 
-function statesOn(broker: MemoryBroker, ...processes: readonly string[]): readonly StateTopic[] {
+function statesOn(broker: ModelBroker, ...processes: readonly string[]): readonly StateTopic[] {
   broker.create(STATE);
   return processes.map((process) => {
     const state = new StateTopic({ client: broker.client(), topic: STATE, process, clock: systemClock });
@@ -56,7 +56,7 @@ it('a layout state of a later version is refused for its own topic only', () => 
 });
 
 it('a process refuses a request of a later version or with an unknown action, and does not resume replication', async () => {
-  const [running, command] = statesOn(new MemoryBroker(), 'one', 'command') as [StateTopic, StateTopic];
+  const [running, command] = statesOn(new ModelBroker(), 'one', 'command') as [StateTopic, StateTopic];
   const direction = { replicator: undefined, halt: async () => undefined, release: vi.fn() };
   const topics = new Map([['t', { direction: () => direction, controller: () => undefined }]]);
   answerOperators({ name: 'b', state: running }, topics, () => expect.unreachable());
@@ -70,7 +70,7 @@ it('a process refuses a request of a later version or with an unknown action, an
 });
 
 it('isthmus check names the topic of a record of a later version, and the record can be deleted', async () => {
-  const broker = new MemoryBroker();
+  const broker = new ModelBroker();
   const [state] = statesOn(broker, 'check') as [StateTopic];
   const outer = { producerName: 'later', sequenceId: 0n, publishTimeMs: 0, partitionKey: 'cursor|p/n/t|a>b|0|1' };
   broker.append(STATE, joinBuffers(encodeMessage(Buffer.from('{"version":2}'), { outer, stamp: false })));

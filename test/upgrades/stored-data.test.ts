@@ -11,7 +11,7 @@ import { RELEASES, type Release } from '../../scripts/releases.js';
 import { readCopyCall } from '../../src/adapters/http/copy-messages.js';
 import { parseAuditProgress } from '../../src/core/comparison/audit-progress.js';
 import { systemClock } from '../../src/platform/index.js';
-import { MemoryBroker } from '../adapters/pulsar/memory-broker.js';
+import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { storeFolder } from '../support/lmdb.js';
 import { CURSOR_WITH_EVIDENCE } from './sample-values.js';
 
@@ -86,7 +86,7 @@ describe.each(RELEASES)('the data of release %s', { timeout: 60_000 }, (release)
 
   it('the records of a state topic give the same cursors, and fence an earlier session', async () => {
     const [topic, name] = ['persistent://public/isthmus/state', { topic: 'public/default/orders', remote: 'a>b' }];
-    const broker = new MemoryBroker();
+    const broker = new ModelBroker();
     broker.create(topic);
     for (const [partitionKey, value] of json(release, 'state-topic.json') as [string, string][]) {
       const outer = { producerName: 'old', sequenceId: 0n, publishTimeMs: 0, partitionKey };

@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 import { joinBuffers } from '../../../src/core/entry/index.js';
 import { Notifier, systemClock } from '../../../src/platform/index.js';
 import type { Clock } from '../../../src/ports/index.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const codecs = await defaultCodecs();
 const TOPIC = 'topic://t/n/x';
@@ -24,7 +24,7 @@ const clock: Clock = {
 };
 
 class Side {
-  readonly broker = new MemoryBroker();
+  readonly broker = new ModelBroker();
   layout = createLayout({ segments: 2, nowMs: 1 });
   private readonly changed = new Notifier();
   private readonly subscriptions = new Set<string>();

@@ -7,7 +7,7 @@ import { directionNames, directionOf, keeperOf, storeOf } from '../../../src/ada
 import type { SegmentPlace } from '../../../src/core/comparison/index.js';
 import { encodeMessage, joinBuffers } from '../../../src/core/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const REPLICATION = { topic: 't/n/a', from: 'east', to: 'west' };
 const MOVE = { ...REPLICATION, as: 't/n/b' };
@@ -68,7 +68,7 @@ describe('MoveRecords', () => {
 
   /** Each call of `connect` is a new process. */
   function cluster() {
-    const broker = new MemoryBroker();
+    const broker = new ModelBroker();
     broker.create(STATE);
     const connect = () => {
       const state = new StateTopic({ client: broker.client(), topic: STATE, clock: systemClock });

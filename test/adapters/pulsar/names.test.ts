@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { askBrokerName, namesOf } from '../../../src/adapters/pulsar/connection/names.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 function ask(producerName: string, topic = 'state'): Promise<string> {
-  const broker = new MemoryBroker();
+  const broker = new ModelBroker();
   broker.create('state');
   const client = broker.client();
   const openProducer: typeof client.openProducer = (options, events) =>
@@ -15,7 +15,7 @@ describe('the names of a cluster', () => {
   it("the brokers' name of their cluster is the start of the name that they give to a producer", async () => {
     expect(await ask('us-east-1.prod-12-345')).toBe('us-east-1.prod');
     await expect(ask('other')).rejects.toThrow('the producer name "other" does not contain the name of the cluster');
-    await expect(ask('a-0-1', 'missing')).rejects.toThrow('the name of the cluster cannot be read: no such topic');
+    await expect(ask('a-0-1', 'missing')).rejects.toThrow('the name of the cluster cannot be read: Topic not found');
   });
 
   it.each([

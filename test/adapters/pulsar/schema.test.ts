@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { GetSchemaResult, RegisterSchemaResult } from '../../../src/adapters/pulsar/protocol/index.js';
 import { schemaTranslator } from '../../../src/adapters/pulsar/topic/schema.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const SCHEMA = { name: 'x', type: 2, data: Uint8Array.of(1), properties: [] };
 const FOUND: GetSchemaResult = { type: 'found', schema: SCHEMA, version: undefined };
@@ -13,7 +13,7 @@ const registered = (n: number) => ({ type: 'registered', version: version(n) }) 
 
 function translator(gets: GetSchemaResult[], registers: RegisterSchemaResult[]) {
   const asked = { gets: 0, registers: 0 };
-  const client = new MemoryBroker().client();
+  const client = new ModelBroker().client();
   const source = {
     client: { ...client, getSchema: async () => gets[asked.gets++] ?? UNREACHABLE },
     topic: 'topic://public/default/x',
@@ -40,7 +40,7 @@ describe('schemaTranslator', () => {
     ['only those after the last one that the destination has', [1, 2, 3, 4], [2], [2, 3, 4]],
   ])('of the versions before that of a message, it registers %s', async (_, ofSource, ofDestination, wanted) => {
     const clientOf = (types: number[]) => ({
-      ...new MemoryBroker().client(),
+      ...new ModelBroker().client(),
       async getSchema(_: string, at: Uint8Array = version(types.length - 1)) {
         const type = types[Number(at[7])];
         return type === undefined ? refused(11) : { ...FOUND, schema: { ...SCHEMA, type }, version: at };

@@ -1,4 +1,4 @@
-/** Tests the state topic with a simulated broker: compaction, cut connections and dead processes. */
+/** Tests the state topic on the model of a broker: compaction, cut connections and dead processes. */
 import { type CursorRecord, IsthmusError } from 'isthmus';
 import { encodeMessage, parseSourcePosition } from 'isthmus/core';
 import { testCursorStore, testPeerChannel } from 'isthmus/testing';
@@ -9,14 +9,14 @@ import { Group } from '../../../src/adapters/pulsar/state/members.js';
 import { pauseKey } from '../../../src/adapters/pulsar/state/records.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const TOPIC = 'persistent://public/isthmus/state';
 const NAME = { topic: 'topic://public/default/x|y', remote: 'b%' };
 const STORE = 'topic://public/default/x%7Cy|b%25';
 
-function newBroker(): MemoryBroker {
-  const broker = new MemoryBroker();
+function newBroker(): ModelBroker {
+  const broker = new ModelBroker();
   broker.create(TOPIC);
   return broker;
 }
@@ -24,18 +24,18 @@ function newBroker(): MemoryBroker {
 const stateOn = (client: PulsarClient, options: object = {}) =>
   new StateTopic({ client, topic: TOPIC, clock: systemClock, ...options });
 
-const storeOn = (broker: MemoryBroker, options: object = {}) => stateOn(broker.client(), options).cursors(NAME);
+const storeOn = (broker: ModelBroker, options: object = {}) => stateOn(broker.client(), options).cursors(NAME);
 
 function record(session: number, settled: string): CursorRecord {
   return { session, settled: parseSourcePosition(settled), drained: false, skipped: [], checkpoints: new Map() };
 }
 
-function put(broker: MemoryBroker, partitionKey: string, value: string): void {
+function put(broker: ModelBroker, partitionKey: string, value: string): void {
   const outer = { producerName: 'another', sequenceId: 0n, publishTimeMs: 0, partitionKey };
   broker.append(TOPIC, joinBuffers(encodeMessage(new TextEncoder().encode(value), { outer, stamp: false })));
 }
 
-const cursorKeys = (broker: MemoryBroker) => broker.keys(TOPIC).filter((key) => !key?.startsWith('member|'));
+const cursorKeys = (broker: ModelBroker) => broker.keys(TOPIC).filter((key) => !key?.startsWith('member|'));
 
 describe('state topic: acceptance suite', () => {
   testCursorStore(() => {
@@ -130,10 +130,10 @@ describe('state topic: connections', () => {
     const client = broker.client();
     const store = stateOn(client).cursors(NAME);
     await store.load();
-    broker.isDeaf = true;
+    broker.isSilent = true;
     const writing = store.write(new Map([[1, record(1, '7:1')]]));
     await new Promise((resolve) => setTimeout(resolve, 20));
-    broker.isDeaf = false;
+    broker.isSilent = false;
     broker.cut(client);
     await expect(writing).rejects.toThrow(/cut/);
     expect(await store.load()).toEqual(new Map([[1, record(1, '7:1')]]));
@@ -143,7 +143,7 @@ describe('state topic: connections', () => {
     'after a restart under the same name, a process reads all progress that it stored before (broker detects duplicates: %s)',
     async (detectsDuplicates) => {
       const broker = newBroker();
-      broker.detectsDuplicates = detectsDuplicates;
+      broker.setPolicies(TOPIC, { deduplication: detectsDuplicates });
       const options = { process: 'isthmus-1', timeoutMs: 1_000 };
       const earlier = stateOn(broker.client(), options);
       for (const end of [1, 2, 3, 4, 5]) await earlier.cursors(NAME).write(new Map([[1, record(1, `7:${end}`)]]));
@@ -179,9 +179,9 @@ describe('state topic: connections', () => {
     const broker = newBroker();
     const store = storeOn(broker, { timeoutMs: 60 });
     await store.load();
-    broker.isDeaf = true;
+    broker.isSilent = true;
     await expect(store.write(new Map([[1, record(1, '7:1')]]))).rejects.toThrow(/nothing was read back for 60 ms/);
-    broker.isDeaf = false;
+    broker.isSilent = false;
     expect((await store.load()).size).toBe(1);
   });
 });
@@ -473,6 +473,6 @@ describe('state topic: members', () => {
   });
 
   it('a heartbeat interval out of range is refused', () => {
-    expect(() => stateOn(new MemoryBroker().client(), { heartbeatMs: 99 })).toThrow(IsthmusError);
+    expect(() => stateOn(new ModelBroker().client(), { heartbeatMs: 99 })).toThrow(IsthmusError);
   });
 });

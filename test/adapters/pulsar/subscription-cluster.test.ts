@@ -10,7 +10,7 @@ import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
 import { hasForgotten } from '../../../src/runtime/subscriptions/stale-cursors.js';
 import { FakeClient } from './fake-client.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const TOPIC = 'public/default/orders';
 const LAYOUT = createLayout({ segments: 1, nowMs: 0 });
@@ -49,8 +49,8 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
   });
 }
 
-function brokerWith(entries: number): MemoryBroker {
-  const broker = new MemoryBroker();
+function brokerWith(entries: number): ModelBroker {
+  const broker = new ModelBroker();
   broker.create(SEGMENT);
   for (let i = 0; i < entries; i++) broker.append(SEGMENT, ENTRY);
   return broker;
@@ -141,14 +141,14 @@ it.each([
   ['keeps an older entry has forgotten it', true],
   ['keeps no older entry may have deleted it', false],
 ])('a segment that lacks an entry, continues in a new ledger, and %s', async (_, retains) => {
-  const broker = new MemoryBroker();
-  const log = broker.create(SEGMENT, 5n);
-  log.retains = retains;
-  log.append(ENTRY);
-  log.unload();
-  log.unload();
+  const broker = new ModelBroker();
+  broker.create(SEGMENT);
+  broker.retain(SEGMENT, retains);
+  const { ledgerId } = broker.append(SEGMENT, ENTRY);
+  broker.unload(SEGMENT);
+  broker.unload(SEGMENT);
   const cluster = clusterOf(broker.client());
-  const end = log.append(ENTRY);
-  const evidence = { position: { ledgerId: 5n, entryId: 3n }, checksum: 1 };
+  const end = broker.append(SEGMENT, ENTRY);
+  const evidence = { position: { ledgerId, entryId: 3n }, checksum: 1 };
   expect(await hasForgotten(cluster, 0, evidence, end, signal)).toBe(retains);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { type PulsarAdmin, TopicCounter } from '../../../src/adapters/pulsar/index.js';
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const TOPIC = 'public/default/orders';
 const TWO = createLayout({ segments: 2, nowMs: 0 });
@@ -9,7 +9,7 @@ const SEGMENTS = ['0000-7fff-0', '8000-ffff-1'].map((name) => `segment://${TOPIC
 const MESSAGE = joinBuffers(writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'app', publishTimeMs: 0 }));
 
 it('TopicCounter keeps the entry and message counts of a segment after the segment is deleted', async () => {
-  const broker = new MemoryBroker();
+  const broker = new ModelBroker();
   for (const segment of SEGMENTS) broker.create(segment);
   let layout = TWO;
   const admin: Partial<PulsarAdmin> = { layout: async () => ({ type: 'ok', value: layout }) };
