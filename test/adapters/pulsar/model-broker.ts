@@ -19,6 +19,8 @@ export class ModelBroker {
   readonly refusals: Refusal[] = [];
   /** The deliveries to clients that wait for the end of a silence. */
   private withheld: (() => void)[] | undefined;
+  /** For each consumer that the broker has forgotten, the function that tells it of the end. */
+  private readonly forgotten: (() => void)[] = [];
 
   /** On a virtual clock, pass `queueMicrotask`, so that answers take no time. */
   constructor(private readonly later: Later = (task) => setImmediate(task)) {
@@ -73,8 +75,10 @@ export class ModelBroker {
     return toMessageId(this.topic(topic).append(readEntry(bytes)).position);
   }
 
-  seal(topic: string): void {
+  /** As on a real broker, `append` can still add the entries whose writes were in flight. */
+  seal(topic: string, tellsForgottenConsumers = false): void {
     this.topic(topic).terminate();
+    if (tellsForgottenConsumers) for (const tellEnd of this.forgotten.splice(0)) tellEnd();
   }
 
   compact(topic: string): void {
@@ -87,13 +91,20 @@ export class ModelBroker {
     this.topic(topic);
   }
 
-  /** Stops serving the consumers that are open now, as Pulsar sometimes does. With `tellsEnd`, they still learn of a seal. */
-  forgetConsumers(topic: string, tellsEnd = false): void {
-    const loaded = this.topic(topic);
-    for (const subscription of loaded.subscriptions.values()) {
+  /** Acknowledges all entries: for the subscriptions, as an operator does, or also for the readers, as a time to live does. */
+  discard(topic: string, by: 'operator' | 'timeToLive'): void {
+    const { subscriptions, ledgers } = this.topic(topic);
+    for (const one of subscriptions.values())
+      if (one.isDurable || by === 'timeToLive') one.acknowledgeUpTo(ledgers.last, by);
+  }
+
+  /** Stops serving the consumers that are open now, as Pulsar sometimes does. */
+  forgetConsumers(topic: string): void {
+    for (const subscription of this.topic(topic).subscriptions.values()) {
       for (const consumer of subscription.consumers) {
         Object.defineProperty(consumer, 'permits', { get: () => 0, set: () => undefined });
-        if (!tellsEnd) consumer.onEndOfTopic = () => undefined;
+        this.forgotten.push(consumer.onEndOfTopic);
+        consumer.onEndOfTopic = () => undefined;
       }
     }
   }
