@@ -15,7 +15,6 @@ export {
   type Difference,
   type DifferingSpan,
   type MovedCopy,
-  type SegmentPlace,
 } from './comparison/index.js';
 export {
   answerRequests,
@@ -101,6 +100,7 @@ export {
   readBatch,
   readEntry,
   restamp,
+  type SegmentPlace,
   SOURCE_POSITION_PROPERTY,
   type SourcePosition,
   type Stamp,

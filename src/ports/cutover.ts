@@ -1,5 +1,5 @@
 /** One move, as its cut-over uses it. */
-import type { SegmentPlace } from '../core/comparison/index.js';
+import type { SegmentPlace } from '../core/entry/index.js';
 import type { InventoryItem } from '../core/inventory/index.js';
 import type { AuditPorts, AuditStore } from './audited-topic.js';
 import type { MovePositions } from './move-positions.js';

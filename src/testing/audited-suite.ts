@@ -1,7 +1,6 @@
 /** Acceptance suite for `AuditedTopic`. */
-import { type EntryBuffers, parseEntry, type SourcePosition, writeEntry } from '../core/entry/index.js';
+import { type EntryBuffers, hasReached, parseEntry, type SourcePosition, writeEntry } from '../core/entry/index.js';
 import type { Segment } from '../core/layout/index.js';
-import { hasReached } from '../core/replication/index.js';
 import type { AuditedTopic, StoredEntry } from '../ports/index.js';
 import {
   check,

@@ -2,9 +2,8 @@
  * Acceptance suite for `EntrySource`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
  * test. Each failure message names the broken rule.
  */
-import { comparePositions } from '../core/dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
-import { type Evidence, entryChecksum, hasReached } from '../core/replication/index.js';
+import { comparePositions, formatSourcePosition, hasReached, type SourcePosition } from '../core/entry/index.js';
+import { type Evidence, entryChecksum } from '../core/replication/index.js';
 import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../ports/index.js';
 import { raceEachStep, type StepSetup } from './steps.js';
 import {

@@ -7,7 +7,7 @@ const CHANGES = [
   {
     what: 'the destination is read before the cursors have passed the entries',
     file: 'runtime/audit/compare.ts',
-    from: 'isAtOrAfter(cursorOf(segment), last)',
+    from: 'hasReached(cursorOf(segment), last)',
     to: 'true',
   },
   {

@@ -1,7 +1,7 @@
 /** Explains why the destination lacks a message. A message without an explanation is missing. */
-import { entryKey, type SourcePosition } from '../entry/index.js';
+import { entryKey, hasReached, type SourcePosition } from '../entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
-import { type CursorRecord, hasReached, recordOf } from '../replication/index.js';
+import { type CursorRecord, recordOf } from '../replication/index.js';
 import { classicPartition, contains, type PartitionHash } from '../ring/index.js';
 import { needsHash, type PartitionHasher } from '../routing/index.js';
 import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';

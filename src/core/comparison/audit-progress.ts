@@ -1,9 +1,8 @@
 /** The progress that the continuous audit of one direction stores between two comparisons, and its form as JSON. */
-import { entryKey, parseSourcePosition } from '../entry/index.js';
+import { entryKey, parseSourcePosition, type SegmentPlace } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import type { ComparedSpan, CopyMark } from './copy-marks.js';
-import type { SegmentPlace } from './retention.js';
 import type { DifferenceCounts } from './verdict.js';
 
 const VERSION = 1;

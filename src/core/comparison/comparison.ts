@@ -3,7 +3,15 @@
  * To save memory, it keeps only a message count, a checksum and a time per entry. The second pass, `Examination`, rereads the
  * entries that differ and identifies the affected messages.
  */
-import { type Codecs, type Entry, entryKey, parseEntry, type SourcePosition } from '../entry/index.js';
+import {
+  type Codecs,
+  type Entry,
+  entryKey,
+  hasReached,
+  parseEntry,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../entry/index.js';
 import { IsthmusError } from '../errors.js';
 import type { Layout, Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
@@ -13,7 +21,7 @@ import { type Copy, CopyReader, eachComparedMessage } from './copies.js';
 import { CopyOrder } from './copy-order.js';
 import { IGNORED, Ledger } from './ledger.js';
 import { LeftOut, whyLeftOut } from './left-out.js';
-import { isAtOrAfter, Retention, type SegmentPlace } from './retention.js';
+import { Retention } from './retention.js';
 
 /** The two clusters of a `Comparison`, and which messages it expects on the destination. */
 export interface ComparisonOptions {
@@ -226,11 +234,11 @@ export class Comparison {
   /** Leaves out the entries that are not replicated yet. Call this before the first `addCopy`. @internal */
   stopAt(cursorOf: (segment: Segment) => SegmentPlace): void {
     for (const { segment, last } of this.lastChunks) {
-      if (!isAtOrAfter(cursorOf(segment), last)) this.leftOut.add({ reason: 'pending' }, 1);
+      if (!hasReached(cursorOf(segment), last)) this.leftOut.add({ reason: 'pending' }, 1);
     }
     for (const ledger of this.ledgers.values()) {
       const cursor = cursorOf(ledger.segment);
-      for (let index = ledger.length - 1; index >= 0 && !isAtOrAfter(cursor, ledger.positionAt(index)); index--) {
+      for (let index = ledger.length - 1; index >= 0 && !hasReached(cursor, ledger.positionAt(index)); index--) {
         if (ledger.isCompared(index)) this.leftOut.add({ reason: 'pending' }, this.drop(ledger, index));
       }
     }

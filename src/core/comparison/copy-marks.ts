@@ -9,11 +9,10 @@
  * 3. The original of a copy up to `seen` was stored before the next comparison begins. So that comparison includes it, unless it is
  *    cut short.
  */
-import type { SourcePosition } from '../entry/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { copyIn } from './copies.js';
-import { isAtOrAfter, type SegmentPlace } from './retention.js';
 
 export interface CopyMark {
   /** Up to this place, the destination may delete entries without affecting the next comparison. */
@@ -69,7 +68,7 @@ export class CopyMarks {
     const { from, marks, isCut } = this.options;
     const copy = copyIn(bytes, at, from);
     if (copy !== undefined && !this.isCurrent(copy.source)) {
-      const isNew = !isAtOrAfter(marks.get(segmentId)?.seen, at);
+      const isNew = !hasReached(marks.get(segmentId)?.seen, at);
       const { chunk, numMessagesInBatch = 1 } = copy.entry.metadata;
       if (!this.isEarlier(copy.source)) {
         if (isNew || isCut) this.held.add(segmentId);

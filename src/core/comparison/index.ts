@@ -6,6 +6,6 @@ export { eachMessage } from './copies.js';
 export * from './copy-marks.js';
 export type { NotCompared, NotComparedReason } from './left-out.js';
 export * from './message-differences.js';
-export { isAtOrAfter, type KeptSegment, type SegmentPlace } from './retention.js';
+export type { KeptSegment } from './retention.js';
 export * from './slice.js';
 export * from './verdict.js';

@@ -3,18 +3,9 @@
  * copies of one key pass through the segments in the order of their ids. So a copy was not deleted if every segment that can have
  * stored it has deleted nothing, or still has an older copy.
  */
-import type { SourcePosition } from '../entry/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
-import { hasReached } from '../replication/index.js';
 import { contains, covers } from '../ring/index.js';
-
-/** A position in a segment. `end` is after the last entry of a sealed segment, and undefined is before the first entry. */
-export type SegmentPlace = SourcePosition | 'end' | undefined;
-
-/** True if `place` is at or after `other`. */
-export function isAtOrAfter(place: SegmentPlace, other: SegmentPlace): boolean {
-  return place === 'end' || (other !== 'end' && hasReached(place, other));
-}
 
 /** The entries that a destination segment still kept after the comparison had read it. */
 export interface KeptSegment {
@@ -90,7 +81,7 @@ export class Retention {
     for (const [i, kept] of chain.entries()) {
       if (i < start) continue;
       const { segment, deletedUpTo, copiesAfter } = kept;
-      if (!isAtOrAfter(copiesAfter, deletedUpTo) && !this.hasOlderCopy(kept, original)) return true;
+      if (!hasReached(copiesAfter, deletedUpTo) && !this.hasOlderCopy(kept, original)) return true;
       const last = this.copies.get(segment.segmentId)?.get(original.segment.segmentId)?.last ?? 0;
       if (last > original.order || segment.state === 'active') {
         // The copy cannot be in a later segment.
@@ -110,9 +101,7 @@ export class Retention {
   /** Like `mayHaveDeleted`, for a classic destination. */
   mayPartitionHaveDeleted(original: Original, partition: number): boolean {
     const kept = this.kept.find(({ segment }) => segment.segmentId === partition);
-    return (
-      kept === undefined || !(isAtOrAfter(kept.copiesAfter, kept.deletedUpTo) || this.hasOlderCopy(kept, original))
-    );
+    return kept === undefined || !(hasReached(kept.copiesAfter, kept.deletedUpTo) || this.hasOlderCopy(kept, original));
   }
 
   /** True if the copy cannot be in a segment before this one. */
@@ -127,7 +116,7 @@ export class Retention {
   private hasOlderCopy({ segment, deletedUpTo }: KeptSegment, original: Original): boolean {
     const lineage = this.lineageOf(original.segment);
     for (const [sourceId, { first, firstAt }] of this.copies.get(segment.segmentId) ?? []) {
-      if (first < original.order && lineage.has(sourceId) && !isAtOrAfter(deletedUpTo, firstAt)) return true;
+      if (first < original.order && lineage.has(sourceId) && !hasReached(deletedUpTo, firstAt)) return true;
     }
     return false;
   }

@@ -2,13 +2,12 @@
  * A long comparison takes the source in slices, so that its memory does not grow with the topic. This file sorts the entries of the
  * destination for one slice, and finds the duplicates and the disorder that span two slices.
  */
-import type { SourcePosition } from '../entry/index.js';
+import { earliest, hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import type { Comparison } from './comparison.js';
 import { type Copy, copyIn } from './copies.js';
 import type { ComparedSpan } from './copy-marks.js';
-import { isAtOrAfter, type SegmentPlace } from './retention.js';
 
 /** By segment id. */
 export type Places = ReadonlyMap<number, SegmentPlace>;
@@ -61,7 +60,7 @@ export class Slice {
   endSource(reached: Places, ends: Places): void {
     for (const [segmentId, end] of ends) {
       const place = reached.get(segmentId);
-      if (!isAtOrAfter(place, end)) this.restAfter = earlierOf(this.restAfter, place);
+      if (!hasReached(place, end)) this.restAfter = earliest(this.restAfter, place);
     }
   }
 
@@ -78,7 +77,7 @@ export class Slice {
     const earlier = this.earlierSpans.get(source.ledgerId)?.find(hasIt);
     if (earlier !== undefined) return this.addEarlier(segment, copy, earlier.segmentId, earlier.seen);
     if (held.has(segment.segmentId)) return;
-    if (isAtOrAfter(this.restAfter, source)) comparison.addCopy(segment, stored);
+    if (hasReached(this.restAfter, source)) comparison.addCopy(segment, stored);
     else held.set(segment.segmentId, before);
   }
 
@@ -94,11 +93,11 @@ export class Slice {
   finish(seen: Places, endsBefore: Places, isReplicated: boolean): { resume: Places; slices: FinishedSlice[] } {
     const resumeOf = (id: number) => (this.held.has(id) ? this.held : seen).get(id);
     const resume = new Map(
-      Array.from(endsBefore, ([id, end]) => [id, this.isLast ? end : earlierOf(end, resumeOf(id))]),
+      Array.from(endsBefore, ([id, end]) => [id, this.isLast ? end : earliest(end, resumeOf(id))]),
     );
     const all = [...this.earlier, { spans: [...this.spans.values()], seen: isReplicated ? seen : undefined }];
     const isPassed = (slice: FinishedSlice) =>
-      slice.seen !== undefined && [...slice.seen].every(([id, place]) => isAtOrAfter(resume.get(id), place));
+      slice.seen !== undefined && [...slice.seen].every(([id, place]) => hasReached(resume.get(id), place));
     // The oldest slices become one when none of their first copies is read again.
     const joined = new Map<bigint, SourceSpan>();
     while (all[0] !== undefined && isPassed(all[0])) {
@@ -117,12 +116,8 @@ export class Slice {
     // All chunks of a message are sent again if a segment is sealed between them.
     if (seen === undefined || isSentAgain || chunk !== undefined) return;
     if (entry.publishedAtMs < (comparison.options.sinceMs ?? 0)) return;
-    if (isAtOrAfter(seen.get(segment.segmentId), at)) comparison.checkEarlierCopy(segment, copy, sourceId);
+    if (hasReached(seen.get(segment.segmentId), at)) comparison.checkEarlierCopy(segment, copy, sourceId);
     // The next slice reads the entries after a held place again, and counts them.
     else if (!held.has(segment.segmentId)) comparison.counts.extra += numMessagesInBatch;
   }
-}
-
-function earlierOf(a: SegmentPlace, b: SegmentPlace): SegmentPlace {
-  return isAtOrAfter(a, b) ? b : a;
 }

@@ -2,10 +2,17 @@
  * Detects duplicates in one remote segment. Each producer sends in source order, so it is enough to remember the last stored
  * source position per producer. Each send also carries the position of the previous send, which reveals lost entries.
  */
-import { checkPosition, formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
+import {
+  checkPosition,
+  comparePositions,
+  formatSourcePosition,
+  isSameEntry,
+  lowestPosition,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
-import { comparePositions, isSameEntry, lowestPosition } from './order.js';
 
 /** The information about an incoming entry that a remote segment needs to deduplicate it. */
 export interface Offer {

@@ -14,6 +14,7 @@ export {
   type EntryMetadata,
   type Stamp,
 } from './metadata.js';
+export * from './order.js';
 export { entryKey, formatSourcePosition, parseSourcePosition, type SourcePosition } from './position.js';
 export {
   type EntryBuffers,
@@ -40,7 +41,7 @@ export { withoutCompactedOut } from './compacted.js';
 /** @internal */
 export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
-export { checkPosition } from './position.js';
+export { checkPosition, LAST_ID } from './position.js';
 /** @internal */
 export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */

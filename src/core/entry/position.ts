@@ -11,7 +11,8 @@ export interface SourcePosition {
   readonly part?: number;
 }
 
-const LAST_ID = (1n << 63n) - 1n;
+/** The highest id of a ledger or an entry. */
+export const LAST_ID = (1n << 63n) - 1n;
 const FORM = /^(\d{1,19}):(\d{1,19})(?::(\d{1,5}))?$/;
 
 /** Formats a position as `ledger:entry` or `ledger:entry:part`. Throws `invalidPosition` if a number is out of range. */

@@ -1,6 +1,6 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
-import { formatSourcePosition, type SourcePosition } from '../entry/index.js';
-import { DELETED_PARENTS, hasReached, LAST_ENTRY_ID } from '../replication/index.js';
+import { formatSourcePosition, hasReached, type SourcePosition } from '../entry/index.js';
+import { DELETED_PARENTS, LAST_ENTRY_ID } from '../replication/index.js';
 import type { DirectionFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';

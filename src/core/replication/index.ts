@@ -12,7 +12,6 @@ export {
   type Checkpoints,
   checkpointOf,
   createdAtMsOf,
-  hasReached,
   isDeleted,
   isRemoteReplaced,
   isReplaced,

@@ -1,7 +1,14 @@
 /** The evidence that a cluster has stored a message which was found on another cluster. */
-import { comparePositions, isSameEntry } from '../dedup/index.js';
-import { type Entry, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { type CursorRecord, hasReached, sourceStepBacksOf } from '../replication/index.js';
+import {
+  comparePositions,
+  type Entry,
+  FIRST_POSITION,
+  hasReached,
+  isSameEntry,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../entry/index.js';
+import { type CursorRecord, sourceStepBacksOf } from '../replication/index.js';
 
 /** An entry that replication has passed without copying it. */
 export interface Omission extends SourcePosition {
@@ -39,7 +46,7 @@ export function forgottenIn(records: ReadonlyMap<number, CursorRecord>): readonl
   return [...records].flatMap(([segmentId, record]) => {
     const step = sourceStepBacksOf(record);
     if (step === undefined) return [];
-    const { from, to = { ledgerId: 0n, entryId: 0n }, atMs } = step;
+    const { from, to = FIRST_POSITION, atMs } = step;
     return { ...to, withEarlierOf: segmentId, forgotten: { ...(from && { after: from }), beforeMs: atMs } };
   });
 }

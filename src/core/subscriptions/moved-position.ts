@@ -6,13 +6,12 @@
  * acknowledged as long as the subscription on the source has acknowledged all of `source`. After a seek or a wrong guess,
  * it starts again with the stretches that are wholly consumed.
  */
-import type { SourcePosition } from '../entry/index.js';
-import { hasReached, type StoredEntry } from '../replication/index.js';
+import { FIRST_POSITION, hasReached, later, type SourcePosition } from '../entry/index.js';
+import type { StoredEntry } from '../replication/index.js';
 import { countUnacknowledged, type DeliveredEntry } from './ack-set.js';
 import {
   appendRange,
   countEntries,
-  laterOf,
   type PositionRanges,
   prefixOf,
   rangeAt,
@@ -54,7 +53,6 @@ export interface JudgedEntry extends StoredEntry {
 type Surveys = ReadonlyMap<number, { readonly stretches: readonly Stretch[] }>;
 
 const NONE: PositionRanges = [];
-const START: SourcePosition = { ledgerId: 0n, entryId: 0n };
 /** Limits the memory for single acknowledgements. */
 const ENTRIES_AT_ONCE = 50_000;
 
@@ -94,7 +92,7 @@ export class MovedPosition {
 
   /** No message after this position of a source partition is acknowledged. */
   frontierOf(partition: number): SourcePosition | undefined {
-    return laterOf(this.source.acknowledged.get(partition)?.at(-1)?.[1], this.batches.get(partition)?.at(-1)?.[1]);
+    return later(this.source.acknowledged.get(partition)?.at(-1)?.[1], this.batches.get(partition)?.at(-1)?.[1]);
   }
 
   /**
@@ -119,7 +117,7 @@ export class MovedPosition {
     const unchanged: PositionRanges[number][] = [];
     for (const [index, { through, originals }] of stretches.entries()) {
       const after = stretches[index - 1]?.through;
-      if (hasReached(prefix, through) || rangeAt(ahead, after ?? START, through) !== undefined) continue;
+      if (hasReached(prefix, through) || rangeAt(ahead, after ?? FIRST_POSITION, through) !== undefined) continue;
       if (![...originals].some(isChanged)) appendRange(unchanged, [after, through]);
     }
     return unionOf(consumed ?? NONE, unchanged);

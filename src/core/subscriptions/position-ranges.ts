@@ -1,6 +1,5 @@
 /** Sets of positions in one segment. Their size depends on the number of gaps, and not on the number of entries. */
-import type { SourcePosition } from '../entry/index.js';
-import { hasReached } from '../replication/index.js';
+import { hasReached, type SourcePosition } from '../entry/index.js';
 
 /** The positions after the first one, up to the second. Undefined is the start of the segment. */
 type Range = readonly [after: SourcePosition | undefined, through: SourcePosition];
@@ -18,10 +17,6 @@ export function rangeAt(ranges: PositionRanges, position: SourcePosition, last =
   }
   const range = ranges[low];
   return range === undefined || hasReached(range[0], last) ? undefined : range;
-}
-
-export function laterOf(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
-  return hasReached(a, b) ? a : b;
 }
 
 export function rangeOfEntry(position: SourcePosition): Range {

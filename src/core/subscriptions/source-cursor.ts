@@ -1,8 +1,6 @@
 /** The entries that one subscription has consumed on the source of a move. */
-import type { SourcePosition } from '../entry/index.js';
-import { hasReached } from '../replication/index.js';
+import { hasReached, later, type SourcePosition } from '../entry/index.js';
 import {
-  laterOf,
   openRuns,
   type PositionRanges,
   prefixOf,
@@ -48,7 +46,7 @@ export class SourceCursor {
     readonly acknowledged: ByPartition,
     private readonly deleted: DeletedRule,
   ) {
-    this.passed = Array.from(acknowledged.values(), prefixOf).reduce(laterOf, undefined);
+    this.passed = Array.from(acknowledged.values(), prefixOf).reduce(later, undefined);
   }
 
   isConsumed({ position, partition }: Original): boolean {

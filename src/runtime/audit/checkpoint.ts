@@ -3,12 +3,11 @@ import {
   belongTo,
   type ComparisonSummary,
   type FinishedSlice,
-  isAtOrAfter,
   markOf,
   type NotCompared,
   type SegmentMark,
 } from '../../core/comparison/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { entryChecksum, lastStepBackMs } from '../../core/replication/index.js';
@@ -78,7 +77,7 @@ export function withWitnesses(before: Witnesses | undefined, { extents }: TopicR
   const all = new Map(before);
   for (const [segmentId, { segment, first, last }] of extents) {
     const known = all.get(segmentId);
-    if (isAtOrAfter(known?.last, last.position)) continue;
+    if (hasReached(known?.last, last.position)) continue;
     const checksum = entryChecksum(last.bytes);
     all.set(segmentId, { ...markOf(segment), first: known?.first ?? first, last: last.position, checksum });
   }
@@ -118,7 +117,7 @@ async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, 
   const entryAt = async (segment: Segment, at: SourcePosition) => {
     let found: StoredEntry | undefined;
     await reader.read(segment, positionBefore(at), ends.get(segment.segmentId), (entry) => {
-      if (isAtOrAfter(at, entry.position)) found = entry;
+      if (hasReached(at, entry.position)) found = entry;
       return false;
     });
     return found;
@@ -131,6 +130,6 @@ async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, 
     if (!mayDelete && (await entryAt(segment, witness.first)) === undefined) return false;
     const last = await entryAt(segment, witness.last);
     if (last !== undefined) return entryChecksum(last.bytes) === witness.checksum;
-    return mayDelete && isAtOrAfter(await reader.deletedUpTo(segment), witness.last);
+    return mayDelete && hasReached(await reader.deletedUpTo(segment), witness.last);
   });
 }

@@ -8,15 +8,13 @@
 import {
   Comparison,
   type Difference,
-  isAtOrAfter,
   type KeptSegment,
   MessageDifferences,
   type Places,
-  type SegmentPlace,
   type Slice,
   skippedIn,
 } from '../../core/comparison/index.js';
-import type { Codecs } from '../../core/entry/index.js';
+import { type Codecs, hasReached, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
 import { recordOf } from '../../core/replication/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
@@ -117,7 +115,7 @@ export class Compare {
           return goesOn;
         });
       }
-      reached.set(segmentId, goesOn && !isAtOrAfter(at, ends.get(segmentId)) ? ends.get(segmentId) : at);
+      reached.set(segmentId, goesOn && !hasReached(at, ends.get(segmentId)) ? ends.get(segmentId) : at);
       return goesOn;
     });
     slice?.endSource(reached, ends);
@@ -143,10 +141,10 @@ export class Compare {
         const cursor = recordOf(segment, this.cursors);
         return cursor?.drained || !segments.has(segment.segmentId) ? 'end' : cursor?.settled;
       };
-      const behind = spans.filter(({ segment, last }) => !isAtOrAfter(cursorOf(segment), last));
+      const behind = spans.filter(({ segment, last }) => !hasReached(cursorOf(segment), last));
       if (behind.length === 0) break;
       const places = new Map(behind.map(({ segment }) => [segment.segmentId, cursorOf(segment)]));
-      const hasMoved = places.size < before.size || [...places].some(([id, at]) => !isAtOrAfter(before.get(id), at));
+      const hasMoved = places.size < before.size || [...places].some(([id, at]) => !hasReached(before.get(id), at));
       if (hasMoved) movedAtMs = clock.now();
       before = places;
       if (!isPatient(clock.now() - movedAtMs)) {

@@ -1,6 +1,5 @@
 /** Builds the JSON form of stored progress, so that one description both writes and checks it. */
-import type { SegmentPlace } from '../../core/comparison/index.js';
-import { entryKey, parseSourcePosition, type SourcePosition } from '../../core/entry/index.js';
+import { entryKey, parseSourcePosition, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 
 export interface Form<T> {

@@ -1,7 +1,6 @@
 /** Reads one side of a comparison. Continues after an interruption, and goes on without a segment that is pruned meanwhile. */
 import { backoffMs } from '../../core/backoff.js';
-import { isAtOrAfter, type SegmentPlace } from '../../core/comparison/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { isReplaced } from '../../core/replication/index.js';
@@ -110,7 +109,7 @@ export class TopicReader {
   ): Promise<void> {
     let at = from;
     const { clock, signal, pace } = this.options;
-    for (let failures = 0; at !== 'end' && through !== undefined && !isAtOrAfter(at, through); ) {
+    for (let failures = 0; at !== 'end' && through !== undefined && !hasReached(at, through); ) {
       const range = { after: at, through };
       const failure = await withSignals([signal], async (reading) => {
         const pages = this.topic.read(segment, range, reading)[Symbol.asyncIterator]();
@@ -140,7 +139,7 @@ export class TopicReader {
   private extend(segment: Segment, page: readonly StoredEntry[]): void {
     const known = this.extents.get(segment.segmentId);
     const [first, last] = [known?.first ?? page[0]?.position, page.at(-1)];
-    if (first === undefined || last === undefined || isAtOrAfter(known?.last.position, last.position)) return;
+    if (first === undefined || last === undefined || hasReached(known?.last.position, last.position)) return;
     // The bytes of an entry keep the whole buffer of their connection alive.
     this.extents.set(segment.segmentId, { segment, first, last: { ...last, bytes: new Uint8Array(last.bytes) } });
   }

@@ -6,15 +6,13 @@ import {
   type Difference,
   type DifferenceCounts,
   hasDifferences,
-  isAtOrAfter,
   joinSpans,
   type LateCopy,
   type MovedCopy,
   markOf,
-  type SegmentPlace,
   summaryOf,
 } from '../../core/comparison/index.js';
-import { entryKey } from '../../core/entry/index.js';
+import { entryKey, hasReached, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { lastStepBackMs } from '../../core/replication/index.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
@@ -51,7 +49,7 @@ export async function auditRound(
   if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
 
   const reached = await compare.readSource((id) => before.source.get(id)?.after, options.maxEntries);
-  const isCut = [...source.ends].some(([id, end]) => !isAtOrAfter(reached.get(id), end));
+  const isCut = [...source.ends].some(([id, end]) => !hasReached(reached.get(id), end));
   const hasGap = await hasDeletedUnread(compare, before, reached);
   if (!(await compare.awaitReplication(options.isWanted))) return undefined;
 
@@ -126,7 +124,7 @@ async function hasDeletedUnread(
     const segment = layout.segments.get(id);
     if (segment === undefined) return true;
     const after = before.source.get(id)?.after;
-    if (!isAtOrAfter(after, reached.get(id)) && !isAtOrAfter(after, await readers.source.deletedUpTo(segment)))
+    if (!hasReached(after, reached.get(id)) && !hasReached(after, await readers.source.deletedUpTo(segment)))
       return true;
   }
   return false;

@@ -3,8 +3,8 @@
  * file. Newer entries, those that do not fit, and all other questions go to the cluster.
  */
 import { deserialize, serialize } from 'node:v8';
-import { isAtOrAfter, markOf, type SegmentPlace } from '../../core/comparison/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { markOf } from '../../core/comparison/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { allEnded, type ScratchBlock, ScratchFile } from '../../platform/index.js';
@@ -129,15 +129,15 @@ export class Spool {
   private async *read(topic: AuditedTopic, ...[segment, { after, through }, signal]: Parameters<AuditedTopic['read']>) {
     const kept = this.kept.get(keyOf(topic, segment));
     for (const { stored, last } of kept?.blocks ?? []) {
-      if (isAtOrAfter(after, last)) continue;
+      if (hasReached(after, last)) continue;
       const page: readonly StoredEntry[] = deserialize(
         Buffer.isBuffer(stored) ? stored : await (await this.opened()).read(stored),
       );
-      yield page.filter(({ position }) => !isAtOrAfter(after, position) && isAtOrAfter(through, position));
-      if (isAtOrAfter(last, through)) return;
+      yield page.filter(({ position }) => !hasReached(after, position) && hasReached(through, position));
+      if (hasReached(last, through)) return;
     }
-    const rest = isAtOrAfter(after, kept?.through) ? after : kept?.through;
-    if (rest !== 'end' && !isAtOrAfter(rest, through)) yield* topic.read(segment, { after: rest, through }, signal);
+    const rest = hasReached(after, kept?.through) ? after : kept?.through;
+    if (rest !== 'end' && !hasReached(rest, through)) yield* topic.read(segment, { after: rest, through }, signal);
   }
 }
 

@@ -3,7 +3,6 @@ import {
   type ComparisonSummary,
   type Difference,
   hasDifferences,
-  isAtOrAfter,
   isInDoubt,
   type MovedCopy,
   type NotCompared,
@@ -12,6 +11,7 @@ import {
   sumOf,
   type Verdict,
 } from '../../core/comparison/index.js';
+import { hasReached } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
@@ -222,7 +222,7 @@ async function doubtAboutLosses(
       (one) => one.atMs >= sinceMs && (isAlarming(one) || one.atMs > (cursors.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1)),
     );
     if (loss === undefined) continue;
-    if (segment !== undefined && isAtOrAfter(loss.from, await readers.source.deletedUpTo(segment))) continue;
+    if (segment !== undefined && hasReached(loss.from, await readers.source.deletedUpTo(segment))) continue;
     const lost = `${loss.certainty === 'certain' ? 'has' : 'may have'} lost entries of segment ${segmentId}`;
     return `${comparison.options.from} ${lost} before they were replicated, and they cannot be compared any more`;
   }
@@ -239,7 +239,7 @@ async function doubtAboutSource(
   if (layout.segments.size < layout.nextSegmentId) return doubt;
   for (const segment of layout.segments.values()) {
     const settled = recordOf(segment, cursors)?.settled;
-    if (settled !== undefined && isAtOrAfter(await readers.source.deletedUpTo(segment), settled)) return doubt;
+    if (settled !== undefined && hasReached(await readers.source.deletedUpTo(segment), settled)) return doubt;
   }
   return undefined;
 }

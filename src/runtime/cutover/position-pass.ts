@@ -1,6 +1,8 @@
 /** Reads the destination of a move once, and brings the positions of all subscriptions up to date. */
+
+import { hasReached } from '../../core/entry/index.js';
 import type { Segment } from '../../core/layout/index.js';
-import { type CursorRecord, hasReached } from '../../core/replication/index.js';
+import type { CursorRecord } from '../../core/replication/index.js';
 import {
   acknowledgedBy,
   type ByPartition,

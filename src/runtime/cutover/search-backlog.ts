@@ -1,6 +1,5 @@
 /** Lets a broker deliver as much of a backlog as is needed to know its acknowledgements. */
-import type { SourcePosition } from '../../core/entry/index.js';
-import { hasReached } from '../../core/replication/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { BacklogSearch, type DeliveredEntry, type PositionRanges } from '../../core/subscriptions/index.js';
 import type { OpenBacklog } from '../../ports/index.js';
 

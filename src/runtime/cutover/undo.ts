@@ -1,6 +1,5 @@
 /** Takes a cut-over back. The subscriptions of the source were never changed, so only the fence has to be lifted. */
-import { isAtOrAfter } from '../../core/comparison/index.js';
-import { parseEntry } from '../../core/entry/index.js';
+import { hasReached, parseEntry } from '../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
 import type {
@@ -91,7 +90,7 @@ async function ownMessages(
     });
     if (hasOwn) return 'the destination has messages that the source lacks';
     const isKept =
-      after === undefined || isAtOrAfter(after, end) || isAtOrAfter(after, await reader.deletedUpTo(segment));
+      after === undefined || hasReached(after, end) || hasReached(after, await reader.deletedUpTo(segment));
     if (!isKept) return unknown;
   }
   return undefined;

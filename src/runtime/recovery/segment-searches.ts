@@ -1,16 +1,15 @@
 /** Finds out for one source segment what the remote segments have stored, and where they end. */
 import type { SegmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import {
-  type FollowedSegment,
-  type FoundCopy,
-  hasReached,
-  type Recovery,
-  type SegmentEffect,
-  type SegmentEvent,
-  type SegmentOptions,
-  type SegmentReplicator,
+import type {
+  FollowedSegment,
+  FoundCopy,
+  Recovery,
+  SegmentEffect,
+  SegmentEvent,
+  SegmentOptions,
+  SegmentReplicator,
 } from '../../core/replication/index.js';
 import type {
   CursorRecord,

@@ -3,15 +3,9 @@
  * After each claim, the process reads the stored cursor again, because another process may have moved it.
  */
 
+import { hasReached } from '../../core/entry/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
-import {
-  deletedAt,
-  hasReached,
-  hasStartedChild,
-  recordAfter,
-  recordOf,
-  resetSessionOf,
-} from '../../core/replication/index.js';
+import { deletedAt, hasStartedChild, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
 import { Backoff, orAborted, orUndefined, RETRY, withSignals } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
 import { storeClaim } from '../recovery/fencing.js';

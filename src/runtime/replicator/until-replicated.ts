@@ -1,8 +1,7 @@
 /** Waits until the entries that a source has now are replicated. */
 import { backoffMs } from '../../core/backoff.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { hasReached } from '../../core/replication/index.js';
 import { allEnded, orAborted, withSignals } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
 import type { SegmentStatus } from '../segment/driver.js';

@@ -1,9 +1,8 @@
 /** Acknowledges the replicator's subscription on one source segment, and watches its position and its backlog. */
-import { comparePositions } from '../../core/dedup/index.js';
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
-import { type Evidence, hasReached, type SegmentReport } from '../../core/replication/index.js';
+import type { Evidence, SegmentReport } from '../../core/replication/index.js';
 import { after, orAborted, orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
 import type { Clock, EntrySource, StoredEntry } from '../../ports/index.js';
 

@@ -4,10 +4,9 @@
  */
 
 import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import {
-  hasReached,
   type ReplicatorCounters,
   readFromOf,
   type SegmentEffect,

@@ -1,7 +1,7 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
-import { causeOf, hasReached, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
+import { causeOf, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';

@@ -2,15 +2,13 @@
  * Compares the evidence of one source segment with both clusters. If a cluster has gone back in time, the check returns the cursor
  * records from which replication has to start again.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
+import { earliest, hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
   DELETED_PARENTS,
   type Evidence,
-  earliest,
-  hasReached,
   readFromOf,
   recordOf,
   stepBack,

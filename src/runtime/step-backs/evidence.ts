@@ -1,12 +1,10 @@
 /** Remembers what the source and the remote have shown for one source segment: the last entry read, and the last copies stored. */
-import { comparePositions } from '../../core/dedup/index.js';
-import { joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, hasReached, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
 import {
   createdAtMsOf,
   deletedAt,
   type Evidence,
   entryChecksum,
-  hasReached,
   type LastCopy,
   lastReadOf,
   publishTimeOf,

@@ -1,15 +1,13 @@
 /** Finds out whether the remote has lost copies that it had confirmed, and after which source position they are missing. */
 import { segmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { earliest, hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
   createdAtMsOf,
   type Decoding,
   type Evidence,
-  earliest,
   type FoundCopy,
   fateOf,
-  hasReached,
   isCopyOf,
   type LastCopy,
   readCopy,

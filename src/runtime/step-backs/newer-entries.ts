@@ -1,6 +1,6 @@
 /** Finds out by publish times whether a subscription has passed entries that a restored source got after its restore. */
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { hasReached, publishTimeOf } from '../../core/replication/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { publishTimeOf } from '../../core/replication/index.js';
 import { orUndefined, withSignals } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { positionBefore } from '../segment/rebuilt-source.js';

@@ -1,8 +1,8 @@
 /** Waits until the entries that the other clusters have now are replicated to a cluster. */
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
-import { type CursorRecord, hasReached, recordOf } from '../../core/replication/index.js';
+import { type CursorRecord, recordOf } from '../../core/replication/index.js';
 import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';

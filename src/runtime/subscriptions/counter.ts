@@ -1,10 +1,9 @@
 /** Counts the entries and messages that are appended to a topic, by reading them. A broker's statistics count only entries. */
-import { countMessages, type SourcePosition } from '../../core/entry/index.js';
+import { countMessages, hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import {
   type Evidence,
   entryChecksum,
-  hasReached,
   isEarlierLayout,
   isReplaced,
   type StoredEntry,

@@ -1,6 +1,6 @@
 /** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { hasReached, lastStepBackMs } from '../../core/replication/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { lastStepBackMs } from '../../core/replication/index.js';
 import {
   AcknowledgementPlan,
   hasArrived,

@@ -1,7 +1,8 @@
 /** Collects the facts that show whether a cluster was restored, or its topic created again, also before a replicator has noticed. */
 import { segmentIdentity } from '../../core/dedup/index.js';
+import { hasReached } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { type CursorRecord, fateOf, hasReached, type LastCopy } from '../../core/replication/index.js';
+import { type CursorRecord, fateOf, type LastCopy } from '../../core/replication/index.js';
 import {
   beginningOf,
   deletedUnsent,

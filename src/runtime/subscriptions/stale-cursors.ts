@@ -1,7 +1,6 @@
 /** Finds cursors from before a step back of their source. They would say that entries have arrived which were never sent. */
-import { isSameEntry } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { type Evidence, entryChecksum, hasReached, recordOf } from '../../core/replication/index.js';
+import { hasReached, isSameEntry, type SourcePosition } from '../../core/entry/index.js';
+import { type Evidence, entryChecksum, recordOf } from '../../core/replication/index.js';
 import { allEnded, deferred, withSignals } from '../../platform/index.js';
 import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
 import { positionBefore } from '../segment/rebuilt-source.js';

@@ -1,7 +1,6 @@
 /** Transfers a subscription's acknowledgements to another cluster, so that its consumers can resume there without loss. */
-import type { Codecs } from '../../core/entry/index.js';
+import { type Codecs, hasReached } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
-import { hasReached } from '../../core/replication/index.js';
 import { AcknowledgementPlan, type Arrivals, Unacknowledged } from '../../core/subscriptions/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';

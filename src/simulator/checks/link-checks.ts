@@ -1,7 +1,11 @@
 /** The invariants of the replication to one remote: they check what processes send, store, acknowledge and report. */
-import { comparePositions, isSameEntry } from '../../core/dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { hasReached } from '../../core/replication/index.js';
+import {
+  comparePositions,
+  formatSourcePosition,
+  hasReached,
+  isSameEntry,
+  type SourcePosition,
+} from '../../core/entry/index.js';
 import type { CursorRecord, Send } from '../../ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';

@@ -1,7 +1,7 @@
 /** A simulated segment on its server: the entries, the connected producers, and the readers that wait for new entries. */
-import { comparePositions, type DedupWindow } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { type Evidence, entryChecksum, hasReached } from '../../core/replication/index.js';
+import type { DedupWindow } from '../../core/dedup/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { type Evidence, entryChecksum } from '../../core/replication/index.js';
 import type { HashRange } from '../../core/ring/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 

@@ -1,6 +1,5 @@
 /** A simulated segment with the state of one subscription: any message can be acknowledged, and markers count as backlog. */
-import { comparePositions } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, LAST_ID, type SourcePosition } from '../../core/entry/index.js';
 import { ackSetOf } from '../../core/subscriptions/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../ports/index.js';
 
@@ -20,8 +19,6 @@ export interface Stored extends StoredEntry {
   /** For each message, true until it is acknowledged. A marker has one element. */
   readonly open: boolean[];
 }
-
-const LAST_ID = 2n ** 63n - 1n;
 
 export class SimulatedSegment {
   readonly entries: Stored[] = [];

@@ -3,11 +3,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
 import { hasPassedView, withCompactedView } from '../../../src/adapters/pulsar/move/compacted-source.js';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
-import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
 import {
   batchMessage,
   encodeBatch,
   encodeMessage,
+  isAfter,
   joinBuffers,
   parseEntry,
   readBatch,

@@ -12,8 +12,7 @@ import {
   type SubscribeOptions,
   type SubscribeResult,
 } from '../../../src/adapters/pulsar/protocol/index.js';
-import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
-import { joinBuffers } from '../../../src/core/entry/index.js';
+import { isAfter, joinBuffers } from '../../../src/core/entry/index.js';
 import { type Connected, type Cursor, MemoryLog, move } from './memory-log.js';
 
 type Later = (task: () => void) => unknown;

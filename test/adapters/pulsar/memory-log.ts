@@ -1,7 +1,7 @@
 /** One topic of the broker in memory, with the rules by which Pulsar 5.0.1 moves cursors between ledgers and deletes ledgers. */
 import { parseEntry } from 'isthmus/core';
 import type { Closed, EntryPosition } from '../../../src/adapters/pulsar/protocol/index.js';
-import { isAfter } from '../../../src/adapters/pulsar/reading/positions.js';
+import { isAfter } from '../../../src/core/entry/index.js';
 
 export interface Stored extends EntryPosition {
   readonly bytes: Uint8Array;

@@ -4,8 +4,7 @@ import { type Begun, MoveRecords, type StoredCutover } from '../../../src/adapte
 import { hasOlderHistory } from '../../../src/adapters/pulsar/move/source-survey.js';
 import { StateTopic } from '../../../src/adapters/pulsar/state/index.js';
 import { directionNames, directionOf, keeperOf, storeOf } from '../../../src/adapters/pulsar/topic/direction-names.js';
-import type { SegmentPlace } from '../../../src/core/comparison/index.js';
-import { encodeMessage, joinBuffers } from '../../../src/core/entry/index.js';
+import { encodeMessage, joinBuffers, type SegmentPlace } from '../../../src/core/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
 import { ModelBroker } from './model-broker.js';
 

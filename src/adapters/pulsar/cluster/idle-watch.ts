@@ -2,6 +2,8 @@
  * Watches a sleeping topic with one reader at the end of each active segment. The broker gives it the next entry, and reports when
  * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
  */
+
+import { isAfter, later } from '../../../core/entry/index.js';
 import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
@@ -14,7 +16,7 @@ import {
   reasonOf,
   SERVER_ERROR,
 } from '../protocol/index.js';
-import { entryAt, isAfter, LATEST, later, newReaderName } from '../reading/index.js';
+import { entryAt, LATEST, newReaderName } from '../reading/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { IdleSubscriptions, type WatchedSegment } from './idle-subscriptions.js';
 

@@ -1,4 +1,5 @@
 /** Finds configurations whose URLs lead to other clusters than they name. */
+import { FIRST_POSITION } from '../../../core/entry/index.js';
 import type { Segment } from '../../../core/layout/index.js';
 import { randomId } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
@@ -31,7 +32,7 @@ export function checkUrlsByState(cluster: PulsarConnection): Promise<readonly Fi
   return unlessSame(cluster, async () => {
     const subscription = `${subscriptionPrefix}.check.${randomId()}`;
     const reader = await client.subscribe(
-      { topic, subscription, durable: false, from: { ledgerId: 0n, entryId: 0n } },
+      { topic, subscription, durable: false, from: FIRST_POSITION },
       { onEntry: () => undefined, onClosed: () => undefined },
     );
     const stats = await admin.persistentStats(topic);

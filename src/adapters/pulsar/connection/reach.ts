@@ -2,6 +2,7 @@
  * Checks whether the single brokers of a cluster can be reached. Any broker answers simple requests, but replication needs
  * the one that owns a segment or controls a topic.
  */
+import { FIRST_POSITION } from '../../../core/entry/index.js';
 import type { Finding } from '../../../ports/index.js';
 import type { AdminResult } from '../admin/index.js';
 import type { Refusal } from '../protocol/index.js';
@@ -9,7 +10,6 @@ import type { PulsarConnection } from './connection.js';
 
 /** The number of topic names that are tried. Their hashes spread them over the brokers. */
 const PROBES = 8;
-const FIRST_ENTRY = { ledgerId: 0n, entryId: 0n };
 
 const LISTENER =
   'set listenerName to a listener that can be reached from here, set serviceUrls to the Pulsar proxy, or start that broker';
@@ -27,7 +27,7 @@ export async function checkReach(namespace: string, cluster: PulsarConnection): 
   const names = Array.from({ length: PROBES }, (_, i) => `persistent://${namespace}/isthmus-check-${i}`);
   const owner = async (topic: string) => {
     const result = await client.subscribe(
-      { topic, subscription: `${cluster.subscriptionPrefix}.check`, durable: false, from: FIRST_ENTRY },
+      { topic, subscription: `${cluster.subscriptionPrefix}.check`, durable: false, from: FIRST_POSITION },
       { onEntry: () => undefined, onClosed: () => undefined },
     );
     if (result.type !== 'subscribed') return ownerFault(result);

@@ -2,6 +2,7 @@
  * Tries the rights that replication needs on a topic. The requests name a segment that does not exist: a broker checks the
  * permissions of its topic first, and then changes nothing.
  */
+import { FIRST_POSITION } from '../../../core/entry/index.js';
 import type { Direction } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
@@ -25,7 +26,7 @@ export async function checkRights(
     const names = subscriptionsOf(subscriptionPrefix, from, to);
     const subscription = from === name ? names.subscription : names.pinSubscription;
     const reader = await client.subscribe(
-      { topic: segment, subscription, durable: false, from: { ledgerId: 0n, entryId: 0n } },
+      { topic: segment, subscription, durable: false, from: FIRST_POSITION },
       { onEntry: () => undefined, onClosed: () => undefined },
     );
     if (reader.type === 'subscribed') await reader.consumer.close();

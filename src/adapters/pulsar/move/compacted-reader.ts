@@ -1,11 +1,11 @@
 /** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
 
-import { countMessages, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
+import { countMessages, isAfter, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
 import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { entryAt, isAfter, newReaderName, readerStart } from '../reading/index.js';
+import { entryAt, newReaderName, readerStart } from '../reading/index.js';
 
 /** The reader asks for about this many bytes at once, judged by the size of the last entry. */
 const PREFETCH_BYTES = 4 * 1024 * 1024;

@@ -2,8 +2,7 @@
  * The records of a move in the state topic of its destination. The running processes write `begun`, and the cut-over writes
  * the others, so neither overwrites the other's.
  */
-import type { SegmentPlace } from '../../../core/comparison/index.js';
-import { formatSourcePosition, parseSourcePosition } from '../../../core/entry/index.js';
+import { formatSourcePosition, parseSourcePosition, type SegmentPlace } from '../../../core/entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../../core/errors.js';
 import type { CutoverRecord, CutoverStage, GroupRecord } from '../../../ports/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';

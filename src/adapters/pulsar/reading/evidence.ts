@@ -1,11 +1,10 @@
 /** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
-import { isSameEntry } from '../../../core/dedup/index.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, isSameEntry, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import { type Evidence, entryChecksum } from '../../../core/replication/index.js';
 import { deferred, sleepOrAbort, withSignals } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed, type FeedOptions } from './feed.js';
-import { entryAt, isAfter, LAST_ID } from './positions.js';
+import { entryAt } from './positions.js';
 import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
 import { newReaderName } from './reader-name.js';
 

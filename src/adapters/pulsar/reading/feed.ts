@@ -4,7 +4,7 @@
  */
 
 import { backoffMs } from '../../../core/backoff.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
 import {
   Notifier,
@@ -23,7 +23,7 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { boundAt, isAfter, isNext, readerStart } from './positions.js';
+import { boundAt, isNext, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';

@@ -2,7 +2,7 @@
 
 export { deliversEntry, firstEntry, hasEntry } from './evidence.js';
 export { Feed, type FeedGuard, type FeedOptions, type Read } from './feed.js';
-export { boundAt, entryAt, isAfter, LAST_ID, LATEST, later, readerStart } from './positions.js';
+export { boundAt, entryAt, LATEST, readerStart } from './positions.js';
 export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastPositionOf } from './probes.js';
 export { type ReadBackWait, readBack } from './range.js';
 export { newReaderName } from './reader-name.js';

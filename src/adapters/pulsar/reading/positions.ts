@@ -1,11 +1,8 @@
-/** Compares and converts positions. Brokers also use an entry id of -1, which is before the first entry of a ledger. */
-import { comparePositions } from '../../../core/dedup/index.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
+/** Converts positions. Brokers also use an entry id of -1, which is before the first entry of a ledger. */
+import { FIRST_POSITION, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 
-export const LAST_ID = 2n ** 63n - 1n;
-/** The start positions of a reader at the beginning and at the end of a segment. */
-export const FIRST: EntryPosition = { ledgerId: 0n, entryId: 0n };
+/** The start position of a reader at the end of a segment. */
 export const LATEST: EntryPosition = { ledgerId: LAST_ID, entryId: LAST_ID };
 
 /** Returns the position of an entry; undefined if the entry id is -1, which is before the first entry of a ledger. */
@@ -28,19 +25,7 @@ export function isNext(before: SourcePosition | undefined, { ledgerId, entryId }
 
 /** Returns where a reader must start to resume after a position. The start is inclusive, so one entry may be redelivered. */
 export function readerStart(after: SourcePosition | undefined): EntryPosition {
-  if (after === undefined) return FIRST;
+  if (after === undefined) return FIRST_POSITION;
   const { ledgerId, entryId } = after;
   return entryId === LAST_ID ? { ledgerId: ledgerId + 1n, entryId: 0n } : { ledgerId, entryId };
-}
-
-/** True if `position` is after `other`. Undefined sorts before every position. */
-export function isAfter(position: EntryPosition | undefined, other: EntryPosition | undefined): boolean {
-  return position !== undefined && (other === undefined || comparePositions(position, other) > 0);
-}
-
-export function later<Position extends EntryPosition>(
-  a: Position | undefined,
-  b: Position | undefined,
-): Position | undefined {
-  return isAfter(a, b) ? a : b;
 }

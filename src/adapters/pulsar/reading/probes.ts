@@ -1,8 +1,8 @@
 /** Asks a broker about the positions of a topic, with readers that receive no entries. */
 
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { FIRST_POSITION, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { boundAt, entryAt, FIRST, isAfter, LATEST, later } from './positions.js';
+import { boundAt, entryAt, LATEST } from './positions.js';
 import { newReaderName } from './reader-name.js';
 
 interface Place {
@@ -43,7 +43,7 @@ export async function entryUpTo(
 
 /** Returns the position before the oldest entry that a topic keeps. A new reader at its beginning stands there. */
 export async function deletedUpTo({ client, topic, readerName }: Place): Promise<SourcePosition | undefined> {
-  const { markDelete } = await askReader(client, topic, readerName, FIRST);
+  const { markDelete } = await askReader(client, topic, readerName, FIRST_POSITION);
   if (markDelete === undefined) throw new Error(`the broker does not report the oldest position of ${topic}`);
   return boundAt(markDelete);
 }

@@ -2,12 +2,11 @@
  * Reads the stored entries of a segment, up to a barrier or to the end of a sealed segment. A barrier is an
  * entry that the broker stores but does not deliver. When the broker reports it as acknowledged, all entries before it were read.
  */
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
-import { isAfter } from './positions.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {

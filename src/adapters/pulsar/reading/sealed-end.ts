@@ -4,10 +4,10 @@
  * end is the last position that the broker reports after the layout has shown the seal.
  */
 
+import { isAfter } from '../../../core/entry/index.js';
 import { deferred, withSignals } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
-import { isAfter } from './positions.js';
 import { lastPositionOf } from './probes.js';
 import { newReaderName } from './reader-name.js';
 

@@ -1,12 +1,11 @@
 /** Passes the entries of a segment to a callback as they arrive, and knows when it has passed all up to a position. */
 
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { SegmentReader, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
-import { isAfter } from './positions.js';
 
 interface ReaderOptions {
   /** The Pulsar topic that stores the segment. */

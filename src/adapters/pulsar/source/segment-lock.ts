@@ -6,8 +6,7 @@
  * ledger. A subscription whose entries have expired ends at the same position. Only a reader that was waiting all the time, or
  * the entries that are left, can show the difference.
  */
-import { isSameEntry } from '../../../core/dedup/index.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, isSameEntry, later, type SourcePosition } from '../../../core/entry/index.js';
 import { type Evidence, entryChecksum, type SourceGap } from '../../../core/replication/index.js';
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead } from '../../../ports/index.js';
@@ -22,9 +21,7 @@ import {
   type FeedOptions,
   firstEntry,
   hasEntry,
-  isAfter,
   lastPositionOf,
-  later,
   type Read,
 } from '../reading/index.js';
 

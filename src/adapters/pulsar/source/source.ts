@@ -4,14 +4,14 @@
  * replicates.
  */
 
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
 import type { Layout } from '../../../core/layout/index.js';
 import type { DiscardRule, Evidence } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim } from '../../../ports/index.js';
 import { isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { entryAt, isAfter, LAST_ID } from '../reading/index.js';
+import { entryAt } from '../reading/index.js';
 import type { Members } from '../state/index.js';
 import type { TopicRequests } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';

@@ -4,7 +4,7 @@
  * written may or may not be stored. The topic is then read again from its start.
  */
 
-import { encodeMessage, parseEntry } from '../../../core/entry/index.js';
+import { encodeMessage, FIRST_POSITION, parseEntry } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
@@ -47,7 +47,6 @@ export interface StateLogOptions {
 const PERMITS = 1_000;
 /** How long to retry opening the producer, in milliseconds. After a disconnect, the broker may still consider its name in use. */
 const BUSY_MS = 3_000;
-const START = { ledgerId: 0n, entryId: 0n };
 /** Key of the dummy record that a process writes and reads back to confirm that it has read the state topic to its end. */
 const MARK = 'mark';
 
@@ -165,7 +164,7 @@ class LogSession<Verdict> {
     this.sequenceId = opened.producer.lastSequenceId;
     if (!this.isOpen) return this.closeBoth();
     const subscribed = await client.subscribe(
-      { topic, subscription: this.producerName, durable: false, from: START, readCompacted: true },
+      { topic, subscription: this.producerName, durable: false, from: FIRST_POSITION, readCompacted: true },
       { onEntry: (entry) => this.receive(entry), onClosed },
     );
     if (subscribed.type !== 'subscribed') throw new Error(`the state topic: ${reasonOf(subscribed)}`);

@@ -1,10 +1,10 @@
 /** An exclusive consumer on one partition of an application's subscription. It takes messages only to find the acknowledgements. */
-import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
+import { countMessages, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { BATCH_DISTANCE } from '../../../core/subscriptions/index.js';
 import { Notifier, systemClock } from '../../../platform/index.js';
 import type { DeliveredEntry } from '../../../ports/index.js';
 import { type Consumer, type ConsumerEvents, type ReceivedEntry, reasonOf } from '../protocol/index.js';
-import { boundAt, isAfter } from '../reading/index.js';
+import { boundAt } from '../reading/index.js';
 
 const POLL_MS = 500;
 /** A backlog can end with entries that are never delivered, such as markers and the messages of aborted transactions. */

@@ -1,6 +1,6 @@
 /** Lists the ledgers of a segment, for which brokers have no request. A reader at the start of one stands at the end of the one before. */
-import type { SourcePosition } from '../../../core/entry/index.js';
-import { deletedUpTo, entryAt, entryUpTo, isAfter, lastEntryOf } from '../reading/index.js';
+import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { deletedUpTo, entryAt, entryUpTo, lastEntryOf } from '../reading/index.js';
 
 type Place = Parameters<typeof deletedUpTo>[0];
 

@@ -2,12 +2,12 @@
  * Takes over an application's subscription, to read its backlog and acknowledge selected entries. An exclusive consumer on each
  * segment locks out the application's own consumers.
  */
-import { countMessages, type SourcePosition } from '../../../core/entry/index.js';
+import { countMessages, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { type Consumer, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { boundAt, entryAt, isAfter, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
+import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { topicRequests } from '../topic/index.js';
 import { acknowledgeOn, NEVER } from './acknowledge.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';

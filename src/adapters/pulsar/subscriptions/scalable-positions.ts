@@ -1,9 +1,8 @@
 /** The subscriptions of a scalable topic, as a cut-over uses them. Brokers do not show the cursors of its segments. */
-import type { SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../ports/index.js';
 import { isClassic } from '../admin/index.js';
-import { isAfter } from '../reading/index.js';
 import { acknowledgeOn } from './acknowledge.js';
 import { ledgersOf } from './ledgers.js';
 import { PartitionLocks, type PositionOptions } from './partition-locks.js';

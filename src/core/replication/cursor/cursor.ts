@@ -3,8 +3,7 @@
  * a stored cursor has passed them. If an operator skips an entry, this is stored before later entries are sent. Otherwise, a
  * crash could undo the skip, and the entry could be sent after the later ones.
  */
-import { comparePositions, isSameEntry } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { show } from '../../errors.js';
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
@@ -99,11 +98,6 @@ export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout,
 /** The creation time of a segment. 0 for a legacy segment, because the broker does not report its real creation time. */
 export function createdAtMsOf(segment: Segment): number {
   return isLegacy(segment) ? 0 : segment.createdAtMs;
-}
-
-/** True if the cursor `settled` is at or after `position`, or if there is no position to reach. */
-export function hasReached(settled: SourcePosition | undefined, position: SourcePosition | undefined): boolean {
-  return position === undefined || (settled !== undefined && comparePositions(settled, position) >= 0);
 }
 
 /** How many operator-skipped positions a cursor record retains after the cursor has passed them. */

@@ -2,10 +2,9 @@
  * A cluster makes a step back when it forgets entries that it had confirmed: after a restored backup, a failover to a replica that
  * lags, or a power failure. These functions return the cursor record from which replication then continues.
  */
-import { comparePositions } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
+import { earliest, hasReached, type SourcePosition } from '../../entry/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
-import { createdAtMsOf, hasOlderSegment, hasReached } from './cursor.js';
+import { createdAtMsOf, hasOlderSegment } from './cursor.js';
 import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 
 export function stepBack(
@@ -131,11 +130,6 @@ export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ..
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
   const { settled, settledAtMs, emptyUpTo, lastRead, ...rest } = withoutCheckpoints(record);
   return withStepBack({ ...rest, ...(step.from && { settled: step.from }), drained: false }, step);
-}
-
-/** The earlier of two positions. Undefined is the start of the segment. */
-export function earliest(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
-  return a === undefined || b === undefined ? undefined : comparePositions(a, b) <= 0 ? a : b;
 }
 
 /**

@@ -1,8 +1,7 @@
 /** Keeps the checkpoints of one source segment, and knows which remote segments need a search. See invariants.ts. */
-import { comparePositions } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
-import { type Checkpoints, checkpointOf, createdAtMsOf, hasReached } from '../cursor/cursor.js';
+import { type Checkpoints, checkpointOf, createdAtMsOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 

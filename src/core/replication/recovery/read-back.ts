@@ -2,13 +2,13 @@
  * Asks a remote without dedup state what it has: the runtime searches each segment for copies. This file keeps that search short.
  * It moves the checkpoints after which a search begins, and knows which segments need none. See invariants.ts.
  */
-import type { SourcePosition } from '../../entry/index.js';
+import { hasReached, later, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
-import { type Checkpoints, hasReached } from '../cursor/cursor.js';
+import type { Checkpoints } from '../cursor/cursor.js';
 import type { Lane } from '../lanes/lane.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 import type { FollowedSegment, Recovery, SegmentEvent } from '../segment/segment-events.js';
-import { later, type SegmentState } from '../segment/segment-state.js';
+import type { SegmentState } from '../segment/segment-state.js';
 import { CheckpointTable } from './checkpoints.js';
 import { completeCopies, type FoundCopy } from './found.js';
 import { assertBefore, assertForward, assertSearched } from './invariants.js';

@@ -1,12 +1,11 @@
 /** Asks a remote with dedup windows what it has. Each segment answers with a watermark: the last position that it has stored. */
-import { comparePositions } from '../../dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
+import { comparePositions, formatSourcePosition, later, type SourcePosition } from '../../entry/index.js';
 import { isLegacy } from '../../layout/index.js';
 import type { Checkpoints } from '../cursor/cursor.js';
 import type { Lane } from '../lanes/lane.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 import type { Recovery } from '../segment/segment-events.js';
-import { later, type SegmentState } from '../segment/segment-state.js';
+import type { SegmentState } from '../segment/segment-state.js';
 import type { LaneControl, Opened, Question, RemoteCopies } from './remote-copies.js';
 
 export class Watermarks implements RemoteCopies {

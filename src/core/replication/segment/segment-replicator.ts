@@ -1,6 +1,5 @@
-import { comparePositions, isSameEntry } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
-import { hasReached, isRemoteReplaced } from '../cursor/cursor.js';
+import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
+import { isRemoteReplaced } from '../cursor/cursor.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
 import { Planner } from '../planning/planner.js';

@@ -1,5 +1,4 @@
 import { backoffMs } from '../../backoff.js';
-import { comparePositions } from '../../dedup/index.js';
 import type { SourcePosition } from '../../entry/index.js';
 import { isLegacy, type Segment } from '../../layout/index.js';
 import { overlaps } from '../../ring/index.js';
@@ -185,11 +184,6 @@ export class SegmentState {
     const { source } = this.start;
     return source.legacy || isLegacy(segment) || overlaps(segment.range, source.range);
   }
-}
-
-export function later(a: SourcePosition | undefined, b: SourcePosition | undefined): SourcePosition | undefined {
-  if (a === undefined) return b;
-  return b === undefined || comparePositions(a, b) > 0 ? a : b;
 }
 
 export function earlier(a: number | undefined, b: number | undefined): number | undefined {

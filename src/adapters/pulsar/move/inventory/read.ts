@@ -1,5 +1,5 @@
 /** Asks the brokers for the facts of an inventory. Changes nothing, and rejects if a cluster does not answer. */
-import { parseEntry } from '../../../../core/entry/index.js';
+import { isAfter, parseEntry } from '../../../../core/entry/index.js';
 import { isApplicationSubscription } from '../../../../core/inventory/index.js';
 import { namespaceOf } from '../../../../core/selection/index.js';
 import type { Policy } from '../../admin/index.js';
@@ -18,7 +18,7 @@ import {
 } from '../../admin/index.js';
 import { type AuditedCluster, auditedTopic } from '../../connection/index.js';
 import { CLIENT_VERSION } from '../../protocol/index.js';
-import { boundAt, isAfter } from '../../reading/index.js';
+import { boundAt } from '../../reading/index.js';
 import { required, schemaHistory, segmentTopic } from '../../topic/index.js';
 import type { Attributes, Clients, SubscriptionFacts } from './facts.js';
 
