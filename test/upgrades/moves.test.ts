@@ -46,6 +46,6 @@ it.each(RELEASES.slice(2).flatMap((release) => ['copying', 'fencing', 'done'].ma
     expect(await records.cutover()).toEqual(stage === 'copying' ? undefined : { stage, marks, rights });
     if (release === '851e82d6') return;
     expect(await records.group()).toEqual(GROUP);
-    expect(PREPARATION.parse(await state.progress(names.store, 'prepared').load())).toEqual(PREPARED);
+    expect(PREPARATION.parse(await state.progress(names.store, 'prepared').load(), 'prepared')).toEqual(PREPARED);
   },
 );

@@ -1,6 +1,6 @@
 /** The progress that the continuous audit of one direction stores between two comparisons, and its form as JSON. */
-import { entryKey, parseSourcePosition, type SegmentPlace } from '../entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
+import type { SegmentPlace } from '../entry/index.js';
+import { converted, entry, integer, list, optional, or, record, text, tuple, versioned } from '../forms/index.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import type { ComparedSpan, CopyMark } from './copy-marks.js';
 import type { DifferenceCounts } from './verdict.js';
@@ -46,76 +46,40 @@ export function belongTo(marks: ReadonlyMap<number, SegmentMark>, layout: Layout
   });
 }
 
-export function formatAuditProgress({ source, destination, spans, differences, ...numbers }: AuditProgress): object {
-  const text = (place: SegmentPlace) => (typeof place === 'object' ? entryKey(place) : (place ?? 'start'));
-  return {
-    version: VERSION,
-    ...numbers,
-    source: Array.from(source, ([id, { createdAtMs, after }]) => [id, createdAtMs, text(after)]),
-    destination: Array.from(destination, ([id, mark]) => [
-      id,
-      mark.createdAtMs,
-      ...[mark.copiesAfter, mark.resume, mark.seen].map(text),
-    ]),
-    spans: spans.map(({ first, last }) => [entryKey(first), entryKey(last)]),
-    ...(differences && { differences }),
-  };
-}
+const place = or(or(entry, 'end'), undefined, 'start');
 
-/** Throws `invalidState` or `invalidPosition` if the value is malformed, or has a later version. */
-export function parseAuditProgress(value: unknown): AuditProgress {
-  const { version, source, destination, spans, differences, ...numbers } = object(value);
-  checkVersion(WHAT, version, VERSION);
-  return {
-    ...integers(numbers, ['sinceMs', 'upToMs', 'compared', 'notCompared']),
-    source: new Map(
-      rows(source).map((row) => [integer(row[0]), { createdAtMs: integer(row[1]), after: place(row[2]) }]),
+export const { format: formatAuditProgress, parse: parseAuditProgress } = versioned(
+  'the progress of the audit',
+  VERSION,
+  record<AuditProgress>({
+    ...{ sinceMs: integer, upToMs: integer, compared: integer, notCompared: integer },
+    source: converted(
+      list(tuple(integer, integer, place)),
+      (marks) => Array.from(marks, ([id, { createdAtMs, after }]) => [id, createdAtMs, after] as const),
+      (rows) => new Map(rows.map(([id, createdAtMs, after]) => [id, { createdAtMs, after }])),
     ),
-    destination: new Map(
-      rows(destination).map(([id, createdAtMs, copiesAfter, resume, seen]) => [
-        integer(id),
-        {
-          createdAtMs: integer(createdAtMs),
-          copiesAfter: place(copiesAfter),
-          resume: place(resume),
-          seen: place(seen),
-        },
-      ]),
+    destination: converted(
+      list(tuple(integer, integer, place, place, place)),
+      (marks) =>
+        Array.from(marks, ([id, one]) => [id, one.createdAtMs, one.copiesAfter, one.resume, one.seen] as const),
+      (rows) =>
+        new Map(
+          rows.map(([id, createdAtMs, copiesAfter, resume, seen]) => [id, { createdAtMs, copiesAfter, resume, seen }]),
+        ),
     ),
-    spans: rows(spans).map(([first, last]) => ({
-      first: parseSourcePosition(String(first)),
-      last: parseSourcePosition(String(last)),
-    })),
-    ...(differences === undefined ? {} : { differences: parseDifferences(object(differences)) }),
-  };
-}
-
-const WHAT = 'the progress of the audit';
-
-function parseDifferences(found: Readonly<Record<string, unknown>>): FoundDifferences {
-  const numbers = integers(found, ['missing', 'changed', 'extra', 'outOfOrder', 'unexamined', 'atMs']);
-  return { ...numbers, example: String(found.example) };
-}
-
-function place(text: unknown): SegmentPlace {
-  if (text === 'start') return undefined;
-  return text === 'end' ? text : parseSourcePosition(String(text));
-}
-
-function integers<Name extends string>(members: Readonly<Record<string, unknown>>, names: readonly Name[]) {
-  return Object.fromEntries(names.map((name) => [name, integer(members[name], name)])) as Record<Name, number>;
-}
-
-function integer(value: unknown, name = 'a number'): number {
-  return checkInteger(`${WHAT}: ${name}`, value, 0, undefined, 'invalidState');
-}
-
-function object(value: unknown): Readonly<Record<string, unknown>> {
-  if (isRecord(value)) return value;
-  throw new IsthmusError('invalidState', `${WHAT} has ${show(value)}: must be an object`);
-}
-
-function rows(value: unknown): readonly (readonly unknown[])[] {
-  if (Array.isArray(value) && value.every(Array.isArray)) return value;
-  throw new IsthmusError('invalidState', `${WHAT} has ${show(value)}: must be a list of lists`);
-}
+    spans: list(
+      converted(
+        tuple(entry, entry),
+        ({ first, last }) => [first, last] as const,
+        ([first, last]) => ({ first, last }),
+      ),
+    ),
+    differences: optional(
+      record<FoundDifferences>({
+        ...{ missing: integer, changed: integer, extra: integer, outOfOrder: integer, unexamined: integer },
+        atMs: integer,
+        example: text,
+      }),
+    ),
+  }),
+);

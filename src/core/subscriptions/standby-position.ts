@@ -1,6 +1,18 @@
 /** How far a subscription may be acknowledged on a standby cluster, and the JSON form in which this is stored. */
-import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../errors.js';
+import type { SourcePosition } from '../entry/index.js';
+import { isRecord } from '../errors.js';
+import {
+  converted,
+  type Form,
+  flag,
+  integer,
+  list,
+  optional,
+  position,
+  record,
+  text,
+  versioned,
+} from '../forms/index.js';
 import type { Arrivals, Omission } from './arrivals.js';
 
 /** Every entry up to `ends` that has arrived on the consumers' cluster is acknowledged there. */
@@ -17,24 +29,47 @@ export interface StandbyPosition {
 
 const VERSION = 1;
 
+const omission: Form<Omission> = converted(
+  record({
+    position,
+    withEarlierOf: optional(integer),
+    beforeMs: optional(integer),
+    isByTimeOnly: optional(flag),
+    after: optional(position),
+  }),
+  ({ withEarlierOf, forgotten, ...position }: Omission) => {
+    const { beforeMs, isByTimeOnly, after } = forgotten ?? {};
+    return { position, withEarlierOf, beforeMs, isByTimeOnly: isByTimeOnly || undefined, after };
+  },
+  ({ position, withEarlierOf, beforeMs, isByTimeOnly, after }) => ({
+    ...position,
+    ...(withEarlierOf !== undefined && { withEarlierOf }),
+    ...(beforeMs !== undefined && {
+      forgotten: { ...(after && { after }), ...(isByTimeOnly && { isByTimeOnly }), beforeMs },
+    }),
+  }),
+);
+
+const STORED = versioned(
+  'a failover record',
+  VERSION,
+  record({
+    stepBackMs: optional(integer),
+    segments: list(record({ segmentId: integer, createdAtMs: integer, end: position })),
+    arrivals: list(record({ cluster: text, omissions: list(omission) })),
+  }),
+);
+
 export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs }: StandbyPosition): unknown {
-  const formatOmission = (omission: Omission) => ({
-    position: formatSourcePosition(omission),
-    ...(omission.withEarlierOf === undefined ? {} : { withEarlierOf: omission.withEarlierOf }),
-    ...(omission.forgotten && { beforeMs: omission.forgotten.beforeMs }),
-    ...(omission.forgotten?.isByTimeOnly === true && { isByTimeOnly: true }),
-    ...(omission.forgotten?.after && { after: formatSourcePosition(omission.forgotten.after) }),
-  });
-  return {
-    version: VERSION,
-    ...(stepBackMs !== undefined && { stepBackMs }),
+  return STORED.format({
+    stepBackMs,
     segments: Array.from(ends, ([segmentId, end]) => ({
       segmentId,
-      createdAtMs: createdAtMs.get(segmentId),
-      end: formatSourcePosition(end),
+      createdAtMs: createdAtMs.get(segmentId) as number,
+      end,
     })),
-    arrivals: Array.from(arrivals, ([cluster, omissions]) => ({ cluster, omissions: omissions.map(formatOmission) })),
-  };
+    arrivals: Array.from(arrivals, ([cluster, omissions]) => ({ cluster, omissions })),
+  });
 }
 
 /**
@@ -43,36 +78,11 @@ export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs 
  */
 export function parseStandbyPosition(value: unknown): StandbyPosition | undefined {
   if (!isRecord(value) || value.version !== VERSION) return undefined;
-  const ends = new Map<number, SourcePosition>();
-  const createdAtMs = new Map<number, number>();
-  for (const segment of objects(value.segments, 'segments')) {
-    const segmentId = integer(segment.segmentId, 'segmentId');
-    ends.set(segmentId, parseSourcePosition(String(segment.end)));
-    createdAtMs.set(segmentId, integer(segment.createdAtMs, 'createdAtMs'));
-  }
-  const arrivals = objects(value.arrivals, 'arrivals').map(
-    ({ cluster, omissions }) => [String(cluster), objects(omissions, 'omissions').map(parseOmission)] as const,
-  );
-  const stepBack = value.stepBackMs !== undefined && { stepBackMs: integer(value.stepBackMs, 'stepBackMs') };
-  return { ends, createdAtMs, arrivals: new Map(arrivals), ...stepBack };
-}
-
-function parseOmission(stored: Readonly<Record<string, unknown>>): Omission {
-  const { position, withEarlierOf, after, beforeMs, isByTimeOnly } = stored;
-  const byTime = isByTimeOnly === true && { isByTimeOnly };
-  const start = after !== undefined && { after: parseSourcePosition(String(after)) };
-  const forgotten = beforeMs !== undefined && {
-    forgotten: { ...start, ...byTime, beforeMs: integer(beforeMs, 'beforeMs') },
+  const { segments, arrivals, stepBackMs } = STORED.parse(value);
+  return {
+    ends: new Map(segments.map(({ segmentId, end }) => [segmentId, end])),
+    createdAtMs: new Map(segments.map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs])),
+    arrivals: new Map(arrivals.map(({ cluster, omissions }) => [cluster, omissions])),
+    ...(stepBackMs !== undefined && { stepBackMs }),
   };
-  const parsed = { ...parseSourcePosition(String(position)), ...forgotten };
-  return withEarlierOf === undefined ? parsed : { ...parsed, withEarlierOf: integer(withEarlierOf, 'withEarlierOf') };
-}
-
-function objects(value: unknown, name: string): readonly Readonly<Record<string, unknown>>[] {
-  if (Array.isArray(value) && value.every(isRecord)) return value;
-  throw new IsthmusError('invalidState', `a failover record: ${name} is ${show(value)}: must be a list of objects`);
-}
-
-function integer(value: unknown, name: string): number {
-  return checkInteger(`a failover record: ${name}`, value, 0, undefined, 'invalidState');
 }

@@ -9,12 +9,12 @@ import {
 } from '../../core/comparison/index.js';
 import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
+import { entry, integer, list, map, nullable, oneOf, or, record, text } from '../../core/forms/index.js';
 import type { Segment } from '../../core/layout/index.js';
 import { entryChecksum, lastStepBackMs } from '../../core/replication/index.js';
 import type { AuditedTopic, CursorRecord, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import { positionBefore } from '../segment/rebuilt-source.js';
 import type { ComparedPorts } from './compare.js';
-import * as form from './forms.js';
 import { type ReaderOptions, TopicReader } from './reader.js';
 
 /** The first and the last entry that were read of a segment. A restored cluster lacks the last one, or has another in its place. */
@@ -37,19 +37,15 @@ export interface Checkpoint {
   readonly stepBackMs: number;
 }
 
-const { integer, position, record, list, map, optional } = form;
-const places = map(integer, form.place);
-const witnesses = map(
-  integer,
-  record<Witness>({ createdAtMs: integer, first: position, last: position, checksum: integer }),
-);
+const places = map(integer, nullable(or(entry, 'end')));
+const witnesses = map(integer, record<Witness>({ createdAtMs: integer, first: entry, last: entry, checksum: integer }));
 
 export const CHECKPOINT = record<Checkpoint>({
   marks: record({ source: places, destination: places }),
   slices: list(
     record<FinishedSlice>({
-      spans: list(record({ segmentId: integer, first: position, last: position })),
-      seen: optional(places),
+      spans: list(record({ segmentId: integer, first: entry, last: entry })),
+      seen: nullable(places),
     }),
   ),
   counts: record({
@@ -57,12 +53,12 @@ export const CHECKPOINT = record<Checkpoint>({
     sentAgain: integer,
     notCompared: list(
       record<NotCompared>({
-        reason: form.oneOf(
+        reason: oneOf(
           ...(['fromDestination', 'fromOtherCluster', 'restricted', 'older', 'incomplete'] as const),
           ...(['unreadable', 'expired', 'skipped', 'deleted', 'gone'] as const),
         ),
         messages: integer,
-        clusters: optional(list(form.text)),
+        clusters: nullable(list(text)),
       }),
     ),
   }),

@@ -1,7 +1,7 @@
 /** Keeps progress that only saves work. If it cannot be read or written, that is reported, and the work goes on. */
 import { messageOf } from '../../core/errors.js';
+import { type Form, oneOf, record } from '../../core/forms/index.js';
 import type { AuditStore } from '../../ports/index.js';
-import { type Form, oneOf, record } from './forms.js';
 
 /** A version starts again if it finds another format. */
 const FORMAT = 1;
@@ -19,9 +19,7 @@ export class ProgressStore<T> {
     if (json === undefined) return undefined;
     let progress: T;
     try {
-      ({ progress } = record<{ format: number; progress: T }>({ format: oneOf(FORMAT), progress: this.form }).parse(
-        json,
-      ));
+      ({ progress } = record({ format: oneOf(FORMAT), progress: this.form }).parse(json, 'the stored record'));
     } catch (error) {
       return this.outdated(messageOf(error));
     }

@@ -13,11 +13,11 @@ import {
 } from '../../core/comparison/index.js';
 import { hasReached } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
+import { integer, record } from '../../core/forms/index.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import { CHECKPOINT, type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from './checkpoint.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
-import { integer, record } from './forms.js';
 import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
 import { TopicReader } from './reader.js';

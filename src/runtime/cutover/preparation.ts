@@ -1,7 +1,8 @@
 /** The progress that a cut-over stores while the applications run, and its form as JSON. */
+
+import { entry, type Form, integer, list, map, nullable, record, text, tuple } from '../../core/forms/index.js';
 import type { PartitionSurvey, PreparedPosition, Stretch } from '../../core/subscriptions/index.js';
 import { CHECKPOINT, type Checkpoint } from '../audit/checkpoint.js';
-import { type Form, integer, list, map, optional, pair, position, record, text } from '../audit/forms.js';
 
 export interface PreparedPositions {
   /** By partition of the destination. */
@@ -23,8 +24,8 @@ export const NO_POSITIONS: PreparedPositions = { surveys: new Map(), subscriptio
 const MAX_RANGES = 70_000;
 export const MAX_BOUNDS = 30_000;
 
-const start = optional(position);
-const ranges = map(integer, list(pair(start, position)));
+const start = nullable(entry);
+const ranges = map(integer, list(tuple(start, entry)));
 const all = map(
   text,
   record<PreparedPosition>({ source: ranges, consumed: ranges, messages: integer, entries: integer }),
@@ -46,13 +47,13 @@ const subscriptions: Form<PreparedPositions['subscriptions']> = {
 };
 
 const stretch = record<Stretch>({
-  ...{ through: position, entries: integer, messages: integer, unproven: integer },
-  originals: map(optional(integer), pair(position, position)),
+  ...{ through: entry, entries: integer, messages: integer, unproven: integer },
+  originals: map(nullable(integer), tuple(entry, entry)),
 });
 
 const survey = record<PartitionSurvey>({
   ...{ first: start, seen: start, judged: start, orderedAfter: start, messages: integer, unproven: integer },
-  latest: map(integer, pair(position, position)),
+  latest: map(integer, tuple(entry, entry)),
   stretches: list(stretch),
 });
 

@@ -2,15 +2,26 @@
  * The records of a move in the state topic of its destination. The running processes write `begun`, and the cut-over writes
  * the others, so neither overwrites the other's.
  */
-import { formatSourcePosition, parseSourcePosition, type SegmentPlace } from '../../../core/entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../../core/errors.js';
-import type { CutoverRecord, CutoverStage, GroupRecord } from '../../../ports/index.js';
+import {
+  bySegment,
+  type Form,
+  integer,
+  list,
+  object,
+  oneOf,
+  optional,
+  or,
+  plain,
+  position,
+  record,
+  text,
+  versioned,
+} from '../../../core/forms/index.js';
+import type { CutoverRecord, GroupRecord } from '../../../ports/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { type FoundTopic, partitionsOf } from './topics.js';
 
 const VERSION = 1;
-const STAGES: readonly CutoverStage[] = ['fencing', 'done', 'terminated'];
-const PHASES: readonly GroupRecord['phase'][] = ['preparing', 'stopping', 'committing', 'done', 'undoing'];
 
 /** Recognises a topic, and distinguishes it from a later one of the same name. */
 export interface TopicMark {
@@ -41,6 +52,28 @@ export interface StoredCutover extends CutoverRecord {
   readonly rights: readonly TakenRight[];
 }
 
+const mark = record<TopicMark>({
+  topic: text,
+  segmentId: integer,
+  createdAtMs: integer,
+  partitions: optional(integer),
+});
+const places = bySegment(optional(or(position, 'end')));
+
+const BEGUN = record<Begun>({ source: mark, destination: mark, partitioner: optional(text) });
+const CUTOVER = record<Omit<StoredCutover, 'marks'> & StoredCutover['marks']>({
+  stage: oneOf('fencing', 'done', 'terminated'),
+  source: places,
+  destination: places,
+  rights: list(record({ topic: text, role: text, actions: list(text) })),
+  endedProducers: optional(list(text)),
+});
+const GROUP = record<GroupRecord>({
+  name: text,
+  phase: oneOf('preparing', 'stopping', 'committing', 'done', 'undoing'),
+  keepsClients: plain((json) => json === true),
+});
+
 export function markOf(found: FoundTopic): TopicMark {
   const { segmentId = 0, createdAtMs = 0 } = found.layout.active[0] ?? {};
   return { topic: found.topic, segmentId, createdAtMs, partitions: partitionsOf(found) };
@@ -58,15 +91,8 @@ export class MoveRecords {
     private readonly store: StoreName,
   ) {}
 
-  async begun(): Promise<Begun | undefined> {
-    const record = await this.load('begun');
-    if (record === undefined) return undefined;
-    const { source, destination, partitioner } = record;
-    return {
-      source: parseMark(source),
-      destination: parseMark(destination),
-      partitioner: partitioner === undefined ? undefined : String(partitioner),
-    };
+  begun(): Promise<Begun | undefined> {
+    return this.load('begun', BEGUN);
   }
 
   begin(begun: Begun): Promise<void> {
@@ -74,34 +100,19 @@ export class MoveRecords {
   }
 
   async cutover(): Promise<StoredCutover | undefined> {
-    const record = await this.load('cutover');
-    if (record === undefined) return undefined;
-    const stage = STAGES.find((one) => one === record.stage) ?? refuse('stage', record.stage);
-    const rights = (Array.isArray(record.rights) ? record.rights : refuse('rights', record.rights)).map(parseRight);
-    return {
-      stage,
-      marks: { source: parsePlaces(record.source), destination: parsePlaces(record.destination) },
-      rights,
-      ...(Array.isArray(record.endedProducers) && { endedProducers: record.endedProducers.map(String) }),
-    };
+    const stored = await this.load('cutover', CUTOVER);
+    if (stored === undefined) return undefined;
+    const { source, destination, ...rest } = stored;
+    return { ...rest, marks: { source, destination } };
   }
 
   setCutover(record: StoredCutover | undefined): Promise<void> {
-    if (record === undefined) return this.state.writeMove(this.store, 'cutover', undefined);
-    const { stage, marks, rights, endedProducers } = record;
-    const places = { source: formatPlaces(marks.source), destination: formatPlaces(marks.destination) };
-    return this.state.writeMove(this.store, 'cutover', { stage, ...places, rights, endedProducers });
+    const stored = record && (CUTOVER.format({ ...record, ...record.marks }) as object);
+    return this.state.writeMove(this.store, 'cutover', stored);
   }
 
-  async group(): Promise<GroupRecord | undefined> {
-    const record = await this.load('group');
-    if (record === undefined) return undefined;
-    const { name, phase, keepsClients } = record;
-    return {
-      name: typeof name === 'string' ? name : refuse('name', name),
-      phase: PHASES.find((one) => one === phase) ?? refuse('phase', phase),
-      keepsClients: keepsClients === true,
-    };
+  group(): Promise<GroupRecord | undefined> {
+    return this.load('group', GROUP);
   }
 
   setGroup(record: GroupRecord | undefined): Promise<void> {
@@ -110,7 +121,7 @@ export class MoveRecords {
 
   /** True if version 0.3.0 has begun to redirect the clients, and has not ended that. */
   async isRedirected(): Promise<boolean> {
-    return (await this.load('redirected')) !== undefined;
+    return (await this.load('redirected', object)) !== undefined;
   }
 
   removeRedirection(): Promise<void> {
@@ -131,50 +142,8 @@ export class MoveRecords {
     return this.state.onMoveChange(this.store, listener);
   }
 
-  private async load(kind: string): Promise<Readonly<Record<string, unknown>> | undefined> {
+  private async load<T>(kind: string, form: Form<T>): Promise<T | undefined> {
     const value = await this.state.loadMove(this.store, kind);
-    if (value === undefined) return undefined;
-    const record = object(value);
-    checkVersion('the record of a move', record.version, VERSION);
-    return record;
+    return value === undefined ? undefined : versioned('the record of a move', VERSION, form).parse(value);
   }
-}
-
-function parseMark(value: unknown): TopicMark {
-  const { topic, segmentId, createdAtMs, partitions } = object(value);
-  const integer = (name: string, number: unknown) =>
-    checkInteger(`the record of a move: ${name}`, number, 0, undefined, 'invalidState');
-  return {
-    topic: typeof topic === 'string' ? topic : refuse('topic', topic),
-    segmentId: integer('segmentId', segmentId),
-    createdAtMs: integer('createdAtMs', createdAtMs),
-    partitions: partitions === undefined ? undefined : integer('partitions', partitions),
-  };
-}
-
-function parseRight(value: unknown): TakenRight {
-  const { topic, role, actions } = object(value);
-  if (typeof topic !== 'string' || typeof role !== 'string' || !Array.isArray(actions)) refuse('a right', value);
-  return { topic, role, actions: actions.map(String) };
-}
-
-function formatPlaces(places: ReadonlyMap<number, SegmentPlace>): object {
-  const textOf = (place: SegmentPlace) => (typeof place === 'object' ? formatSourcePosition(place) : place);
-  return Object.fromEntries(Array.from(places, ([segmentId, place]) => [segmentId, textOf(place)]));
-}
-
-function parsePlaces(value: unknown): ReadonlyMap<number, SegmentPlace> {
-  const placeOf = (text: unknown) => (text === 'end' ? text : parseSourcePosition(String(text)));
-  return new Map(Object.entries(object(value)).map(([segmentId, text]) => [Number(segmentId), placeOf(text)]));
-}
-
-function object(value: unknown): Readonly<Record<string, unknown>> {
-  return isRecord(value) ? value : refuse('a member', value);
-}
-
-function refuse(what: string, value: unknown): never {
-  throw new IsthmusError(
-    'invalidState',
-    `the record of a move: ${what} is ${show(value)}, which this version cannot read`,
-  );
 }

@@ -3,8 +3,22 @@
  * the session number of the process that wrote it. So a late write of an old process cannot replace the record of its
  * successor.
  */
-import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../core/entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../../core/errors.js';
+import type { SourcePosition } from '../../../core/entry/index.js';
+import { IsthmusError, show } from '../../../core/errors.js';
+import {
+  bySegment,
+  integer,
+  list,
+  type Members,
+  object,
+  optional,
+  plain,
+  position,
+  record,
+  text,
+  type Versioned,
+  versioned,
+} from '../../../core/forms/index.js';
 import { formatCursor, parseCursor } from '../../../core/replication/index.js';
 import type { CursorRecord } from '../../../ports/index.js';
 
@@ -143,10 +157,10 @@ export function cursorStoreOf(key: string): string | undefined {
   return /^(?:cursor|bundle)\|([^|]*\|[^|]*)/.exec(key)?.[1];
 }
 
-/** Returns the payload of a record. It is empty for a record that deletes its key. */
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder('utf-8', { fatal: true });
 
+/** Returns the payload of a record. It is empty for a record that deletes its key. */
 export function formatValue(value: object | undefined): Uint8Array {
   return ENCODER.encode(value === undefined ? '' : JSON.stringify({ version: VERSION, ...value }));
 }
@@ -160,55 +174,36 @@ export function parseValue(payload: Uint8Array): unknown {
   }
 }
 
-export function formatBundle({ puts, removed }: Bundle): object {
-  return { puts: Object.fromEntries(Array.from(puts, ([id, record]) => [id, formatCursor(record)])), removed };
+function stored<T>(what: string, members: Members<T>): Versioned<T> {
+  return versioned(`${what} in the state topic`, VERSION, record(members));
 }
 
-export function parseBundle(value: unknown): Bundle {
-  const { puts, removed } = versioned(value, 'a bundle');
-  const records = Object.entries(object(puts, 'puts')).map(
-    ([id, put]) => [number(id, 'a put'), parseCursor(put)] as const,
-  );
-  return { puts: new Map(records), removed: list(removed, 'removed').map((id) => integer(id, 'a segment id')) };
-}
+export const { format: formatBundle, parse: parseBundle } = stored<Bundle>('a bundle', {
+  puts: bySegment({ format: formatCursor, parse: parseCursor }),
+  removed: list(integer),
+});
 
-export function formatSubscription({ ends, ...rest }: SubscriptionRecord): object {
-  return { ...rest, ends: Object.fromEntries(Array.from(ends, ([id, end]) => [id, formatSourcePosition(end)])) };
-}
+export const { format: formatSubscription, parse: parseSubscription } = stored<SubscriptionRecord>('a subscription', {
+  atMs: integer,
+  ends: bySegment(position),
+  repeats: optional(integer),
+  evidence: plain((json) => json),
+});
 
-export function parseSubscription(value: unknown): SubscriptionRecord {
-  const { atMs, ends, repeats, evidence } = versioned(value, 'a subscription');
-  const positions = Object.entries(object(ends, 'ends')).map(
-    ([id, end]) => [number(id, 'ends'), parseSourcePosition(String(end))] as const,
-  );
-  return {
-    atMs: integer(atMs, 'atMs'),
-    ends: new Map(positions),
-    ...(repeats === undefined ? {} : { repeats: integer(repeats, 'repeats') }),
-    ...(evidence === undefined ? {} : { evidence }),
-  };
-}
+export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
+  groups: list(text),
+  intervalMs: integer,
+  near: plain((json) => (typeof json === 'string' || json === null ? json : undefined)),
+  refused: optional(list(text)),
+  divides: plain((json) => (typeof json === 'string' ? json : undefined)),
+  calls: optional(list(text)),
+});
 
-export function parseHeartbeat(value: unknown): Heartbeat {
-  const { groups, intervalMs, near, refused, divides, calls = [] } = versioned(value, 'a heartbeat');
-  const text = (name: unknown) => (typeof name === 'string' ? name : refuse(`group ${show(name)}`, 'a name is text'));
-  return {
-    groups: list(groups, 'groups').map(text),
-    intervalMs: integer(intervalMs, 'intervalMs'),
-    ...((typeof near === 'string' || near === null) && { near }),
-    ...(refused !== undefined && { refused: list(refused, 'refused').map(text) }),
-    ...(typeof divides === 'string' && { divides, calls: list(calls, 'calls').map(text) }),
-  };
-}
-
-export function parseCall(value: unknown): CallRecord {
-  const { question, answer, failure } = versioned(value, 'a call');
-  return {
-    ...(question === undefined ? {} : { question: object(question, 'a question') }),
-    ...(answer === undefined ? {} : { answer: object(answer, 'an answer') }),
-    ...(failure === undefined ? {} : { failure: String(failure) }),
-  };
-}
+export const { parse: parseCall } = stored<CallRecord>('a call', {
+  question: optional(object),
+  answer: optional(object),
+  failure: optional(plain(String)),
+});
 
 /** Escapes vertical bars, because they separate the parts of a key. */
 function quote(name: string): string {
@@ -223,26 +218,7 @@ function refuse(what: string, rule: string): never {
   throw new IsthmusError('invalidState', `a record of the state topic: ${what}: ${rule}`);
 }
 
-function number(text: string, where: string): number {
-  if (!/^(0|[1-9]\d{0,15})$/.test(text)) refuse(`${show(text)} in ${show(where)}`, 'a decimal number is needed');
-  return integer(Number(text), where);
-}
-
-function integer(value: unknown, where: string): number {
-  return checkInteger(`a record of the state topic: ${where}`, value, 0, undefined, 'invalidState');
-}
-
-function object(value: unknown, where: string): Readonly<Record<string, unknown>> {
-  if (isRecord(value)) return value;
-  return refuse(`${where} is ${show(value)}`, 'an object is needed');
-}
-
-function versioned(value: unknown, where: string): Readonly<Record<string, unknown>> {
-  const members = object(value, where);
-  checkVersion(`${where} in the state topic`, members.version, VERSION);
-  return members;
-}
-
-function list(value: unknown, where: string): readonly unknown[] {
-  return Array.isArray(value) ? value : refuse(`${where} is ${show(value)}`, 'a list is needed');
+function number(digits: string, key: string): number {
+  if (!/^(0|[1-9]\d{0,15})$/.test(digits)) refuse(`${show(digits)} in ${show(key)}`, 'a decimal number is needed');
+  return integer.parse(Number(digits), `a record of the state topic: ${key}`);
 }
