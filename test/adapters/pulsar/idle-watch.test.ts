@@ -1,4 +1,4 @@
-/** The watch of a sleeping topic on a simulated broker, and its care for the subscription. */
+/** The watch of a sleeping topic on the model of a broker, and its care for the subscription. */
 import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
 import { IdleWatches } from '../../../src/adapters/pulsar/cluster/idle-watch.js';
@@ -6,22 +6,24 @@ import type { PulsarConnection } from '../../../src/adapters/pulsar/connection/i
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { IdleTimes } from '../../../src/adapters/pulsar/source/index.js';
 import { sessionRecord } from '../../../src/core/replication/index.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const SUBSCRIPTION = 'isthmus.b';
+const SEGMENT = 'segment://public/default/x/0000-ffff-0';
 const IGNORED = { onEntry: () => undefined, onClosed: () => undefined };
 
 /** All topics share one segment. `expiry` is the setting of the brokers in minutes, or `unknown` if it may not be read. */
 function source(expiry: number | 'unknown') {
-  const broker = new MemoryBroker(queueMicrotask);
-  const log = broker.create('segment');
-  log.subscribe(SUBSCRIPTION);
+  const broker = new ModelBroker(queueMicrotask);
+  broker.create(SEGMENT);
+  broker.subscribe(SEGMENT, SUBSCRIPTION);
+  const log = broker.topic(SEGMENT);
   const statistics = { requests: 0, backlog: 0, unavailable: [] as number[] };
   const connected: string[] = [];
   const inner = broker.client();
   const subscribe: PulsarClient['subscribe'] = (options, events) => {
     if (options.durable) connected.push(options.subscription);
-    return inner.subscribe({ ...options, topic: 'segment' }, events);
+    return inner.subscribe({ ...options, topic: SEGMENT }, events);
   };
   const segments = [...createLayout({ segments: 1, nowMs: 1 }).segments.values()];
   const openLayoutSession = async () => ({ type: 'opened', session: { close: () => undefined }, first: { segments } });
@@ -34,7 +36,7 @@ function source(expiry: number | 'unknown') {
     async subscriptions() {
       statistics.requests++;
       const one = { backlogs: new Map([[0, statistics.backlog]]), unavailable: statistics.unavailable };
-      return { type: 'ok', value: new Map(Array.from(log.cursors.keys(), (name) => [name, one])) };
+      return { type: 'ok', value: new Map(Array.from(log.stored.cursors.keys(), (name) => [name, one])) };
     },
   };
   const cursors = new Map([[0, sessionRecord(1)]]);
@@ -58,7 +60,7 @@ it.each([0, 'unknown'] as const)('a watch notices a deleted subscription, with t
   const { log, watch } = source(expiry);
   const opened = await watch();
   expect(await opened?.isUnchanged()).toBe(true);
-  log.cursors.delete(SUBSCRIPTION);
+  log.unsubscribe(SUBSCRIPTION);
   expect(await opened?.isUnchanged()).toBe(false);
 });
 
@@ -89,12 +91,15 @@ it.each([
 ] as const)('with the expiry %s, a confirmation connects briefly to %j', async (expiry, names) => {
   const { log, connected, watch } = source(expiry);
   await (await watch())?.isUnchanged();
-  expect([connected, log.consumers.size]).toEqual([names, 1]);
+  expect([connected, [...log.subscriptions.values()].flatMap(({ consumers }) => [...consumers]).length]).toEqual([
+    names,
+    1,
+  ]);
 });
 
 it('a watch is confirmed while another process has the subscription', async () => {
   const { inner, watch } = source('unknown');
-  await inner.subscribe({ topic: 'segment', subscription: SUBSCRIPTION, durable: true }, IGNORED);
+  await inner.subscribe({ topic: SEGMENT, subscription: SUBSCRIPTION, durable: true }, IGNORED);
   expect(await (await watch())?.isUnchanged()).toBe(true);
 });
 

@@ -1,4 +1,4 @@
-/** Runs a replicator with Pulsar's source on a simulated broker that ends and deletes ledgers, on a virtual clock. */
+/** Runs a replicator with Pulsar's source on the model of a broker, which ends and deletes ledgers, on a virtual clock. */
 import { type Clock, createLayout, createReplicator, type Replicator, readEntry, type SourcePosition } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
@@ -14,15 +14,15 @@ import { deferred, Notifier, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { cases } from '../../support/cases.js';
 import { classicLayout } from '../../support/moves.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const TTL = 'a time to live';
 const SUBSCRIPTION = 'isthmus.b';
+/** The first segment. All others stay empty. */
+const SEGMENT = 'segment://public/default/x/0000-ffff-0';
 
 class World {
-  private readonly cluster = new MemoryBroker(queueMicrotask);
-  /** The first segment. All others stay empty. */
-  readonly broker = this.cluster.create('x-0', 5n);
+  readonly broker = new ModelBroker(queueMicrotask);
   written = 0;
   /** The time to live of the source, in milliseconds. */
   ttlMs: number | undefined;
@@ -45,6 +45,11 @@ class World {
     },
   };
 
+  constructor() {
+    this.broker.model.disk.nextLedgerId = 5;
+    this.broker.create(SEGMENT);
+  }
+
   /** What can happen. The replicator gets time to react after each step. */
   readonly steps = {
     start: () => this.start(),
@@ -54,34 +59,32 @@ class World {
     write: () => this.write(3),
     /** More than the source prefetches, so that its reader runs out of flow permits. */
     flood: () => this.write(40),
-    marker: () => this.broker.append(this.entry(0, 1_000)),
+    marker: () => this.broker.append(SEGMENT, this.entry(0, 1_000)),
     /** The ledger ends before the replicator has noticed the marker. */
     lastMarker: () => {
       this.steps.marker();
-      this.broker.roll();
+      this.broker.topic(SEGMENT).roll();
     },
-    roll: () => this.broker.roll(),
-    unload: () => this.broker.unload(),
+    roll: () => this.broker.topic(SEGMENT).roll(),
+    unload: () => this.broker.unload(SEGMENT),
     /** As on Pulsar 4.0, the subscription stays at the last entry of the deleted ledger. Producers are back first. */
     busyUnload: () => {
-      const cursor = this.broker.cursors.get(SUBSCRIPTION) ?? expect.unreachable();
-      const { acknowledged } = cursor;
-      this.broker.unload();
-      cursor.acknowledged = acknowledged;
+      const cursor = () => this.broker.topic(SEGMENT).subscriptions.get(SUBSCRIPTION)?.cursor ?? expect.unreachable();
+      const { markDelete } = cursor();
+      this.broker.unload(SEGMENT);
+      cursor().markDelete = markDelete;
       this.write(3);
     },
-    expire: () => this.broker.discard('timeToLive'),
-    clear: () => this.broker.discard('operator'),
-    unsubscribe: () => {
-      this.broker.cursors.delete(SUBSCRIPTION);
-    },
+    expire: () => this.broker.discard(SEGMENT, 'timeToLive'),
+    clear: () => this.broker.discard(SEGMENT, 'operator'),
+    unsubscribe: () => this.broker.unsubscribe(SEGMENT, SUBSCRIPTION),
     /** Creates the subscription of a replicator with `startAt: 'latest'`, which has not stored a cursor yet. */
     subscribeAtEnd: () => {
       this.startAt = 'latest';
-      this.broker.subscribe(SUBSCRIPTION);
-      this.broker.discard('operator');
+      this.broker.subscribe(SEGMENT, SUBSCRIPTION);
+      this.broker.discard(SEGMENT, 'operator');
     },
-    forgetReaders: () => this.broker.forgetReaders(),
+    forgetReaders: () => this.broker.forgetConsumers(SEGMENT),
     slowReaders: () => {
       this.readers = { delayMs: 6_000, areRefused: false };
     },
@@ -92,15 +95,12 @@ class World {
       this.readers = { delayMs: 6_000, areRefused: true };
     },
     closeReaders: () => {
-      const readers = [...this.broker.consumers].filter(({ subscription }) => subscription !== SUBSCRIPTION);
-      for (const { end } of readers) end({ type: 'closedByBroker' });
+      for (const one of this.broker.topic(SEGMENT).subscriptions.values()) if (!one.isDurable) one.closeConsumers();
     },
     serveReaders: () => {
       this.readers = { delayMs: 0, areRefused: false };
     },
-    retain: () => {
-      this.broker.retains = true;
-    },
+    retain: () => this.broker.retain(SEGMENT),
     shortTtl: () => {
       this.ttlMs = 1_000;
     },
@@ -130,7 +130,7 @@ class World {
 
   /** Seals the segment, and returns its state after a minute. */
   async seal(tellsStuckReaders: boolean): Promise<string | undefined> {
-    this.broker.seal(tellsStuckReaders);
+    this.broker.seal(SEGMENT, tellsStuckReaders);
     this.layout = splitSegment(this.layout, 0, { nowMs: 2 });
     this.layoutChanged.wake();
     for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
@@ -139,7 +139,7 @@ class World {
 
   /** Reads three entries back, plays a story, and returns the number of entries if the read-back has ended a minute later. */
   async readBack(story: string, through: SourcePosition | 'end'): Promise<number | undefined> {
-    const place = { client: this.client(), clock: this.clock, segmentId: 0, topic: 'x-0', readerName: 'r' };
+    const place = { client: this.client(), clock: this.clock, segmentId: 0, topic: SEGMENT, readerName: 'r' };
     const pieces = readBack(
       { ...place, waitingAfterMs: 5_000, onWaiting: () => undefined },
       { after: undefined, through },
@@ -153,7 +153,7 @@ class World {
       total = count;
     })();
     await this.play(`retain ${story}`);
-    if (through === 'end') this.broker.seal(false);
+    if (through === 'end') this.broker.seal(SEGMENT);
     for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
     return total;
   }
@@ -181,15 +181,15 @@ class World {
   }
 
   private client(): PulsarClient {
-    const client = this.cluster.client();
+    const client = this.broker.client();
     const subscribe: PulsarClient['subscribe'] = async (options, events) => {
       if (options.connection === 'reading') {
         const { delayMs, areRefused } = this.readers;
         if (delayMs > 0) await this.clock.sleep(delayMs, new AbortController().signal);
         if (areRefused) return { type: 'unreachable', reason: 'the reader is refused' };
       }
-      const topic = options.topic.endsWith('-0') ? 'x-0' : options.topic;
-      this.cluster.create(topic);
+      const topic = options.topic.endsWith('-0') ? SEGMENT : options.topic;
+      this.broker.create(topic);
       return client.subscribe({ ...options, topic }, events);
     };
     return { ...client, subscribe };
@@ -201,7 +201,7 @@ class World {
   }
 
   private write(count: number): void {
-    for (let i = 0; i < count; i++) this.broker.append(this.entry(this.written++));
+    for (let i = 0; i < count; i++) this.broker.append(SEGMENT, this.entry(this.written++));
   }
 
   private async stop(): Promise<void> {
@@ -216,10 +216,10 @@ class World {
     const layout = () => this.layout;
     const requests: TopicRequests = {
       identity: async () => undefined,
-      hasSubscription: async (name) => broker.cursors.has(name),
-      ensureSubscription: async () => void broker.subscribe(SUBSCRIPTION),
+      hasSubscription: async (name) => broker.has(SEGMENT, name),
+      ensureSubscription: async () => void broker.subscribe(SEGMENT, SUBSCRIPTION),
       deleteSubscription: async () => undefined,
-      backlog: async () => broker.backlog(SUBSCRIPTION),
+      backlog: async () => broker.backlog(SEGMENT, SUBSCRIPTION),
     };
     const source = pulsarSource({
       ...{ client: this.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: SUBSCRIPTION },
@@ -279,7 +279,7 @@ it.each(['write', 'write marker', 'write unload'])(
     await world.play(`retain ${story}`);
     await world.seal(true);
     await world.play('start resume resume');
-    expect([world.missing, world.broker.backlog(SUBSCRIPTION)]).toEqual([0, 0]);
+    expect([world.missing, world.broker.backlog(SEGMENT, SUBSCRIPTION)]).toEqual([0, 0]);
     await world.play('stop');
   },
 );
@@ -298,7 +298,7 @@ it.each([
   ['are left out and reported if they belong to a deleted topic of the same name', 0, 3],
 ])('acknowledged entries that no cursor knows %s', async (_, publishTimeMs, missing) => {
   const world = Object.assign(new World(), { publishTimeMs });
-  world.broker.subscribe(SUBSCRIPTION);
+  world.broker.subscribe(SEGMENT, SUBSCRIPTION);
   await world.play('retain write clear');
   world.publishTimeMs = 2;
   await world.play('start write');
@@ -393,7 +393,7 @@ describe('a source that deletes ledgers', () => {
     async (story) => {
       const world = new World();
       await world.play(`start ${story}`);
-      expect([world.broker.backlog(SUBSCRIPTION), world.losses]).toEqual([0, []]);
+      expect([world.broker.backlog(SEGMENT, SUBSCRIPTION), world.losses]).toEqual([0, []]);
       await world.play('stop');
     },
   );
@@ -441,7 +441,7 @@ describe('a source that deletes ledgers', () => {
       const { missing, losses } = world;
       if (missing > 0) expect(losses, story).not.toEqual([]);
       if (!/expire|clear/.test(story)) expect([missing, losses.filter(isAlarming)], story).toEqual([0, []]);
-      expect([world.broker.backlog(SUBSCRIPTION), world.doubtsSource], story).toEqual([0, false]);
+      expect([world.broker.backlog(SEGMENT, SUBSCRIPTION), world.doubtsSource], story).toEqual([0, false]);
       if (missing > 0) lossy++;
       await world.play('stop');
     }
@@ -478,7 +478,7 @@ describe('the proof that lets a topic sleep', () => {
     await world.play(story);
     expect(await world.restsOrReports()).toBe(true);
     await world.play('stop');
-    world.broker.retains = false;
+    world.broker.retain(SEGMENT, false);
     await world.play('serveReaders write roll start');
     expect([world.missing, world.losses]).toEqual([0, []]);
     await world.play('stop');

@@ -16,7 +16,7 @@ import { Notifier } from '../../../src/platform/index.js';
 import type { Clock } from '../../../src/ports/index.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { until } from '../../support/until.js';
-import { MemoryBroker } from './memory-broker.js';
+import { ModelBroker } from './model-broker.js';
 
 const codecs = await defaultCodecs();
 
@@ -24,7 +24,7 @@ const SUBSCRIPTION = 'isthmus.b';
 const hex = (hash: number) => hash.toString(16).padStart(4, '0');
 
 class Topic {
-  readonly broker = new MemoryBroker();
+  readonly broker = new ModelBroker();
   readonly changed = new Notifier();
   readonly deleted: (readonly string[])[] = [];
   /** How often the subscription was registered on the topic, and how many of the next attempts fail. */
@@ -528,7 +528,6 @@ describe('pulsarSource: claims', () => {
 
   it('after a brief absence, deleted ledgers count as empty only after the entry that was read last', async () => {
     const topic = new Topic(1);
-    const log = topic.broker.create(topic.topic(0));
     const source = topic.source();
     const reading = { ...PLENTY, reportsGaps: true };
     const heldAfter = async (position: SourcePosition | undefined) => {
@@ -542,8 +541,8 @@ describe('pulsarSource: claims', () => {
     const [first, , last = expect.unreachable()] = await readTo(source, 0, 3);
     await source.acknowledge(0, last);
     await claim.release();
-    log.unload();
-    log.unload();
+    topic.broker.unload(topic.topic(0));
+    topic.broker.unload(topic.topic(0));
     expect([await heldAfter(last), await heldAfter(first)]).toEqual(['nothing', 'unknown']);
     await source.close();
   });
