@@ -8,7 +8,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { summaryOf } from '../../src/cli/check-findings.js';
 import { main } from '../../src/cli/commands.js';
 import { loadConfig } from '../../src/cli/config/index.js';
-import { scriptedBroker } from '../adapters/pulsar/protocol/scripted-broker.js';
+import { serveModel } from '../adapters/pulsar/model-server.js';
 import { serve } from '../support/http.js';
 import { until } from '../support/until.js';
 import { called } from './calls.js';
@@ -118,16 +118,15 @@ it('isthmus run --log json prints one JSON object for each message, and /readyz 
 });
 
 it('isthmus run ends soon after a signal, with exit code 0, also while the admin REST of a cluster does not answer', async () => {
-  const { url } = await scriptedBroker({
-    layoutLookup: ({ sessionId }) => ({ layoutUpdate: { sessionId, error: 11, message: 'no such topic' } }),
-  });
+  const { serviceUrl, close } = await serveModel('a');
+  onTestFinished(close);
   let onRequest: () => void = () => undefined;
   const asked = new Promise<void>((resolve) => {
     onRequest = resolve;
   });
   const adminUrls = [await serve(() => onRequest()), await serve(() => undefined)];
   const file = join(folder, 'silent.yaml');
-  const clusters = { ...DOWN, a: { serviceUrls: url, adminUrls } };
+  const clusters = { ...DOWN, a: { serviceUrls: serviceUrl, adminUrls } };
   writeFileSync(file, JSON.stringify({ clusters, topics: ['public/default/x'], http: false }));
   const process = started('run', '--config', file);
   const output: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * A `PulsarClient` for tests. It grants every request unless a refusal is set, records sends, and answers them when the test says
- * so.
+ * A `PulsarClient` that records requests, and gives the answers that a test dictates. It has no topics and none of Pulsar's rules.
+ * It is for what the model of a broker cannot do: any error code, receipts out of order, a full connection, and a reader that stops
+ * after a chosen entry. Other tests use `model-broker.ts`.
  */
 
 import { exceeds } from '../../../src/adapters/pulsar/protocol/chunk-padding.js';

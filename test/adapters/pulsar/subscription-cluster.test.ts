@@ -1,5 +1,5 @@
-/** Tests which evidence the adapter takes from a broker's answers. A fake broker gives the answers that each test chooses. */
-import { expect, it, vi } from 'vitest';
+/** Tests which evidence the adapter takes from a broker's answers. Each test chooses the statistics. */
+import { expect, it } from 'vitest';
 import {
   PulsarAdmin,
   type PulsarClient,
@@ -9,7 +9,7 @@ import {
 import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.js';
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
 import { hasForgotten } from '../../../src/runtime/subscriptions/stale-cursors.js';
-import { FakeClient } from './fake-client.js';
+import { until } from '../../support/until.js';
 import { ModelBroker } from './model-broker.js';
 
 const TOPIC = 'public/default/orders';
@@ -49,23 +49,14 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
   });
 }
 
-function brokerWith(entries: number): ModelBroker {
-  const broker = new ModelBroker();
+/** The entries are in ledger 7. `subscribes` counts the requests to subscribe. */
+function brokerWith(entries: number) {
+  const broker = Object.assign(new ModelBroker(), { subscribes: 0 });
+  broker.model.observer.onStep = ({ step }) => void (step === 'subscribe' && broker.subscribes++);
+  broker.model.disk.nextLedgerId = 7;
   broker.create(SEGMENT);
   for (let i = 0; i < entries; i++) broker.append(SEGMENT, ENTRY);
   return broker;
-}
-
-/** A client whose consumers all report the same position. */
-function clientAt(ledgerId: bigint, entryId: bigint): FakeClient {
-  const client = new FakeClient();
-  const subscribe = client.subscribe.bind(client);
-  client.subscribe = async (...given) => {
-    const result = await subscribe(...given);
-    if (result.type === 'subscribed') result.consumer.standAt(ledgerId, entryId);
-    return result;
-  };
-  return client;
 }
 
 it.each([
@@ -77,11 +68,13 @@ it.each([
 ])(
   'a STREAM subscription gives only the evidence that the segment allows with %s',
   async (_, type, consumers, evidence) => {
-    const client = clientAt(7n, 2n);
+    const broker = brokerWith(3);
+    broker.subscribe(SEGMENT, 'app');
+    broker.discard(SEGMENT, 'operator');
     const onSegment = { type, consumers, msgBacklog: 3 };
-    expect((await clusterOf(client, onSegment).observe('app')).get(0)).toEqual({ backlog: 3, ...evidence });
+    expect((await clusterOf(broker.client(), onSegment).observe('app')).get(0)).toEqual({ backlog: 3, ...evidence });
     // Only a shared subscription tolerates another consumer.
-    expect(client.consumers).toHaveLength(type === 'Shared' ? 1 : 0);
+    expect(broker.subscribes).toBe(type === 'Shared' ? 1 : 0);
   },
 );
 
@@ -100,39 +93,37 @@ it('a segment that lacks the subscription is read from its start, and gets the s
 });
 
 it('a segment whose newest ledger is empty ends after all entries of the older ledgers', async () => {
-  const ends = await clusterOf(clientAt(7n, -1n)).ends();
+  const ends = await clusterOf(brokerWith(0).client()).ends();
   expect(ends.get(0)).toEqual({ ledgerId: 6n, entryId: 2n ** 63n - 1n });
 });
 
 it('checkpoint consumers are refused, because they have no position on the broker', async () => {
-  await expect(clusterOf(new FakeClient(), undefined, 'CHECKPOINT').lock('app')).rejects.toThrow('cannot be moved');
+  await expect(clusterOf(brokerWith(0).client(), undefined, 'CHECKPOINT').lock('app')).rejects.toThrow(
+    'cannot be moved',
+  );
 });
 
 it('a reader that the broker stops before the end subscribes again, and visits each entry once', async () => {
-  const client = new FakeClient();
+  const broker = brokerWith(2);
   const visited: bigint[] = [];
-  const reader = await clusterOf(client).read(0, undefined, ({ position }) => visited.push(position.entryId));
-  const deliver = async (index: number, entryIds: readonly bigint[]) => {
-    const consumer = await vi.waitUntil(() => client.consumers[index]?.permits && client.consumers[index], 50_000);
-    for (const entryId of entryIds) consumer.events.onEntry({ ledgerId: 1n, entryId, bytes: ENTRY });
-  };
-  const reaching = reader.reach({ ledgerId: 1n, entryId: 2n }, signal);
-  await deliver(0, [0n, 1n]);
-  await deliver(1, [1n, 2n]);
-  await reaching;
+  const reader = await clusterOf(broker.client()).read(0, undefined, ({ position }) => visited.push(position.entryId));
+  await reader.reach({ ledgerId: 7n, entryId: 1n }, signal);
+  broker.forgetConsumers(SEGMENT);
+  await reader.reach(broker.append(SEGMENT, ENTRY), signal);
   await reader.close();
   expect(visited).toEqual([0n, 1n, 2n]);
-  expect(client.consumers.map(({ closes }) => closes)).toEqual([1, 1]);
+  expect([broker.subscribes, broker.topic(SEGMENT).hasClients]).toEqual([2, false]);
 }, 60_000);
 
 it('reading a backlog fails if the broker drops delivered entries, because the smaller backlog would hide unread ones', async () => {
-  const client = clientAt(1n, 0n);
+  const broker = brokerWith(1);
+  broker.subscribe(SEGMENT, 'app');
   const onSegment = { msgBacklog: 2 };
-  const cluster = clusterOf(client, onSegment);
-  const locked = await cluster.lock('app');
-  const outcome = expect(locked.read(() => undefined)).rejects.toThrow('messages have expired');
-  const consumer = await vi.waitUntil(() => client.consumers.find(({ permits }) => permits > 0), 50_000);
-  consumer.events.onEntry({ ledgerId: 1n, entryId: 0n, bytes: ENTRY });
+  const locked = await clusterOf(broker.client(), onSegment).lock('app');
+  let delivered = 0;
+  const outcome = expect(locked.read(() => delivered++)).rejects.toThrow('messages have expired');
+  await until(() => delivered === 1);
+  broker.discard(SEGMENT, 'timeToLive');
   onSegment.msgBacklog = 1;
   await outcome;
 }, 60_000);
@@ -141,8 +132,7 @@ it.each([
   ['keeps an older entry has forgotten it', true],
   ['keeps no older entry may have deleted it', false],
 ])('a segment that lacks an entry, continues in a new ledger, and %s', async (_, retains) => {
-  const broker = new ModelBroker();
-  broker.create(SEGMENT);
+  const broker = brokerWith(0);
   broker.retain(SEGMENT, retains);
   const { ledgerId } = broker.append(SEGMENT, ENTRY);
   broker.unload(SEGMENT);

@@ -1,23 +1,29 @@
-/** Tests how isthmus takes over a subscription that applications use. A fake broker gives the answers that each test chooses. */
-import { expect, it, vi } from 'vitest';
+/** Tests how isthmus takes over a subscription that applications use. Each test chooses the statistics. */
+import { expect, it } from 'vitest';
 import type { AdminFailure } from '../../../src/adapters/pulsar/admin/index.js';
 import { lockSubscription, PulsarAdmin } from '../../../src/adapters/pulsar/index.js';
+import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.js';
 import { writeEntry } from '../../../src/core/entry/index.js';
 import { joinBuffers } from '../../../src/core/index.js';
 import { createLayout, splitSegment } from '../../../src/core/layout/index.js';
 import type { LockedSubscription } from '../../../src/ports/index.js';
-import { CLOSED_BY_BROKER, FakeClient } from './fake-client.js';
+import { until } from '../../support/until.js';
+import { fromMessageId } from '../../world/broker/position.js';
+import { ModelBroker } from './model-broker.js';
 
-const ENTRY = joinBuffers(writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'app', publishTimeMs: 0 }));
+const TOPIC = 'public/default/x';
+const entryOf = (messages: number) =>
+  joinBuffers(
+    writeEntry(Array(messages).fill({ payload: new Uint8Array(1) }), { producerName: 'app', publishTimeMs: 0 }),
+  );
 
 /** A topic with one segment. */
 class Topic {
-  readonly client = new FakeClient();
+  readonly broker = new ModelBroker();
   layout = createLayout({ segments: 1, nowMs: 0 });
   readonly backlogs = new Map<number, number>();
   /** Segments whose statistics the broker cannot read. */
   unavailable: readonly number[] = [];
-  nextEntryId = 0n;
   /** The answer to a question about transactions. */
   transactions: AdminFailure = {
     type: 'unavailable',
@@ -25,6 +31,7 @@ class Topic {
   };
 
   lock(): Promise<LockedSubscription> {
+    for (const segmentId of this.layout.segments.keys()) this.subscription(segmentId);
     const admin: Partial<PulsarAdmin> = {
       scalableLayout: async () => ({ type: 'ok', value: this.layout }),
       layout: PulsarAdmin.prototype.layout,
@@ -35,30 +42,37 @@ class Topic {
         return { type: 'ok', value: new Map([['orders', orders]]) };
       },
     };
-    const options = { client: this.client, admin: admin as PulsarAdmin, cluster: 'a' };
-    return lockSubscription({ ...options, topic: 'public/default/x', subscription: 'orders' });
+    const options = { client: this.broker.client(), admin: admin as PulsarAdmin, cluster: 'a' };
+    return lockSubscription({ ...options, topic: TOPIC, subscription: 'orders' });
   }
 
   split(): void {
     this.layout = splitSegment(this.layout, 0, { nowMs: 1 });
+    for (const { segmentId } of this.layout.active) this.subscription(segmentId);
   }
 
-  /** Waits until the segment's consumer has flow permits, then delivers `count` entries. */
-  async deliver(segmentId: number, count: number, ackSet?: readonly bigint[]): Promise<void> {
-    const consumer = await vi.waitUntil(
-      () =>
-        this.client.consumers.find(({ options, permits }) => options.topic.endsWith(`-${segmentId}`) && permits > 0),
-      30_000,
-    );
-    for (let i = 0; i < count; i++)
-      consumer.events.onEntry({ ledgerId: 1n, entryId: this.nextEntryId++, bytes: ENTRY, ...(ackSet && { ackSet }) });
+  /** Waits until the segment's consumer has flow permits, and then until it was sent `count` new entries. */
+  async deliver(segmentId: number, count: number): Promise<void> {
+    const { consumers } = this.subscription(segmentId);
+    await until(() => [...consumers].some(({ permits }) => permits > 0));
+    for (let i = 0; i < count; i++) this.broker.append(this.name(segmentId), entryOf(1));
+    await new Promise(setImmediate);
   }
 
   /** Closes the consumer of a segment, and removes the segment from the topic's statistics. */
   close(segmentId: number): void {
-    const consumer = this.client.consumers.find(({ options }) => options.topic.endsWith(`-${segmentId}`));
-    consumer?.events.onClosed(CLOSED_BY_BROKER);
+    this.subscription(segmentId).closeConsumers();
     this.backlogs.delete(segmentId);
+  }
+
+  name(segmentId: number): string {
+    return segmentTopic(TOPIC, this.layout.segments.get(segmentId) ?? expect.unreachable());
+  }
+
+  /** Creates the segment and its subscription if necessary. */
+  subscription(segmentId: number) {
+    const subscription = this.broker.model.createTopic(this.name(segmentId)).subscribe('orders', 'earliest');
+    return typeof subscription === 'string' ? expect.unreachable() : subscription;
   }
 }
 
@@ -121,10 +135,10 @@ it.each([
     const topic = new Topic();
     topic.transactions = answer ?? topic.transactions;
     topic.backlogs.set(0, 1);
+    const subscription = topic.subscription(0);
+    subscription.acknowledge(fromMessageId(topic.broker.append(topic.name(0), entryOf(3))), 'app', 4n);
     const bitmaps: unknown[] = [];
-    const reading = (await topic.lock()).read((_, { ackSet }) => bitmaps.push(ackSet));
-    await topic.deliver(0, 1, [4n]);
-    await reading;
+    await (await topic.lock()).read((_, { ackSet }) => bitmaps.push(ackSet));
     expect(bitmaps).toEqual([bitmap]);
   },
 );
@@ -134,7 +148,11 @@ it('reading a subscription fails if the broker begins again, as it does when a t
   topic.backlogs.set(0, 3);
   const outcome = expect(read(await topic.lock())).rejects.toThrow('a transaction was aborted');
   await topic.deliver(0, 2);
-  topic.nextEntryId = 0n;
-  await topic.deliver(0, 1);
+  // A subscription reads from its cursor again when it gets its first consumer.
+  const subscription = topic.subscription(0);
+  const [consumer = expect.unreachable()] = subscription.consumers;
+  subscription.remove(consumer);
+  subscription.add(consumer, 'Exclusive');
+  subscription.deliverSoon();
   await outcome;
 });

@@ -1,6 +1,7 @@
 /**
- * Simulates a Pulsar broker on this machine. A test can set the answer to each command. The broker records all commands that it
- * receives.
+ * A local socket that records Pulsar's commands, and gives the answers that a test dictates. It has no topics and none of Pulsar's
+ * rules. It is for what the model of a broker cannot do: broken frames, missing answers, redirects, proxies and refused tokens.
+ * Other tests use `model-broker.ts` or `model-server.ts`.
  */
 
 import type { AddressInfo } from 'node:net';
