@@ -48,6 +48,8 @@ export interface CutoverPorts {
   readonly positions?: MovePositions;
   /** The subscriptions of the source. */
   subscriptions(): Promise<readonly MovedSubscription[]>;
+  /** The subscriptions that have had no consumer since a broker loaded the source. Theirs may be reconnecting. @internal */
+  unusedSinceLoad?(): Promise<readonly string[]>;
   /** Creates a subscription of the source on the destination, at its first message. An existing one keeps its position. */
   createSubscription(name: string): Promise<void>;
   /** Returns the stored record; undefined before the cut-over. */
@@ -57,6 +59,8 @@ export interface CutoverPorts {
    * its messages until the stage is `done`. The call is safe to repeat.
    */
   enter(record: CutoverRecord | undefined): Promise<void>;
+  /** Removes the subscriptions of the move from a destination that is cut over. Returns a warning if one stays. @internal */
+  detach?(): Promise<readonly string[]>;
   /** Returns what the source has and the destination will lack. With `carries`, it first carries what it can. */
   leftBehind?(options: { readonly carries: boolean }): Promise<readonly InventoryItem[]>;
   /** Returns sentences for the operator about what the cut-over cannot do with these ports. */

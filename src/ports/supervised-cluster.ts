@@ -189,6 +189,8 @@ export interface MoveContext {
   readonly isLeader: () => boolean;
   /** Call this when a topic was deleted, or has another number of partitions. The move is closed, and opened again. */
   readonly onChanged: () => void;
+  /** Call this when the stage of the cut-over has changed. @internal */
+  readonly onStage?: () => void;
 }
 
 /** The two topics of a move. */

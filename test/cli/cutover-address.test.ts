@@ -40,7 +40,7 @@ it('a switch by hand shows the clients, asks once, and says when to open the add
   await switchAddress?.('destination');
   expect(lines).toEqual([
     't/n/a: a\\nb: it follows',
-    expect.stringMatching(/^1 topic is prepared. Let the address .* Is that done\?$/),
+    expect.stringMatching(/^Let the address .* Is that done\?$/),
     'let the address of the clients lead to the destination now',
   ]);
 });
@@ -59,5 +59,7 @@ it.each([
   ['answers no', Promise.resolve(false), NEVER],
   ['interrupts the question', NEVER, Promise.resolve()],
 ])('a cut-over ends if the operator %s', async (_, answer, interrupted) => {
-  await expect(called('a --keep-clients', answer, interrupted).confirm?.(PLAN)).rejects.toThrow('not confirmed');
+  await expect(called('a --keep-clients', answer, interrupted).switchAddress?.('closed')).rejects.toThrow(
+    'not confirmed',
+  );
 });

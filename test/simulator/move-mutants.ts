@@ -140,8 +140,15 @@ const OF_CUTOVERS: readonly Change[] = [
   {
     what: 'a failure leaves the address of the clients closed',
     file: ENDING,
-    from: "await group.options.switchAddress?.('source')",
-    to: 'void 0',
+    from: 'if (mayWait) await open();',
+    to: '',
+    breaks: ['group'],
+  },
+  {
+    what: 'a switch of the address is believed although no client arrives',
+    file: 'runtime/cutover/switched-clients.ts',
+    from: 'arrived < expected',
+    to: 'arrived < expected && false',
     breaks: ['group'],
   },
   {

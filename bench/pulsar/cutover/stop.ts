@@ -62,7 +62,8 @@ export async function measureStops(options: StopOptions, closers: Closers) {
         if (keepsClients) applications.pause();
         else void applications.stopConsumers();
       }
-      if (/true destination|messages compared/.test(line)) end ??= { atMs: performance.now(), cpu: cpu() };
+      if (/true destination|start producers and consumers|messages compared/.test(line))
+        end ??= { atMs: performance.now(), cpu: cpu() };
     });
     await applications.stop();
     if (closed !== 0) throw new Error('the source has dropped consumers before the stop, so the machine is too busy');

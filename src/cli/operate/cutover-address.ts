@@ -11,23 +11,23 @@ import { plural } from '../status/index.js';
 import { clientLines } from './cutover-text.js';
 
 const PROGRAM_MS = 120_000;
+/** How long the command waits for the clients if an operator switches their address by hand. */
+const BY_HAND_MS = 600_000;
 
 /** Returns no `switchAddress` unless the clients keep running. Throws if the call has no way to switch their address. */
 export function addressOptions(
   { call, print, terminal }: Invocation,
   interrupted: Promise<unknown>,
-): Pick<GroupOptions, 'switchAddress' | 'confirm'> {
-  const ask = async (topics: number, question: string) => {
-    const answer = terminal.confirm?.(`${plural(topics, 'topic is', 'topics are')} prepared. ${question}`);
-    if ((await Promise.race([answer, interrupted])) !== true) throw new Error('the cut-over was not confirmed');
+): Pick<GroupOptions, 'switchAddress' | 'confirm' | 'arrivalWaitMs'> {
+  const ask = async (question: string) => {
+    if ((await Promise.race([terminal.confirm?.(question), interrupted])) !== true)
+      throw new Error('the cut-over was not confirmed');
   };
-  const asking =
-    (question: string): GroupOptions['confirm'] =>
-    async (clients) => {
-      for (const [topic, items] of clients)
-        for (const line of clientLines(items)) print.error(oneLine(`${topic}: ${line}`));
-      await ask(clients.size, question);
-    };
+  const prepared = (topics: number) => `${plural(topics, 'topic is', 'topics are')} prepared.`;
+  const show: NonNullable<GroupOptions['confirm']> = async (clients) => {
+    for (const [topic, items] of clients)
+      for (const line of clientLines(items)) print.error(oneLine(`${topic}: ${line}`));
+  };
   const canAsk = terminal.confirm !== undefined && !call.yes;
   if (call.redirect !== undefined) {
     if (call.undo || call.terminate || call['keep-clients'] || call['switch-address'] !== undefined)
@@ -38,12 +38,17 @@ export function addressOptions(
       `warning: --redirect is deprecated, and redirects no client, because redirected consumers skip messages. Stop the consumers when the command says so, and then restart all clients with ${call.redirect}. To keep clients running, use --switch-address`,
     );
     // The plan of the clients is empty, so it is not shown.
-    return { confirm: canAsk ? ({ size }) => ask(size, 'All clients will need a restart. Cut over?') : undefined };
+    return {
+      confirm: canAsk ? ({ size }) => ask(`${prepared(size)} All clients will need a restart. Cut over?`) : undefined,
+    };
   }
   if (call['switch-address'] !== undefined) {
     const program = executable(call['switch-address']);
     return {
-      confirm: canAsk ? asking('Close the address of the clients, and cut over?') : undefined,
+      confirm: canAsk
+        ? (clients) =>
+            show(clients).then(() => ask(`${prepared(clients.size)} Close the address of the clients, and cut over?`))
+        : undefined,
       switchAddress(to) {
         print.error(oneLine(`calling ${program} ${to}`));
         return run(program, to);
@@ -56,9 +61,12 @@ export function addressOptions(
       '--keep-clients asks you to close the address, so it needs a terminal and no --yes. In a script, use --switch-address',
     );
   return {
-    confirm: asking('Let the address of the clients refuse connections now, and end its open ones. Is that done?'),
+    confirm: show,
+    arrivalWaitMs: BY_HAND_MS,
+    // The clients are counted, and the closing is recorded, before the operator is asked for it.
     async switchAddress(to) {
       if (to !== 'closed') print.error(`let the address of the clients lead to the ${to} now`);
+      else await ask('Let the address of the clients refuse connections now, and end its open ones. Is that done?');
     },
   };
 }

@@ -7,6 +7,7 @@ import {
   MoveRecords,
   movedRetryTopics,
 } from '../../adapters/pulsar/cluster/index.js';
+import { messageOf } from '../../core/errors.js';
 import {
   configuredMove,
   isPattern,
@@ -104,8 +105,15 @@ export async function openMember(session: Session, topic: string): Promise<Group
   const move = begunMove(session, topic);
   if (move === undefined)
     throw new Error(`no move of it has begun${(await refusalOf(session, topic)) ?? '. isthmus check says why'}`);
-  const member = await groupMember(endsOf(session, move));
-  if (call.undo) return member;
+  if (call.undo) return groupMember(endsOf(session, move), { isUndo: true });
+  const group = await new MoveRecords(move.state, move.store).group();
+  const mayBeClosed = isUnfinished(group) && group?.keepsClients === true;
+  const member = await groupMember(endsOf(session, move)).catch((error: unknown) => {
+    if (!mayBeClosed) throw error;
+    throw new Error(`${messageOf(error)}. The address of the clients may be closed. To open it, add --undo`);
+  });
+  // The cut-over opens the address even if it fails.
+  if (mayBeClosed) return member;
   if ((await move.state.membersOf(move.store)).length === 0)
     throw new Error(`no process runs the move${(await refusalOf(session, topic)) ?? '. Start isthmus run first'}`);
   if ((await move.state.paused(move.store)).size > 0)

@@ -1,4 +1,5 @@
 /** The command `cutover`: ends the moves of all named topics as one group, or undoes that. */
+import { once } from 'node:events';
 import { messageOf } from '../../core/errors.js';
 import { defaultCodecs, getOrCreate, sharedAbortController } from '../../platform/index.js';
 import { cutOverGroup, GroupFailure, type GroupOptions, onAll, undoGroup } from '../../runtime/index.js';
@@ -20,7 +21,11 @@ export async function cutover(session: Session, invocation: Invocation): Promise
   const { call, print, stopped } = invocation;
   // An interrupted cut-over lifts its fences before the process ends.
   const interruption = sharedAbortController();
-  const interrupted = stopped().then(() => interruption.abort(new Error('the cut-over was interrupted')));
+  const interrupted = once(interruption.signal, 'abort');
+  void stopped().then(() => interruption.abort(new Error('the cut-over was interrupted')));
+  // A lost terminal must not leave the applications locked out either.
+  const hangUp = () => interruption.abort(new Error('the cut-over has lost its terminal'));
+  process.on('SIGHUP', hangUp);
   const name = call.topics.join(' ');
   const options = {
     ...addressOptions(invocation, interrupted),
@@ -61,6 +66,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
     },
     invocation,
   );
+  process.off('SIGHUP', hangUp);
   await session.announced();
   return code;
 }

@@ -1,83 +1,50 @@
-/**
- * Gets the clients off the sources of a group. Either the operator stops the consumers, or all clients wait at their closed address.
- * Brokers cannot hold them: an exclusive producer on the destination locks out the copies too, and a Go consumer ends for good when
- * it is refused.
- */
+/** The ways in which a cut-over treats the clients of applications. Its steps know them only as a `ClientTreatment`. */
 import { IsthmusError } from '../../core/errors.js';
-import { whyStopped } from '../../core/inventory/index.js';
-import type { SwitchAddress } from '../../ports/index.js';
+import type { Clock, ClusterEnd, SwitchAddress } from '../../ports/index.js';
 import type { GroupRun, MemberRun } from './group-run.js';
-import { isUnfinished, type LoadedMember, listed, onAll } from './members.js';
+import { isUnfinished, type LoadedMember } from './members.js';
+import { RestartedClients } from './restarted-clients.js';
+import { SwitchedClients } from './switched-clients.js';
 
-const CONSUMER_WAIT_MS = 600_000;
-const POLL_MS = 250;
-/** A client tries to reconnect three times within this time. */
-const RECONNECT_MS = 1_000;
-
-export async function untilConsumersStop(group: GroupRun): Promise<void> {
-  const { clock, signal, consumerWaitMs = CONSUMER_WAIT_MS } = group.options;
-  for (const limitMs = clock.now() + consumerWaitMs; ; await clock.sleep(POLL_MS, signal)) {
-    const used = await onAll(group.pending, async (one) => {
-      one.subscriptions = await one.ports.subscriptions();
-      const names = one.subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? name : [])).join(', ');
-      if (names === '') return [];
-      if (clock.now() >= limitMs) refuse(`consumers still use ${names}. Stop them first`);
-      return group.all.length === 1 ? names : `${names} on ${one.topic}`;
-    });
-    if (used.flat().length === 0) return;
-    group.report(`stop the consumers of ${listed(used.flat())} now`);
-  }
+export interface ClientOptions {
+  /** If given, the clients keep running, and wait at their address. Otherwise the operator stops and starts them. */
+  readonly switchAddress?: SwitchAddress | undefined;
+  /** How long to wait for running clients when their address is open again, in milliseconds. */
+  readonly arrivalWaitMs?: number | undefined;
+  readonly isForced?: boolean;
+  /** `topic` is absent for a step of the whole group. */
+  readonly onStep?: ((text: string, topic?: string) => void) | undefined;
 }
 
-/** Throws if a connected client can skip messages or end on the destination, unless the move accepts that. */
-export async function planClients(group: GroupRun, member: MemberRun): Promise<void> {
-  if (!group.keepsClients) return;
-  member.clientPlan = await clientsOf(member).plan();
-  const reason = whyStopped(member.clientPlan);
-  if (reason !== undefined) refuse(reason);
-  await checkDestinationUnused(member);
-}
-
-export async function holdClients(group: GroupRun, switchAddress: SwitchAddress): Promise<void> {
-  const { clock, signal } = group.options;
-  group.report('disconnecting the clients');
-  await switchAddress('closed');
-  // Only clients behind a proxy have lost their connections. The others use the address just to find their broker.
-  await onAll(group.pending, async (one) => {
-    if ((await clientsOf(one).connectedTo('source')).length > 0) await clientsOf(one).disconnect();
-  });
-  await clock.sleep(RECONNECT_MS, signal);
-  await onAll(group.pending, async (one) => {
-    const [back] = await Promise.all([clientsOf(one).connectedTo('source'), checkDestinationUnused(one)]);
-    if (back.length > 0)
-      refuse(
-        `clients still reach the source: ${listed(back)}. Their address must refuse connections, and end the open ones`,
-      );
-  });
-}
-
-export async function checkDestinationUnused(member: MemberRun): Promise<void> {
-  const early = await clientsOf(member).connectedTo('destination');
-  if (early.length > 0)
-    refuse(`clients use the destination before the cut-over: ${listed(early)}. The source lacks what they send there`);
-}
-
-/** A client that has reached the destination remembers its message ids, so it must not follow the address back. */
-export async function checkNoneHasFollowed(member: LoadedMember): Promise<void> {
-  const moved = await clientsOf(member).connectedTo('destination');
-  if (moved.length > 0) refuse(`clients use the destination: ${listed(moved)}. Stop them before the undo`);
+export interface ClientTreatment {
+  /** True if the clients wait at their address, so that producers stand still as long as consumers. */
+  readonly keepsClients: boolean;
+  /** How long the applications may wait for the move's copies, and for one step. In milliseconds. */
+  readonly limits: { readonly copiesMs: number; readonly stepMs: number };
+  /** Throws if a client must not be treated this way. Changes nothing. */
+  plan(member: MemberRun): Promise<void>;
+  /** Notes in the member which clients `sendTo` will wait for. */
+  count(member: LoadedMember): Promise<void>;
+  /** Resolves when no consumer uses a source. */
+  takeOff(group: GroupRun): Promise<void>;
+  /** Throws if a client has reached the destination before the commit. */
+  checkNoneIsEarly(member: LoadedMember): Promise<void>;
+  /** Lets the clients reach an end. */
+  open(end: ClusterEnd): Promise<void>;
+  /** Call it after `open`. It calls `finish` unless the clients may still be locked out, and rejects if one is missing. */
+  awaitArrival(end: ClusterEnd, members: readonly LoadedMember[], finish: () => Promise<void>): Promise<void>;
 }
 
 /** Throws if an interrupted command may have closed the address, and this one could not open it. */
-export function checkCanOpen(members: readonly LoadedMember[], switchAddress: SwitchAddress | undefined): void {
-  if (switchAddress === undefined && members.some(({ group }) => isUnfinished(group) && group?.keepsClients))
-    refuse('an interrupted cut-over may have closed the address of the clients. To open it, keep the clients running');
-}
-
-function clientsOf({ clients }: LoadedMember) {
-  return clients ?? refuse('the clients of this move cannot keep running');
-}
-
-function refuse(reason: string): never {
-  throw new IsthmusError('invalidOperation', reason);
+export function treatmentOf(
+  members: readonly LoadedMember[],
+  options: ClientOptions & { readonly clock: Clock; readonly signal: AbortSignal },
+): ClientTreatment {
+  const { switchAddress, onStep } = options;
+  if (switchAddress !== undefined) return new SwitchedClients(switchAddress, options);
+  if (!members.some(({ group }) => isUnfinished(group) && group?.keepsClients)) return new RestartedClients(onStep);
+  throw new IsthmusError(
+    'invalidOperation',
+    'an interrupted cut-over may have closed the address of the clients. To open it, keep the clients running',
+  );
 }

@@ -3,15 +3,15 @@
  * 1. Prepare, while the applications run: compare the topics, and work out the positions of the subscriptions.
  * 2. Stop: wait until the consumers are gone, lock them out, and move their subscriptions. Later messages stay unacknowledged.
  *    Then fence the producers, and compare until no new message is found while the fences hold.
- * 3. Commit: record for each topic that it is done.
+ * 3. Commit: record for each topic that it is done. Then send the clients to the destination, and remove our subscriptions there.
  *
  * Each step is safe to repeat. A failure before the first topic is done lifts all fences. After that, only an undo lifts them.
  */
 import { IsthmusError } from '../../core/errors.js';
 import type { InventoryItem } from '../../core/inventory/index.js';
-import { allEnded, systemClock, withSignals } from '../../platform/index.js';
+import { allEnded, sharedAbortController, systemClock, withSignals } from '../../platform/index.js';
 import type { CutoverPorts, GroupMember } from '../../ports/index.js';
-import { checkCanOpen, checkDestinationUnused, holdClients, planClients, untilConsumersStop } from './clients.js';
+import { treatmentOf } from './clients.js';
 import { catchUp, compare, drain, FENCED_PATIENCE_MS } from './drain.js';
 import { abandon, release } from './ending.js';
 import { type GroupOptions, GroupRun, type MemberRun } from './group-run.js';
@@ -40,13 +40,15 @@ export async function cutOver(ports: CutoverPorts, options: CutoverOptions): Pro
 
 /** Like `cutOver`, for all members or none. `GroupFailure.causeOf` returns the error of one topic. */
 export function cutOverGroup(members: readonly GroupMember[], options: GroupOptions): Promise<readonly MemberResult[]> {
-  const { clock = systemClock, signal: given, isDryRun = false } = options;
-  return withSignals(given === undefined ? [] : [given], async (signal) => {
-    const group = new GroupRun(await loadAll(members), { ...options, clock, signal });
-    checkCanOpen(group.all, options.switchAddress);
+  const { clock = systemClock, signal: given = new AbortController().signal, isDryRun = false } = options;
+  const overdue = sharedAbortController();
+  return withSignals([given, overdue.signal], async (signal) => {
+    const all = await loadAll(members);
+    const treatment = treatmentOf(all, { ...options, clock, signal: given });
+    const group = new GroupRun(all, treatment, { ...options, clock, signal }, overdue);
     let fencedMs: number | undefined;
     try {
-      await prepare(group);
+      await group.limited('the preparation', () => prepare(group));
       if (!isDryRun && group.pending.length > 0) fencedMs = await stopAndCommit(group);
     } catch (error) {
       throw isDryRun ? error : await abandon(group, error);
@@ -65,11 +67,10 @@ export function cutOverGroup(members: readonly GroupMember[], options: GroupOpti
 async function prepare(group: GroupRun): Promise<void> {
   const { isDryRun } = group.options;
   const check = async (one: MemberRun) => {
-    for (const warning of (await one.ports.warnings?.()) ?? []) one.run.report(`warning: ${warning}`);
     if (isCutOver(one.before)) return;
     await checkFenceable(one);
     await one.run.checkInventory();
-    await planClients(group, one);
+    await group.treatment.plan(one);
   };
   const read = async (one: MemberRun) => {
     if (isCutOver(one.before)) return repeat(group, one);
@@ -78,6 +79,7 @@ async function prepare(group: GroupRun): Promise<void> {
     else await prepareSubscriptions(one.run);
   };
   await group.enter('preparing');
+  group.warn(await onAll(group.all, async ({ ports }) => (await ports.warnings?.()) ?? [], PREPARED_AT_ONCE));
   await onAll(group.all, check, PREPARED_AT_ONCE);
   if (group.pending.length > 0) group.report('comparing the source with the destination');
   await onAll(group.all, read, PREPARED_AT_ONCE);
@@ -85,35 +87,38 @@ async function prepare(group: GroupRun): Promise<void> {
 
 /** Returns how long the fences were set until all topics were done, in milliseconds. */
 async function stopAndCommit(group: GroupRun): Promise<number> {
-  const { pending, options } = group;
+  const { pending, options, treatment } = group;
   const { clock, signal } = options;
   await stopClients(group);
   const transfers = transferAll(group);
   try {
-    // If a source does not show its cursors, the subscriptions can take long, and many messages come meanwhile.
-    if (pending.some(({ ports: { positions } }) => !(positions && 'cursors' in positions.source))) await transfers.done;
-    // Producers that wait at their address gain nothing from checks before the fence.
-    const early = group.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
-    await allEnded<unknown>([transfers.planned, ...early]);
-    await options.checkComplete?.();
-    // The backlog has grown since the consumers stopped, and may have reached a quota.
-    await onAll(pending, checkFenceable);
+    await group.limited('moving the subscriptions', async () => {
+      // If a source does not show its cursors, the subscriptions can take long, and many messages come meanwhile.
+      if (pending.some(({ ports: { positions } }) => !(positions && 'cursors' in positions.source)))
+        await transfers.done;
+      // Producers that wait at their address gain nothing from checks before the fence.
+      const early = treatment.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
+      await allEnded<unknown>([transfers.planned, ...early]);
+      await options.checkComplete?.();
+      // The backlog has grown since the consumers stopped, and may have reached a quota.
+      await onAll(pending, checkFenceable);
+    });
     signal.throwIfAborted();
     const fencedAtMs = clock.now();
     group.report('stopping the producers');
-    await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
-    await drain(group, pending);
-    await transfers.confirm();
-    await onAll(pending, async (one) => {
-      const checks = [
-        checkNoLateSubscription(one),
-        one.run.checkInventory(),
-        ...(group.keepsClients ? [checkDestinationUnused(one)] : []),
-      ];
-      await allEnded(checks);
+    await group.limited('comparing the last messages', async () => {
+      await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'fencing', marks }));
+      await drain(group, pending);
+    });
+    await group.limited('checking the subscriptions', async () => {
+      await transfers.confirm();
+      await onAll(pending, (one) =>
+        allEnded([checkNoLateSubscription(one), one.run.checkInventory(), treatment.checkNoneIsEarly(one)]),
+      );
     });
     await group.enter('committing');
     group.report('releasing the destination');
+    group.mayBeDecided = true;
     await onAll(pending, ({ ports, marks }) => ports.enter({ stage: 'done', marks }));
     return clock.now() - fencedAtMs;
   } finally {
@@ -122,23 +127,25 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
 }
 
 async function stopClients(group: GroupRun): Promise<void> {
-  const { pending, options } = group;
-  const { signal, switchAddress, confirm } = options;
-  if (pending.length > 1 || group.keepsClients || pending.some(({ ports }) => ports.positions)) {
+  const { pending, options, treatment } = group;
+  const { signal, confirm } = options;
+  if (pending.length > 1 || treatment.keepsClients || pending.some(({ ports }) => ports.positions)) {
     // The first topics were prepared long ago if the last ones were large, and so was a comparison before its positions.
-    await catchUp(group);
-    await onAll(pending, async (one) => {
-      await one.run.checkInventory();
-      await prepareSubscriptions(one.run);
-      await planClients(group, one);
+    await group.limited('the preparation', async () => {
+      await catchUp(group);
+      await onAll(pending, async (one) => {
+        await one.run.checkInventory();
+        await prepareSubscriptions(one.run);
+        await treatment.plan(one);
+      });
     });
   }
   await confirm?.(new Map(pending.map(({ topic, clientPlan }) => [topic, clientPlan])));
+  await onAll(pending, (one) => treatment.count(one));
   signal.throwIfAborted();
-  group.mayBeClosed = switchAddress !== undefined;
+  group.mayWait = true;
   await group.enter('stopping');
-  if (switchAddress !== undefined) await holdClients(group, switchAddress);
-  await untilConsumersStop(group);
+  await treatment.takeOff(group);
 }
 
 async function checkFenceable({ ports, before }: MemberRun): Promise<void> {

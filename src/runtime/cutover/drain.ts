@@ -2,7 +2,7 @@
 import type { GroupRun, MemberRun } from './group-run.js';
 import { onAll } from './members.js';
 
-export const UNLIMITED = Number.POSITIVE_INFINITY;
+const UNLIMITED = Number.POSITIVE_INFINITY;
 /** How long producers stay stopped while the fence or the move makes no progress. */
 export const FENCED_PATIENCE_MS = 30_000;
 /** The fence is set when a comparison has taken less than this, or has not taken clearly less than the one before. */
@@ -15,10 +15,11 @@ const POLL_MS = 100;
 /** Compares the messages that came during the previous comparison, as long as that leaves fewer for the time under the fence. */
 export async function catchUp(group: GroupRun): Promise<void> {
   const { clock } = group.options;
+  const patienceMs = group.mayWait ? group.treatment.limits.copiesMs : UNLIMITED;
   group.report('comparing the latest messages');
   for (let beforeMs = UNLIMITED; ; ) {
     const begunAtMs = clock.now();
-    await onAll(group.pending, (one) => compare(one, UNLIMITED));
+    await onAll(group.pending, (one) => compare(one, patienceMs));
     const tookMs = clock.now() - begunAtMs;
     if (tookMs <= SHORT_ROUND_MS || tookMs > beforeMs * CLEARLY_LESS) return;
     beforeMs = tookMs;

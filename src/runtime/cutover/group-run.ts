@@ -1,16 +1,14 @@
 /** The state that the phases of a group share. */
 import type { InventoryItem } from '../../core/inventory/index.js';
-import type { Clock, GroupRecord, SwitchAddress, VerifyMarks } from '../../ports/index.js';
-import { isCutOver, isUnfinished, type LoadedMember, storeAll } from './members.js';
+import { withSignals } from '../../platform/index.js';
+import type { Clock, GroupRecord, VerifyMarks } from '../../ports/index.js';
+import type { ClientOptions, ClientTreatment } from './clients.js';
+import { AT_ONCE, isCutOver, isUnfinished, type LoadedMember, listed, storeAll } from './members.js';
 import { CutoverRun } from './run.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
 
-export interface GroupOptions extends Omit<CutoverOptions, 'onStep'> {
+export interface GroupOptions extends Omit<CutoverOptions, 'onStep'>, ClientOptions {
   readonly name: string;
-  /** `topic` is absent for a step of the whole group. */
-  readonly onStep?: ((text: string, topic?: string) => void) | undefined;
-  /** If given, the clients keep running, and wait at their address. */
-  readonly switchAddress?: SwitchAddress | undefined;
   /** Called when all topics are prepared, with the plan of the clients by topic. If it rejects, no application is stopped. */
   readonly confirm?: ((clients: ReadonlyMap<string, readonly InventoryItem[]>) => Promise<void>) | undefined;
   /** Rejects if the group lacks a topic. Consumers can create a dead-letter topic until they stop. */
@@ -31,27 +29,34 @@ export class GroupRun {
   readonly pending: readonly MemberRun[];
   /** True if an earlier command has left a part of the group cut over. Applications may use that part, so no fence is lifted. */
   readonly wasDecided: boolean;
-  mayBeClosed: boolean;
+  /** False while it is certain that no pending member is cut over, so that the clients may return to the source. */
+  mayBeDecided: boolean;
+  /** True if this command has begun to stop the applications, or an earlier one may have closed their address. */
+  mayWait: boolean;
   private step = '';
 
   constructor(
     members: readonly LoadedMember[],
+    readonly treatment: ClientTreatment,
     readonly options: GroupOptions & { readonly clock: Clock; readonly signal: AbortSignal },
+    /** Aborts the signal of the options. */
+    private readonly overdue: AbortController,
   ) {
     this.all = members.map((one) => ({
       ...one,
-      run: new CutoverRun(one.ports, { ...options, onStep: (text) => options.onStep?.(text, one.topic) }),
+      run: new CutoverRun(one.ports, {
+        ...options,
+        copiesMs: treatment.limits.copiesMs,
+        onStep: (text) => options.onStep?.(text, one.topic),
+      }),
       marks: one.before?.marks ?? { source: new Map(), destination: new Map() },
       subscriptions: [],
       clientPlan: [],
     }));
     this.pending = this.all.filter(({ before }) => !isCutOver(before));
     this.wasDecided = members.some(({ before, group }) => isCutOver(before) && isUnfinished(group));
-    this.mayBeClosed = members.some(({ group }) => isUnfinished(group) && group?.keepsClients);
-  }
-
-  get keepsClients(): boolean {
-    return this.options.switchAddress !== undefined;
+    this.mayBeDecided = this.wasDecided;
+    this.mayWait = members.some(({ group }) => isUnfinished(group) && group?.keepsClients);
   }
 
   report(step: string): void {
@@ -59,12 +64,39 @@ export class GroupRun {
     this.step = step;
   }
 
+  /** Takes the warnings of each of `all`. One that several topics have is reported once. */
+  warn(warnings: readonly (readonly string[])[]): void {
+    for (const text of new Set(warnings.flat())) {
+      const topics = this.all.filter((_, i) => warnings[i]?.includes(text)).map(({ topic }) => topic);
+      this.options.onStep?.(
+        `warning: ${text}`,
+        topics.length > 1 && topics.length === this.all.length ? undefined : listed(topics),
+      );
+    }
+  }
+
+  /**
+   * Aborts the command if applications wait too long for a step, unless they cannot return to the source. Requests that are under
+   * way still end, because a late one could set a fence after the others are lifted.
+   */
+  limited<T>(what: string, step: () => Promise<T>): Promise<T> {
+    const { clock, isDryRun } = this.options;
+    const limitMs = this.treatment.limits.stepMs * Math.ceil(this.all.length / AT_ONCE);
+    if (!this.mayWait || this.mayBeDecided || isDryRun || !Number.isFinite(limitMs)) return step();
+    const giveUp = () =>
+      this.overdue.abort(new Error(`${what} has taken over ${limitMs / 1_000} s while the clients waited`));
+    return withSignals([], (ended) => {
+      clock.sleep(limitMs, ended).then(giveUp, () => undefined);
+      return step();
+    });
+  }
+
   /** A repeated command does not return to `preparing`, because the applications may be waiting already. */
   async enter(phase: GroupRecord['phase']): Promise<void> {
-    const { name, switchAddress, isDryRun } = this.options;
+    const { name, isDryRun } = this.options;
     const unfinished = this.all.filter(({ group }) => isUnfinished(group));
     if (isDryRun || (phase === 'preparing' && unfinished.length > 0)) return;
     const members = phase === 'done' ? [...new Set([...this.pending, ...unfinished])] : this.pending;
-    await storeAll(members, { name, phase, keepsClients: switchAddress !== undefined });
+    await storeAll(members, { name, phase, keepsClients: this.treatment.keepsClients });
   }
 }

@@ -1,10 +1,10 @@
 /** Runs one step on all members of a group, and collects their failures. */
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { CutoverRecord, GroupMember, GroupRecord } from '../../ports/index.js';
+import type { ClientCounts, CutoverRecord, GroupMember, GroupRecord } from '../../ports/index.js';
 
 /** How many topics take a short step at once. */
-const AT_ONCE = 64;
+export const AT_ONCE = 64;
 
 export class GroupFailure extends Error {
   constructor(
@@ -47,14 +47,21 @@ export async function onAll<Member extends { readonly topic: string }, Result>(
 export interface LoadedMember extends GroupMember {
   readonly before: CutoverRecord | undefined;
   readonly group: GroupRecord | undefined;
+  /** The clients that wait at their address. */
+  awaited: ClientCounts;
 }
 
 export function loadAll(members: readonly GroupMember[]): Promise<readonly LoadedMember[]> {
-  return onAll(members, async (one) => ({ ...one, before: await one.ports.load(), group: await one.record?.load() }));
+  return onAll(members, async (one) => {
+    const [before, group] = [await one.ports.load(), await one.record?.load()];
+    return { ...one, before, group, awaited: group?.awaited ?? new Map() };
+  });
 }
 
-export async function storeAll(members: readonly GroupMember[], group: GroupRecord | undefined): Promise<void> {
-  await onAll(members, async ({ record }) => record?.store(group));
+export async function storeAll(members: readonly LoadedMember[], group: GroupRecord | undefined): Promise<void> {
+  await onAll(members, async ({ record, awaited }) =>
+    record?.store(group && isUnfinished(group) && awaited.size > 0 ? { ...group, awaited } : group),
+  );
 }
 
 export function isCutOver(record: CutoverRecord | undefined): boolean {

@@ -6,6 +6,7 @@ import type {
   Clock,
   CursorRecord,
   CutoverPorts,
+  MovedSubscription,
   MovePositions,
   TopicPositions,
   VerifyMarks,
@@ -19,7 +20,9 @@ import { NO_POSITIONS, PREPARATION, type PreparedPositions } from './preparation
 import type { CutoverOptions } from './types.js';
 
 /** Another process takes a move over within this time. If it copies nothing for longer, it needs an operator. */
-const MAX_STALL_MS = 120_000;
+export const MAX_STALL_MS = 120_000;
+/** How long consumers may need to reconnect after an unload, if the command has seen them and if it has not. */
+const RETURN_MS = { seen: 10_000, unseen: 3_000 };
 
 export type MoveCursors = Pick<MovePositions, 'create'> &
   Record<'source' | 'destination', TopicPositions | CountedCursors>;
@@ -30,16 +33,26 @@ export class CutoverRun {
   readonly overridden: string[] = [];
   leftBehind: readonly InventoryItem[] | undefined;
   positions = NO_POSITIONS;
+  /** Since when the stop waits for copies; undefined if it does not. */
+  waitsSinceMs: number | undefined;
   /** Undefined without the port `positions`. */
   readonly cursors: MoveCursors | undefined;
   /** The end of the preparation's comparison. */
   private checkpoint: Checkpoint | undefined;
   private isStorable = true;
   private step = '';
+  private readonly retried = new Set<string>();
+  /** By subscription: until when its consumers may be reconnecting. Infinite while they are connected. */
+  private readonly returnsUntilMs = new Map<string, number>();
 
   constructor(
     readonly ports: CutoverPorts,
-    readonly options: CutoverOptions & { readonly clock: Clock; readonly signal: AbortSignal },
+    readonly options: CutoverOptions & {
+      readonly clock: Clock;
+      readonly signal: AbortSignal;
+      /** How long the stop waits for copies, in milliseconds. */
+      readonly copiesMs?: number;
+    },
   ) {
     const { positions } = ports;
     const on = (topic: MovePositions['source'], side: 'source' | 'destination') =>
@@ -55,6 +68,30 @@ export class CutoverRun {
     if (step !== this.step) this.options.onStep?.(step);
     this.step = step;
   };
+
+  /** Reports each reason for another attempt once. */
+  readonly retrying = (reason: string): void => {
+    if (!this.retried.has(reason)) this.report(reason);
+    this.retried.add(reason);
+  };
+
+  async subscriptions(): Promise<readonly MovedSubscription[]> {
+    const all = await this.ports.subscriptions();
+    const nowMs = this.options.clock.now();
+    for (const { name, consumers } of all) {
+      const beforeMs = this.returnsUntilMs.get(name) ?? nowMs + RETURN_MS.unseen;
+      this.returnsUntilMs.set(
+        name,
+        consumers > 0 ? Number.POSITIVE_INFINITY : Math.min(beforeMs, nowMs + RETURN_MS.seen),
+      );
+    }
+    return all;
+  }
+
+  /** True if `subscriptions` has not shown a subscription without consumers for as long as a reconnection can take. */
+  isLatelyLeft(name: string): boolean {
+    return this.options.clock.now() < (this.returnsUntilMs.get(name) ?? 0);
+  }
 
   /** Throws, unless the cut-over is forced. */
   object(reason: string): void {

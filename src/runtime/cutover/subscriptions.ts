@@ -1,4 +1,5 @@
 /** Moves all subscriptions of a source to the destination. The stop acknowledges nothing until all of them are planned. */
+import { IsthmusError } from '../../core/errors.js';
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from '../../ports/index.js';
@@ -8,14 +9,15 @@ import { layoutOf } from '../subscriptions/layout.js';
 import { type PlannedTransfer, planTransfer } from '../subscriptions/transfer.js';
 import { CountedCursors } from './counted-cursors.js';
 import { planPositions, preparePositions } from './positions.js';
-import type { CutoverRun } from './run.js';
+import { type CutoverRun, MAX_STALL_MS } from './run.js';
 import type { CutoverResult } from './types.js';
 
 /** A wait for copies is reported after this time. */
 const QUIET_WAIT_MS = 10_000;
 /** How many backlogs are read at once, and how many subscriptions acknowledge at once. */
 const AT_ONCE = { reading: 8, acknowledging: 32 };
-const MAX_NAMED = 10;
+/** How often the subscriptions are moved again while the producers are fenced. */
+const MAX_REPEATS = 5;
 
 type Locks = Pick<LockedSubscription, 'close'>[];
 
@@ -30,7 +32,7 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
   const { cursors } = run;
   if (cursors === undefined) return;
   const attempt = async () => {
-    const names = namesOf(run, await run.ports.subscriptions());
+    const names = namesOf(run, await run.subscriptions());
     if (names.length > 0) await preparePositions(run, cursors, names);
   };
   // An attempt that has made progress does not count, because a preparation can take hours.
@@ -40,7 +42,7 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
       if (run.positions.readBytes <= before) throw error;
       return false;
     };
-    isDone = await withAttempts(() => attempt().then(() => true, unlessAdvanced), run.options, run.report);
+    isDone = await withAttempts(() => attempt().then(() => true, unlessAdvanced), run.options, run.retrying);
   }
 }
 
@@ -56,9 +58,6 @@ export async function moveSubscriptions(
   if (names.length === 0) return { confirm: async () => ({ moved: [], isRepeated: false }), release };
   const attempt = async () => {
     await release();
-    run.report(
-      `moving ${names.length > MAX_NAMED ? `${names.length} subscriptions` : `the subscriptions ${names.join(', ')}`}`,
-    );
     const plans = await planAll(run, names, locks);
     for (const [index, { notDelivered }] of plans.entries()) {
       const why = 'because they are acknowledged or deleted there, or were never copied';
@@ -76,12 +75,15 @@ export async function moveSubscriptions(
     const counted = [run.cursors?.source, run.cursors?.destination].filter((one) => one instanceof CountedCursors);
     return (await allEnded(counted.map((one) => one.areConfirmed(names)))).every(Boolean);
   };
-  const retried = <T>(task: () => Promise<T>) => withAttempts(task, run.options, run.report);
+  const retried = <T>(task: () => Promise<T>) => withAttempts(task, run.options, run.retrying);
   try {
     const first = await retried(attempt);
     const confirm = async () => {
       let moved = first;
-      while (!(await retried(areConfirmed))) moved = await retried(attempt);
+      for (let repeats = 0; !(await retried(areConfirmed)); repeats++) {
+        if (repeats === MAX_REPEATS) throw new Error('the acknowledgements of the subscriptions keep changing');
+        moved = await retried(attempt);
+      }
       return { moved, isRepeated: moved !== first };
     };
     return { confirm, release };
@@ -113,18 +115,24 @@ async function planAll(run: CutoverRun, names: readonly string[], locks: Locks):
   return planPositions(run, cursors, names, locks);
 }
 
-function arrived({ ports, options: { clock, signal }, report }: CutoverRun, cluster: string, trustsCursors = false) {
-  const { source, destination } = ports;
+async function arrived(run: CutoverRun, cluster: string, trustsCursors = false) {
+  const { source, destination } = run.ports;
+  const { clock, signal, copiesMs = MAX_STALL_MS } = run.options;
   const topic = {
     cluster: (name: string) => [source, destination].find((one) => one.cluster === name),
     directions: () => [[source.cluster, destination.cluster] as const],
   };
-  const begunAtMs = clock.now();
   const onWaiting = () => {
-    if (clock.now() - begunAtMs > QUIET_WAIT_MS)
-      report('waiting for the move to copy the latest messages; its status says more');
+    // Another attempt continues the same wait.
+    run.waitsSinceMs ??= clock.now();
+    const waitedMs = clock.now() - run.waitsSinceMs;
+    const late = `the move has not copied the latest messages within ${copiesMs / 1_000} s; its status says why`;
+    if (waitedMs > copiesMs) throw new IsthmusError('invalidOperation', late);
+    if (waitedMs > QUIET_WAIT_MS) run.report('waiting for the move to copy the latest messages; its status says more');
   };
-  return waitForArrivals(cluster, { topic, clock, signal, isMove: true, trustsCursors, onWaiting });
+  const arrivals = await waitForArrivals(cluster, { topic, clock, signal, isMove: true, trustsCursors, onWaiting });
+  run.waitsSinceMs = undefined;
+  return arrivals;
 }
 
 /** For a host whose ports have no `positions`. */

@@ -2,7 +2,7 @@
 import { deferred } from '../../platform/index.js';
 import { drain } from './drain.js';
 import type { GroupRun, MemberRun } from './group-run.js';
-import { onAll } from './members.js';
+import { listed, onAll } from './members.js';
 import { type Moved, moveSubscriptions } from './subscriptions.js';
 
 export interface Transfers {
@@ -17,6 +17,8 @@ export interface Transfers {
 
 export function transferAll(group: GroupRun): Transfers {
   const { pending } = group;
+  const names = pending.flatMap(({ subscriptions }) => subscriptions.map(({ name }) => name));
+  if (names.length > 0) group.report(`moving the subscriptions ${listed([...new Set(names)])}`);
   const moved = new Map<MemberRun, Moved>();
   const [unplanned, allPlanned] = [new Set(pending), deferred<void>()];
   const done = onAll(pending, async (one) => {

@@ -2,17 +2,11 @@
 import { hasReached, parseEntry } from '../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
-import type {
-  CutoverPorts,
-  CutoverRecord,
-  CutoverStage,
-  GroupMember,
-  SwitchAddress,
-  VerifyMarks,
-} from '../../ports/index.js';
+import type { CutoverPorts, CutoverRecord, CutoverStage, GroupMember, VerifyMarks } from '../../ports/index.js';
 import { type ReaderOptions, TopicReader } from '../audit/reader.js';
-import { checkCanOpen, checkNoneHasFollowed } from './clients.js';
-import { alone, type LoadedMember, loadAll, onAll, storeAll } from './members.js';
+import { type ClientOptions, type ClientTreatment, treatmentOf } from './clients.js';
+import { alone, isCutOver, type LoadedMember, loadAll, onAll, storeAll } from './members.js';
+import { checkNoneHasFollowed } from './switched-clients.js';
 import type { UndoOptions } from './types.js';
 
 /**
@@ -26,12 +20,12 @@ export function undoCutover(ports: CutoverPorts, options: UndoOptions = {}): Pro
 /** Undoes all members or none. Returns their records from before the call. If it is interrupted, another call completes it. */
 export function undoGroup(
   members: readonly GroupMember[],
-  options: UndoOptions & { readonly switchAddress?: SwitchAddress | undefined } = {},
+  options: UndoOptions & ClientOptions = {},
 ): Promise<readonly (CutoverRecord | undefined)[]> {
-  const { clock = systemClock, signal: given, isDryRun = false, isForced = false, switchAddress } = options;
+  const { clock = systemClock, signal: given, isDryRun = false, isForced = false } = options;
   return withSignals(given === undefined ? [] : [given], async (signal) => {
     const all = await loadAll(members);
-    checkCanOpen(all, switchAddress);
+    const treatment = treatmentOf(all, { ...options, clock, signal });
     await onAll(all, async ({ ports, before: record }) => {
       if (record === undefined) return;
       if (record.stage === 'terminated') {
@@ -42,26 +36,44 @@ export function undoGroup(
       if (reason) throw new IsthmusError('invalidOperation', `${reason}. To leave them there, force the undo`);
     });
     const begun = all.filter(({ before, group }) => before !== undefined || group !== undefined);
-    if (switchAddress !== undefined) await onAll(begun, checkNoneHasFollowed);
-    if (!isDryRun && begun.length > 0) await lift(begun, switchAddress);
+    const switched = begun.filter(
+      ({ group }) => treatment.keepsClients || (group?.keepsClients && group.phase === 'done'),
+    );
+    // Before the commit, the address has never led to the destination, so the undo works without that cluster's topics.
+    if (begun.some(({ before, group }) => isCutOver(before) || group?.phase === 'undoing'))
+      await onAll(switched, checkNoneHasFollowed);
+    if (!isDryRun && begun.length > 0) {
+      await lift(begun, treatment);
+      if (switched.length > 0 && !treatment.keepsClients)
+        options.onStep?.('warning: this call has not switched the address of the clients. Let it lead to the source');
+    }
     return all.map(({ before }) => before);
   });
 }
 
-async function lift(members: readonly LoadedMember[], switchAddress: SwitchAddress | undefined): Promise<void> {
-  const keepsClients = switchAddress !== undefined;
+async function lift(members: readonly LoadedMember[], treatment: ClientTreatment): Promise<void> {
+  const { keepsClients } = treatment;
+  const failed = (error: unknown): never => {
+    if (members.length === 1 && !keepsClients) throw error;
+    const left = keepsClients ? 'The clients may still wait' : 'A part of the group may be undone';
+    throw new Error(`${messageOf(error)}. ${left}, so repeat the undo`);
+  };
   try {
     await onAll(
       members,
       async ({ record, group }) => group && record?.store({ ...group, phase: 'undoing', keepsClients }),
     );
     await onAll(members, async ({ ports, before }) => before && ports.enter(undefined));
-    await switchAddress?.('source');
-    await storeAll(members, undefined);
   } catch (error) {
-    if (members.length === 1) throw error;
-    throw new Error(`${messageOf(error)}. A part of the group may be undone, so repeat the undo`);
+    // Consumers and unfenced producers need not wait for the other fences. But a source that is cut over refuses consumers.
+    const mayBeCutOver = async ({ ports, before }: LoadedMember) =>
+      isCutOver(before) && isCutOver(await ports.load().catch(() => before));
+    if (keepsClients && !(await onAll(members, mayBeCutOver)).includes(true))
+      await treatment.open('source').catch(failed);
+    failed(error);
   }
+  await treatment.open('source').catch(failed);
+  await treatment.awaitArrival('source', members, () => storeAll(members, undefined).catch(failed));
 }
 
 /** A sentence to append to the report of a lifted fence. Empty if all producers continue by themselves. */

@@ -1,5 +1,5 @@
 /** The moves that are cut over together. Each has a world of its own, and all share one clock and one address of their clients. */
-import type { CutoverRecord, GroupMember, GroupRecord, SwitchAddress } from '../../ports/index.js';
+import type { ClusterEnd, CutoverRecord, GroupMember, GroupRecord, SwitchAddress } from '../../ports/index.js';
 import { MoveWorld } from '../moves/world.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import type { Command } from './command.js';
@@ -48,6 +48,7 @@ export class Group {
       clients: {
         plan: () => command.ask('plan', () => []),
         connectedTo: (end) => command.ask('clients', () => (end === 'source' && !stage.isCutOff ? ['a client'] : [])),
+        count: (end) => command.ask('count', () => new Map(this.reached(stage) === end ? [['a producer', 1]] : [])),
         disconnect: () =>
           command.change('disconnect', () => {
             stage.isCutOff = this.address === 'closed';
@@ -58,16 +59,29 @@ export class Group {
   }
 
   switchAddress(command: Command): SwitchAddress | undefined {
-    return this.address && ((to) => command.change('address', () => this.leadTo(to)));
+    return this.address && ((to) => command.change('address', () => this.leadTo(to, command)));
   }
 
-  private leadTo(to: Parameters<SwitchAddress>[0]): void {
-    const { world, stages } = this;
+  private reached({ isCutOff }: Stage): ClusterEnd | undefined {
+    if (!isCutOff) return 'source';
+    return this.address === 'destination' ? this.address : undefined;
+  }
+
+  private leadTo(to: Parameters<SwitchAddress>[0], command: Command): void {
+    const { world, stages, first } = this;
+    const allWait = stages.every((one) => one.isCutOff && this.records.get(one)?.awaited !== undefined);
+    if (this.address === 'closed' && to !== 'closed' && allWait && first.isRough && first.chance(0.2)) {
+      world.count('address ignores the switch');
+      command.failed.push('address');
+      return;
+    }
     this.address = to;
     world.count(`address ${to}`);
     if (to === 'closed') return;
     if (this.hasLocks) world.broken(`group: clients reach the ${to} while a subscription is locked`);
-    if (!stages.every((one) => (to === 'source' ? one.fence.record === undefined : one.isDone)))
+    // A fence that cannot be lifted must not keep the clients of the other topics out.
+    const isLifted = (one: Stage) => one.fence.record === undefined || (!one.isDone && command.failed.length > 0);
+    if (!stages.every((one) => (to === 'source' ? isLifted(one) : one.isDone)))
       world.broken(`group: clients reach the ${to} before all its topics are ready`);
     for (const stage of stages) stage.isCutOff = to === 'destination';
   }

@@ -6,6 +6,7 @@
  * - After a cut-over, the destination has every message of the source, and delivers none that was processed on the source.
  * - A cut-over that fails lifts its fence, or says that it could not. Without faults, it succeeds.
  * - No topic is a step ahead of the others, and running clients reach only a cluster that is ready (checked in group.ts).
+ * - A command succeeds only if the address leads to its end, although a switch can report success and do nothing.
  * - A dry run changes nothing.
  * - An undo is refused if and only if the source is terminated, or the destination has new messages and the undo is not forced.
  */

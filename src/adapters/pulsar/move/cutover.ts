@@ -9,8 +9,9 @@ import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/in
 import { ClassicPositions, pulsarSubscriptions, ScalablePositions } from '../subscriptions/index.js';
 import { directionNames, keeperOf, labelOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
+import { detach } from './detach.js';
 import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
-import { applicationSubscriptions } from './fence-consumers.js';
+import { applicationSubscriptions, unusedSinceLoad } from './fence-consumers.js';
 import { keepsPartitions, MoveInventory, withInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords } from './record.js';
 import { producerRights, setProducing } from './rights.js';
@@ -49,9 +50,15 @@ export async function movePorts(
   };
 }
 
-export async function checkedBegun({ move, from, to, subscriptionPrefix }: MoveEnds): Promise<Begun> {
+export async function begunOf({ move, to, subscriptionPrefix }: MoveEnds): Promise<Begun> {
   const begun = await new MoveRecords(to.state, directionNames(subscriptionPrefix, move).store).begun();
   if (begun === undefined) throw new IsthmusError('invalidOperation', 'the move has not begun');
+  return begun;
+}
+
+export async function checkedBegun(ends: MoveEnds): Promise<Begun> {
+  const { move, from, to } = ends;
+  const begun = await begunOf(ends);
   for (const [{ admin }, cluster, mark] of [
     [from, move.from, begun.source],
     [to, move.to, begun.destination],
@@ -137,6 +144,8 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
         consumers,
         backlog: [...backlogs.values()].reduce((sum, backlog) => sum + backlog, 0),
       })).sort((a, b) => a.name.localeCompare(b.name)),
+    unusedSinceLoad: () => unusedSinceLoad(from.admin, source),
+    detach: () => detach(ends, destination),
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, record),
     warnings: () => warningsOf(fenced, records),
@@ -182,7 +191,7 @@ async function enter(
   const { topic } = begun.source;
   const fenced = { cluster: from, topic, subscriptionPrefix };
   if (record === undefined) {
-    await requests.ensureSubscription(keeper);
+    if (stored?.stage !== 'fencing') await requests.ensureSubscription(keeper);
     await setProducing(from.admin, taken, true);
     await records.setCutover(undefined);
     return untilLifted(fenced);

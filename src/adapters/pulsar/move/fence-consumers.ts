@@ -5,7 +5,7 @@
 import { isApplicationSubscription } from '../../../core/inventory/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
-import { durableOnly, isClassic, objectOf } from '../admin/index.js';
+import { durableOnly, isClassic, objectOf, persistentPath, valuesOf } from '../admin/index.js';
 import type { Consumer } from '../protocol/index.js';
 import { completeSubscriptions } from '../subscriptions/index.js';
 import type { SegmentTopics } from '../topic/index.js';
@@ -28,6 +28,22 @@ export async function applicationSubscriptions(
   if (isClassic(topic)) return foreign;
   return durableOnly(foreign, async (segmentId) =>
     required(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf), topic),
+  );
+}
+
+/**
+ * Returns the subscriptions on which no consumer has asked for messages since a broker loaded the topic. One segment is enough: if
+ * only others were unloaded, it still has its consumers.
+ */
+export async function unusedSinceLoad(admin: PulsarAdmin, topic: string): Promise<readonly string[]> {
+  const [segment] = required(await admin.layout(topic), topic).active;
+  if (segment === undefined) return [];
+  const statistics = await (isClassic(topic)
+    ? admin.read(`${persistentPath(segment.legacyTopicName ?? topic)}/stats`, objectOf)
+    : admin.readTopic(topic, `/segments/${segment.segmentId}/stats`, objectOf));
+  if (statistics.type === 'notFound') return [];
+  return Object.entries(valuesOf(required(statistics, topic).subscriptions)).flatMap(([name, one]) =>
+    Number(valuesOf(one).lastConsumedFlowTimestamp) === 0 ? name : [],
   );
 }
 

@@ -6,7 +6,7 @@
 import { messageOf } from '../../../core/errors.js';
 import type { Condition } from '../../../core/health/index.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { CutoverStage, GroupRecord } from '../../../ports/index.js';
+import type { CutoverStage, GroupRecord, MoveContext } from '../../../ports/index.js';
 import type { OpenTopic } from '../connection/index.js';
 import type { NamedDirection } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
@@ -56,7 +56,7 @@ export class Fence {
     private readonly place: NamedDirection,
     private readonly records: MoveRecords,
     /** Two fences would displace each other, so only the leader opens one. */
-    private readonly isLeader: () => boolean,
+    private readonly context: Pick<MoveContext, 'isLeader' | 'onStage'>,
   ) {
     this.topics = new SegmentTopics(source.topic, source.layouts);
     this.fenced = { ...source, subscriptionPrefix: source.cluster.subscriptionPrefix };
@@ -112,7 +112,7 @@ export class Fence {
     const { record } = this;
     if (record === undefined) await this.lift();
     // A new leader displaces the producers of the fence, but cannot displace consumers.
-    else if (!this.isLeader()) await this.consumers.release();
+    else if (!this.context.isLeader()) await this.consumers.release();
     else {
       const isDone = record.stage !== 'fencing';
       const tasks = [
@@ -131,7 +131,9 @@ export class Fence {
       const group = this.records.group();
       // The fence does not depend on the record of the group, so a failure of that read is thrown last.
       group.catch(() => undefined);
+      const { stage } = this;
       this.record = await this.records.cutover();
+      if (this.stage !== stage) this.context.onStage?.();
       this.isPassed = false;
       this.watchedAtMs = Number.NEGATIVE_INFINITY;
       this.group = await group;

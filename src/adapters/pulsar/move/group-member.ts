@@ -4,15 +4,18 @@ import { type Move, type Moves, namespaceOf } from '../../../core/selection/inde
 import type { GroupMember } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { directionNames, required } from '../topic/index.js';
-import { checkedBegun, cutoverPorts, type MoveEnds } from './cutover.js';
+import { begunOf, checkedBegun, cutoverPorts, type MoveEnds } from './cutover.js';
 import { retryTopicsOf, topicsOf } from './inventory/index.js';
 import { MoveRecords } from './record.js';
 import { runningClients } from './running-clients.js';
 
-/** Rejects if the move has not begun, or if one of its topics is another one now. */
-export async function groupMember(ends: MoveEnds): Promise<GroupMember> {
+/**
+ * Rejects if the move has not begun. It also rejects if one of its topics is another one now, except for an undo, which has to let
+ * the applications in all the same.
+ */
+export async function groupMember(ends: MoveEnds, { isUndo = false } = {}): Promise<GroupMember> {
+  const begun = await (isUndo ? begunOf : checkedBegun)(ends);
   const { move, to, subscriptionPrefix } = ends;
-  const begun = await checkedBegun(ends);
   const records = new MoveRecords(to.state, directionNames(subscriptionPrefix, move).store);
   return {
     topic: move.topic,

@@ -58,7 +58,7 @@ export async function openMove(
   await inventory.carryFirst(begun);
 
   const [origin, target] = [watched(from, source, context), watched(to, destination, context)];
-  const fence = earlyFence ?? new Fence(origin, move, records, context.isLeader);
+  const fence = earlyFence ?? new Fence(origin, move, records, context);
   const cutover = cutoverPorts(ends, begun);
   const watch = inventory.watch(begun, context.isLeader);
   return {
@@ -108,7 +108,7 @@ async function keptFence(
   if (mark === undefined || source === undefined || !isSameTopic(mark, source)) return undefined;
   signal.throwIfAborted();
   const origin = watched(from, source, context);
-  const fence = new Fence(origin, move, records, context.isLeader);
+  const fence = new Fence(origin, move, records, context);
   keptFences.set(signal, fence);
   signal.addEventListener('abort', () => void fence.close().finally(() => origin.layouts.close()), { once: true });
   return fence;

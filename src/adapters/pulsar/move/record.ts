@@ -7,6 +7,7 @@ import {
   type Form,
   integer,
   list,
+  map,
   object,
   oneOf,
   optional,
@@ -72,6 +73,7 @@ const GROUP = record<GroupRecord>({
   name: text,
   phase: oneOf('preparing', 'stopping', 'committing', 'done', 'undoing'),
   keepsClients: plain((json) => json === true),
+  awaited: optional(map(text, integer)),
 });
 
 export function markOf(found: FoundTopic): TopicMark {
@@ -116,7 +118,7 @@ export class MoveRecords {
   }
 
   setGroup(record: GroupRecord | undefined): Promise<void> {
-    return this.state.writeMove(this.store, 'group', record);
+    return this.state.writeMove(this.store, 'group', record && (GROUP.format(record) as object));
   }
 
   /** True if version 0.3.0 has begun to redirect the clients, and has not ended that. */

@@ -1,7 +1,7 @@
 /** Finds the clients of applications on both ends of a move, and disconnects those of the source. */
 import { IsthmusError } from '../../../core/errors.js';
 import { isApplicationSubscription } from '../../../core/inventory/index.js';
-import type { RunningClients } from '../../../ports/index.js';
+import type { ClientCounts, RunningClients } from '../../../ports/index.js';
 import { objectOf, type PulsarAdmin, persistentPath, valuesOf } from '../admin/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { required } from '../topic/index.js';
@@ -25,12 +25,26 @@ export function runningClients(ends: MoveEnds, begun: Begun): RunningClients {
       return planClients(clients, new Map(await Promise.all(ledgers)), move.accept);
     },
     connectedTo: async (end) => [...new Set((await clientsOf(end)).map(describeClient))],
+    count: async (end) => countClients(await clientsOf(end)),
     async disconnect() {
       const { topic } = begun.source;
       const call = { method: 'PUT', path: `${persistentPath(topic)}/unload`, as: 'layout' } as const;
       required(await from.admin.classic.requests.change(call), `unloading ${topic}`);
     },
   };
+}
+
+/** Hosts cannot tell clients apart, because a broker may see only the address of a proxy. */
+function countClients(clients: readonly ConnectedClient[]): ClientCounts {
+  const [counts, byPartition] = [new Map<string, number>(), new Map<string, number>()];
+  for (const client of clients) {
+    const kind = client.role === 'consumer' ? `a consumer of ${client.subscription}` : `a ${client.role}`;
+    const key = `${client.partition} ${kind}`;
+    const count = (byPartition.get(key) ?? 0) + 1;
+    byPartition.set(key, count);
+    counts.set(kind, Math.max(count, counts.get(kind) ?? 0));
+  }
+  return counts;
 }
 
 function checkSameShape({ source, destination }: Begun): void {

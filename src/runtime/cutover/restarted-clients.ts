@@ -1,0 +1,63 @@
+/** The operator stops the consumers, and starts all applications on the destination. The fence stops the producers. */
+import { IsthmusError } from '../../core/errors.js';
+import type { ClusterEnd } from '../../ports/index.js';
+import { withAttempts } from '../subscriptions/attempts.js';
+import type { ClientTreatment } from './clients.js';
+import type { GroupRun, MemberRun } from './group-run.js';
+import { listed, onAll } from './members.js';
+import { MAX_STALL_MS } from './run.js';
+
+const CONSUMER_WAIT_MS = 600_000;
+const POLL_MS = 250;
+
+export class RestartedClients implements ClientTreatment {
+  readonly keepsClients = false;
+  /** A step has no limit of its own, because it may have to read the backlogs of a scalable source. Each wait in it has one. */
+  readonly limits = { copiesMs: MAX_STALL_MS, stepMs: Number.POSITIVE_INFINITY };
+
+  constructor(private readonly onStep: ((text: string) => void) | undefined) {}
+
+  async plan(): Promise<void> {}
+
+  async count(): Promise<void> {}
+
+  async checkNoneIsEarly(): Promise<void> {}
+
+  async takeOff(group: GroupRun): Promise<void> {
+    const { clock, signal, consumerWaitMs = CONSUMER_WAIT_MS } = group.options;
+    for (const limitMs = clock.now() + consumerWaitMs; ; await clock.sleep(POLL_MS, signal)) {
+      const looks = await onAll(group.pending, async (one) => {
+        const { used, mayReturn } = await withAttempts(() => lookAt(one), group.options, one.run.retrying);
+        if (used === '') return { used: [], mayReturn };
+        if (clock.now() >= limitMs)
+          throw new IsthmusError('invalidOperation', `consumers still use ${used}. Stop them first`);
+        return { used: [group.all.length === 1 ? used : `${used} on ${one.topic}`], mayReturn };
+      });
+      const used = looks.flatMap((one) => one.used);
+      if (used.length > 0) group.report(`stop the consumers of ${listed(used)} now`);
+      else if (!looks.some(({ mayReturn }) => mayReturn)) return;
+    }
+  }
+
+  async open(end: ClusterEnd): Promise<void> {
+    this.onStep?.(
+      end === 'destination'
+        ? 'start producers and consumers on the destination now'
+        : 'applications that you have stopped can start on the source again',
+    );
+  }
+
+  awaitArrival(_end: ClusterEnd, _members: unknown, finish: () => Promise<void>): Promise<void> {
+    return finish();
+  }
+}
+
+/** After an unload, a broker lists no consumer until the clients have reconnected. That does not show that they have stopped. */
+async function lookAt(member: MemberRun): Promise<{ used: string; mayReturn: boolean }> {
+  const { run, ports } = member;
+  member.subscriptions = await run.subscriptions();
+  const used = member.subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? name : [])).join(', ');
+  const lately = used === '' ? member.subscriptions.filter(({ name }) => run.isLatelyLeft(name)) : [];
+  const unloaded = lately.length === 0 ? [] : ((await ports.unusedSinceLoad?.()) ?? []);
+  return { used, mayReturn: lately.some(({ name }) => unloaded.includes(name)) };
+}
