@@ -3,7 +3,7 @@ import { RETRY, retry } from '../../../platform/index.js';
 import type { Finding, Notify } from '../../../ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { checkAnswers, checkUrlsByState } from '../connection/index.js';
+import { checkAnswers, checkUrlsByState, stateRights } from '../connection/index.js';
 import { prepareState } from '../state/index.js';
 
 /** Checks a cluster and creates what it lacks. Changes nothing on a cluster that fails the first check. */
@@ -40,7 +40,7 @@ async function createState({ admin, stateTopic }: PulsarConnection, notify: Noti
 }
 
 async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {
-  const { name, admin, lockTopic } = connection;
+  const { name, admin, lockTopic, stateNamespace } = connection;
   const lock = await admin.createPersistent(lockTopic);
   const isThere = lock.type === 'ok' || lock.type === 'conflict' || lock.type === 'unauthorized';
   const failure = isThere ? await keepLock(connection, signal) : lock;
@@ -49,7 +49,11 @@ async function createLock(connection: PulsarConnection, signal: AbortSignal): Pr
   const remedy =
     type === 'unavailable'
       ? 'check that the brokers run, and that isthmus check can reach all of them'
-      : 'name a layoutToken that may create it, or create it yourself';
+      : type === 'unauthorized'
+        ? stateRights(stateNamespace)
+        : lock.type === 'unauthorized'
+          ? `create it yourself, or grant the right: ${lock.reason}`
+          : 'name a layoutToken that may create it, or create it yourself';
   return [{ severity: 'fault', where: `cluster ${name}`, what: `${lockTopic}: ${reason}`, remedy }];
 }
 

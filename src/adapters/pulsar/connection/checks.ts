@@ -96,11 +96,22 @@ function remedyOf(reason: string): string {
   return 'set serviceUrls to the address of a running broker';
 }
 
+export function stateRights(namespace: string): string {
+  return `create the state namespace ${namespace} if it is missing, and grant that right. Or set stateNamespace to another one`;
+}
+
 async function checkState({ name, admin, stateNamespace, stateTopic }: PulsarConnection): Promise<readonly Finding[]> {
   const { steps, problems } = await prepareState(admin, { topic: stateTopic, checkOnly: true });
   const base = { severity: 'advice', code: 'stateNotPrepared', where: `cluster ${name}` } as const;
+  const listed = await admin.persistentTopics(stateNamespace);
+  // The program can create the namespace, but it grants no rights on it.
+  if (listed.type === 'unauthorized') return [{ ...base, what: listed.reason, remedy: stateRights(stateNamespace) }];
   const findings = problems.map((what) => {
-    return { ...base, what, remedy: 'give the state namespace a compaction threshold, no time to live and no quota' };
+    const policies = 'a compaction threshold, no time to live and no quota';
+    const remedy = what.includes(': unauthorized, ')
+      ? `name the layoutToken of a tenant admin, or see to it yourself that ${stateNamespace} has ${policies}`
+      : `give the state namespace ${policies}`;
+    return { ...base, what, remedy };
   });
   const clusters = await admin.namespacePolicy(stateNamespace, 'replication');
   if (clusters.type === 'ok' && Array.isArray(clusters.value) && clusters.value.length > 1) {

@@ -1,7 +1,7 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicTopics, TopicAdmin } from '../../../ports/index.js';
-import { classicTopics, PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import { classicTopics, type PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
@@ -12,6 +12,7 @@ import {
 import { IdleTimes } from '../source/index.js';
 import { StateTopic } from '../state/index.js';
 import { askBrokerName } from './names.js';
+import { AdminWithRoles, clientWithRoles } from './roles.js';
 
 /** The name, the addresses and the credentials of a Pulsar cluster. */
 export interface PulsarConnectionOptions extends PulsarClientOptions {
@@ -60,14 +61,15 @@ export class PulsarConnection {
     this.adminUrls = options.adminUrls;
     this.stateNamespace = stateNamespace;
     this.subscriptionPrefix = subscriptionPrefix;
-    this.client = createPulsarClient(options);
     const adminOptions = {
       urls: options.adminUrls,
       ...(token && { token }),
       ...(layoutToken && { layoutToken }),
       ...tls,
     };
-    this.admin = new PulsarAdmin(adminOptions);
+    const credentials = { ...adminOptions, name: options.name };
+    this.client = clientWithRoles(createPulsarClient(options), credentials);
+    this.admin = new AdminWithRoles(credentials);
     this.classicTopics = classicTopics(this.admin);
     this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...adminOptions, subscriptionPrefix }), this);
     this.stateTopic = `persistent://${stateNamespace}/state`;
