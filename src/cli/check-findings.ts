@@ -1,10 +1,7 @@
 import type { Finding } from '../ports/index.js';
 
-/** A group of findings names this many places. */
-const MAX_PLACES = 10;
-
 /** Groups findings that describe the same problem. Faults come last, so that they stay visible in a terminal. */
-export function summaryOf<F extends Finding>(findings: readonly F[]): readonly F[] {
+export function summaryOf<F extends Finding>(findings: readonly F[], maxPlaces = 10): readonly F[] {
   const groups = new Map<string, { readonly first: F; readonly places: Set<string> }>();
   for (const finding of findings) {
     const key = JSON.stringify({ ...finding, where: '', place: '' });
@@ -13,8 +10,8 @@ export function summaryOf<F extends Finding>(findings: readonly F[]): readonly F
     group.places.add(finding.where);
   }
   const joined = Array.from(groups.values(), ({ first, places }) => {
-    const more = places.size > MAX_PLACES ? ` and ${places.size - MAX_PLACES} more` : '';
-    return { ...first, where: [...places].slice(0, MAX_PLACES).join(', ') + more };
+    const more = places.size > maxPlaces ? ` and ${places.size - maxPlaces} more` : '';
+    return { ...first, where: [...places].slice(0, maxPlaces).join(', ') + more };
   });
   return joined.sort((a, b) => a.severity.localeCompare(b.severity));
 }

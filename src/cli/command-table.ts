@@ -80,6 +80,7 @@ export const OPTIONS = {
   terminate: { type: 'boolean', default: false, help: 'close the source for good at the end. This cannot be undone' },
   trace: { type: 'string', value: 'TOPIC', help: 'print each step of the replication of a topic' },
   undo: { type: 'boolean', default: false, help: 'let producers and consumers continue on the source again' },
+  verbose: { type: 'boolean', default: false, help: 'print each topic of a move with all its details' },
   version: { type: 'boolean', short: 'v', default: false, help: 'print the version' },
   watch: { type: 'boolean', default: false, help: 'print the status every two seconds' },
   yes: { type: 'boolean', short: 'y', default: false, help: 'do not ask before data is destroyed' },
@@ -120,7 +121,7 @@ const TABLE = {
   check: {
     group: 'Set up and observe',
     takes: ['[TOPIC]'],
-    options: [],
+    options: ['verbose'],
     summary: 'read the clusters, and say what is wrong and how to fix it',
     details: 'It changes nothing. With TOPIC, it leaves out the findings about other topics.',
   },
@@ -230,7 +231,7 @@ const TABLE = {
   cutover: {
     group: 'Move applications',
     takes: ['TOPIC', '[TOPIC...]'],
-    options: ['dry-run', 'keep-clients', 'switch-address', 'redirect', 'undo', 'terminate', 'force', 'yes'],
+    options: ['dry-run', 'keep-clients', 'switch-address', 'redirect', 'undo', 'terminate', 'force', 'yes', 'verbose'],
     meanings: {
       force: { help: 'continue although the topics differ, or messages would stay behind' },
       yes: { help: 'do not ask before a source is terminated, or before running clients are sent on' },

@@ -31,6 +31,9 @@ export interface Job {
   run(report: Report): Promise<Outcome>;
 }
 
+/** Prints the results of all jobs. `summary` counts their outcomes, if the batch has several. */
+export type Brief = (results: readonly Result[], summary: string | undefined) => Promise<void>;
+
 export interface Batch {
   readonly jobs: readonly Job[];
   /** The word for a job in the summary. */
@@ -44,11 +47,13 @@ export interface Batch {
   readonly totals?: Readonly<Record<string, (sum: number) => string>> | undefined;
   /** Reasons why jobs may be missing. Any of them makes the command fail. */
   readonly leftOut: readonly string[];
+  /** Replaces the lines of each job, unless the call has `--json` or `--verbose`. */
+  readonly brief?: Brief;
   /** The exit code of a failure; default 1. */
   readonly failureCode?: number | undefined;
 }
 
-interface Result {
+export interface Result {
   readonly job: Job;
   readonly outcome: Outcome;
   readonly failure?: string;
@@ -80,9 +85,11 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
       }
     }
   }
-  const output = call.json ? { log: () => undefined, error: print.error } : print;
+  const brief = call.json || call.verbose ? undefined : batch.brief;
+  const output = call.json || brief ? { log: () => undefined, error: print.error } : print;
   const results = await runAll(batch, output, isDryRun, shown);
-  printEnd(batch, results, isDryRun, output);
+  if (brief) await brief(results, summaryOf(batch, results, isDryRun));
+  else printEnd(batch, results, isDryRun, output);
   if (call.json) {
     const items = results.map(({ job: { topic, subscription }, ...rest }) => ({ topic, subscription, ...rest }));
     print.log(JSON.stringify({ command: call.command, isDryRun, leftOut: batch.leftOut, items }));
@@ -126,7 +133,12 @@ function printEnd(batch: Batch, results: readonly Result[], isDryRun: boolean, p
   for (const { job, outcome, failure } of results) {
     if (outcome === 'failed' && failure !== undefined) print.error(oneLine(`${nameOf(job)}: ${failure}`));
   }
-  if (!batch.isPattern || results.length === 0) return;
+  const summary = summaryOf(batch, results, isDryRun);
+  if (summary !== undefined) print.log(summary);
+}
+
+function summaryOf(batch: Batch, results: readonly Result[], isDryRun: boolean): string | undefined {
+  if (!batch.isPattern || results.length === 0) return undefined;
   const outcomes = Object.entries({ ...OUTCOMES, ...(isDryRun ? { done: 'to do' } : {}) }).flatMap(([key, text]) => {
     const count = results.filter(({ outcome }) => outcome === key).length;
     return count === 0 ? [] : `${count.toLocaleString('en-US')} ${text}`;
@@ -137,7 +149,7 @@ function printEnd(batch: Batch, results: readonly Result[], isDryRun: boolean, p
     return counts.length === 0 ? [] : `${text(sum)}${counts.includes(null) ? ', and an unknown number more' : ''}`;
   });
   const summary = [`${plural(results.length, batch.unit)}: ${outcomes.join(', ')}`, ...totals].join('; ');
-  print.log(`${isDryRun ? 'dry run of ' : ''}${summary}`);
+  return `${isDryRun ? 'dry run of ' : ''}${summary}`;
 }
 
 function factsOf(results: readonly Result[], name: string): readonly unknown[] {

@@ -1,5 +1,6 @@
 import type { InventoryItem } from '../core/inventory/index.js';
 import type { Move } from '../core/selection/index.js';
+import type { CutoverStage } from './cutover.js';
 
 /** A move that can begin, or has begun. */
 export interface PlannedMove extends Pick<Move, 'topic' | 'from' | 'to' | 'as'> {
@@ -11,4 +12,8 @@ export interface PlannedMove extends Pick<Move, 'topic' | 'from' | 'to' | 'as'> 
   readonly isVerbatim: boolean;
   /** Everything that the source has beside its messages. */
   readonly inventory: readonly InventoryItem[];
+  /** What each connected client will do if its address is switched to the destination. Absent for a scalable source. */
+  readonly clients?: readonly InventoryItem[];
+  /** Absent before the move has begun. */
+  readonly stage?: 'copying' | CutoverStage;
 }

@@ -37,6 +37,13 @@ describe('a valid file with moves', () => {
     });
   });
 
+  it('an entry of accept can name a subscription, whose case stays', () => {
+    const { moves } = parse(
+      `${TWO}moves: { t/n/a: { from: east, to: west, accept: [MessageIds:Billing:2, unknown] } }`,
+    );
+    expect(moves?.get('t/n/a')?.accept).toEqual(['messageIds:Billing:2', 'unknown']);
+  });
+
   it.each(['', 'topics:', 'topics: []', 'topics: {}'])('a file with moves and "%s" replicates no topic', (topics) => {
     const config = parse(TWO + MOVES + topics);
     expect([config.topics.size, config.moves?.size]).toEqual([0, 1]);
@@ -85,6 +92,8 @@ describe('a wrong move', () => {
     ['partitions: 1025', '.partitions: 1025 is not'],
     ['segments: 0', '.segments: 0 is not'],
     ['hash: boost', '.hash: "boost" is not one of java, go, murmur3'],
+    ['accept: [retention:app]', '.accept[0]: "retention:app" is not one of compacted, grown'],
+    ['accept: ["messageIds:"]', '.accept[0]: "messageIds:" is not one of compacted, grown'],
     ['accept: [old]', '.accept[0]: "old" is not one of compacted, grown'],
     ['as: b', `.as: "b" is not tenant/namespace/topic: in Pulsar's default namespace, write public/default/b`],
     ['as: t/n/*', ': as is t/n/*: it must have no *, like the source'],

@@ -1,7 +1,14 @@
 /** The settings of the entries of `moves`. */
 import type { z } from 'zod';
 import { PARTITION_HASHES } from '../../core/ring/index.js';
-import { INVENTORY_KINDS, MAX_MOVE_SEGMENTS, type MoveSettings, type Rate } from '../../core/selection/index.js';
+import {
+  ACCEPTANCES,
+  INVENTORY_KINDS,
+  isAcceptance,
+  MAX_MOVE_SEGMENTS,
+  type MoveSettings,
+  type Rate,
+} from '../../core/selection/index.js';
 import { clusterName, topicName, type Warn, withoutScheme } from './names.js';
 import { count } from './units.js';
 import { choice, FLAG, group, type Kind, one, optional, required, several, table, Unfit } from './values.js';
@@ -34,6 +41,19 @@ function destinationName(warn: Warn): Kind<string> {
   };
 }
 
+const KIND = choice(...INVENTORY_KINDS);
+
+/** A kind is read in any case of letters. The name after it stays as it is written. */
+const ACCEPTANCE: Kind<NonNullable<MoveSettings['accept']>[number]> = {
+  rule: `one of ${ACCEPTANCES}`,
+  read(given) {
+    const [written = '', ...name] = given.split(':');
+    const kind = KIND.read(written);
+    const entry = kind instanceof Unfit ? kind : [kind, ...name].join(':');
+    return isAcceptance(entry) ? entry : new Unfit();
+  },
+};
+
 export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.ZodType<Rate>) {
   const shape = {
     from: required(one(clusterName(clusters)), { about: 'The cluster of the source' }),
@@ -54,8 +74,9 @@ export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.Zod
       about:
         'The hash of the producers that will use a classic destination: `java`, `go` or `murmur3`. Needed unless its partitions divide those of the source',
     }),
-    accept: optional(several(choice(...INVENTORY_KINDS), { mayBeEmpty: true }), {
-      about: 'The kinds of things that may be left behind. `isthmus check` names those that the source has',
+    accept: optional(several(ACCEPTANCE, { mayBeEmpty: true }), {
+      about:
+        'What may be left behind: kinds, or a kind for one subscription, as in `messageIds:billing`. `isthmus check` names the entries that the move needs',
     }),
     copyAttributes: optional(one(FLAG), {
       about:

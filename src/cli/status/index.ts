@@ -7,6 +7,7 @@ export {
   statusDocument,
   type TopicView,
 } from './document.js';
+export { grouped } from './grouped.js';
 export { joinStatus, statusOf } from './join.js';
 export { metricsText } from './metrics.js';
 export { readableStatus } from './other-versions.js';

@@ -1,11 +1,15 @@
 /** The items of an inventory, and what they mean for a cut-over. */
-import type { InventoryKind } from '../selection/index.js';
+import type { InventoryKind, MoveSettings } from '../selection/index.js';
 
 /** One thing that the source of a move has beside its messages, and what becomes of it. */
 export interface InventoryItem {
   /** The name by which the setting `accept` accepts that the item is left behind. */
   readonly kind: InventoryKind;
+  /** If it is set, `KIND:NAME` in `accept` accepts this item without the others of its kind. Usually that of a subscription. */
+  readonly name?: string;
   readonly what: string;
+  /** Set if the item is a connected client. `role` is a text such as `Shared consumer of billing`. */
+  readonly client?: { readonly role: string; readonly version: string };
   /**
    * - `carried`: the destination has it, and that was read back. With `due`, the move has yet to carry it.
    * - `harmless`: no application can notice it, for the reason in `why`.
@@ -31,15 +35,40 @@ export function stopsCutover({ fate, canLose, isAccepted }: InventoryItem): bool
   return fate === 'leftBehind' && canLose === true && isAccepted !== true;
 }
 
+/** The entry of `accept` that covers an item and as few others as possible. Its name is encoded, so that YAML reads one word. */
+export function acceptanceOf({ kind, name }: Pick<InventoryItem, 'kind' | 'name'>): string {
+  return name === undefined ? kind : `${kind}:${encodeURIComponent(name)}`;
+}
+
+export function isAccepted(item: Pick<InventoryItem, 'kind' | 'name'>, accept: MoveSettings['accept'] = []): boolean {
+  const named = item.name === undefined ? [] : [`${item.kind}:${item.name}`, acceptanceOf(item)];
+  return accept.some((entry) => entry === item.kind || named.includes(entry));
+}
+
+/** The setting that accepts all these items. */
+export function acceptText(items: readonly InventoryItem[]): string {
+  return `accept: [${[...new Set(items.map(acceptanceOf))].join(', ')}]`;
+}
+
+const STOPPED = 'the move can lose, withhold or repeat messages';
+
 /** Returns why a cut-over must stop; undefined if it may go on. */
 export function whyStopped(items: readonly InventoryItem[]): string | undefined {
   const stopping = items.filter(stopsCutover);
   if (stopping.length === 0) return undefined;
-  const kinds = [...new Set(stopping.map(({ kind }) => kind))].join(', ');
-  const texts = stopping.map(
-    (item) => `It leaves behind ${describeItem(item)}. ${item.remedy ? `Remedy: ${item.remedy}. ` : ''}`,
+  const texts = stopping.map((item) => {
+    const what = item.client ? `It endangers ${describeItem(item)}` : `It leaves behind ${describeItem(item)}`;
+    return `${what}. ${item.remedy ? `Remedy: ${item.remedy}. ` : ''}`;
+  });
+  return `${STOPPED}. ${texts.join('')}To go on anyway, give the move ${acceptText(stopping)}`;
+}
+
+/** Shortens a failure with the text of `whyStopped`, for a reader who sees the items in a plan. */
+export function withoutItems(failure: string): string {
+  return failure.replace(
+    new RegExp(`(${STOPPED})\\. .*To go on anyway, give the move accept: \\[[^\\]]*\\]`, 's'),
+    '$1',
   );
-  return `the move can lose, withhold or repeat messages. ${texts.join('')}To go on anyway, give the move accept: [${kinds}]`;
 }
 
 /** Returns one line for each item that is left behind. */

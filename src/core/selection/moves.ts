@@ -1,13 +1,21 @@
 /** Says which topics are moved, and where to. A move copies one topic into another one, in one direction. */
 import { isPattern, matches } from './patterns.js';
 import { namespaceOf } from './settings.js';
-import type { InventoryKind, Move, Moves } from './types.js';
+import type { InventoryKind, Move, MoveSettings, Moves } from './types.js';
 
 export const INVENTORY_KINDS: readonly InventoryKind[] = Object.freeze([
   ...(['compacted', 'grown', 'retention', 'expiry', 'policies', 'rights', 'properties', 'schemas'] as const),
   ...(['subscriptions', 'acknowledgements', 'readers', 'retryTopics', 'replicators', 'transactions'] as const),
   ...(['sequenceIds', 'publishOrder', 'messageIds', 'unknown'] as const),
 ]);
+
+/** The entries that `accept` can have, as text. */
+export const ACCEPTANCES = `${INVENTORY_KINDS.join(', ')}, messageIds:NAME, acknowledgements:NAME, unknown:NAME`;
+
+export function isAcceptance(entry: unknown): entry is NonNullable<MoveSettings['accept']>[number] {
+  const isNamed = typeof entry === 'string' && /^(messageIds|acknowledgements|unknown):\S/.test(entry);
+  return isNamed || INVENTORY_KINDS.some((kind) => kind === entry);
+}
 
 /** The most partitions or segments with which a move creates its destination. */
 export const MAX_MOVE_SEGMENTS = 1_024;

@@ -42,8 +42,13 @@ export interface MoveSettings {
   readonly segments?: number | undefined;
   /** The hash of the producers that will use the destination. Needed unless its number of partitions divides that of the source. */
   readonly hash?: PartitionHash | undefined;
-  /** The kinds of things that may be left behind, and the flaws in spite of which the source is moved. */
-  readonly accept?: readonly InventoryKind[] | undefined;
+  /**
+   * The kinds of things that may be left behind, and the flaws in spite of which the source is moved. `KIND:NAME` accepts only the
+   * items with that name, such as `messageIds:billing` for the consumers of one subscription.
+   */
+  readonly accept?:
+    | readonly (InventoryKind | `${'messageIds' | 'acknowledgements' | 'unknown'}:${string}`)[]
+    | undefined;
   /** If true, the destination gets the policies, rights and properties of the source. A missing tenant or namespace is created. */
   readonly copyAttributes?: boolean | undefined;
   readonly rate?: Rate | undefined;

@@ -18,7 +18,7 @@ const [OLD, NEW] = [recorded('4.0.8'), recorded('5.0.1')];
 
 type End = Partial<Facts['source']>;
 type Given = { source?: End; destination?: End; move?: Partial<Facts['move']> } & Partial<
-  Pick<Facts, 'refusals' | 'sequenceIds'>
+  Pick<Facts, 'refusals' | 'sequenceIds' | 'willFill'>
 >;
 
 const MOVE = { topic: 't/n/x', from: 'a', to: 'b', as: 't/n/x' };
@@ -240,6 +240,29 @@ describe('with copyAttributes', () => {
     expect(calls.filter((path) => !path.startsWith('persistent/t/n/x/'))).toEqual([]);
     expect(calls).toEqual(expect.arrayContaining(['persistent/t/n/x/permissions/shop', 'persistent/t/n/x/retention']));
   });
+
+  it('the rights of a namespace count as left behind if only the topic gets them', () => {
+    const rights = inventory({ source, move: COPY }).filter(({ kind }) => kind === 'rights');
+    expect(rights.map(({ fate, what }) => `${fate}: ${what.replace(/ \(.*/, '')}`)).toEqual([
+      'carried: the rights of shop on the topic',
+      'leftBehind: the rights of shop on the namespace',
+    ]);
+  });
+
+  it.each<[string, object, boolean]>([
+    ['will fill', {}, true],
+    ['has marked', { 'isthmus.filledFrom': 'a:t/n' }, false],
+  ])(
+    'a namespace that the move %s gets the rights and policies, and keeps its own values',
+    (_, properties, willFill) => {
+      const destination = { namespace: { ...NEW.newNamespace, properties, message_ttl_in_seconds: 7 } };
+      const calls = ['start', 'cutover'].flatMap((when) =>
+        callsOf({ source, destination, move: COPY, willFill }, when),
+      );
+      expect(calls).toEqual(expect.arrayContaining(['namespaces/t/n/permissions/shop', 'namespaces/t/n/retention']));
+      expect(calls.filter((path) => path.includes('messageTTL'))).toEqual([expect.stringMatching(/^persistent/)]);
+    },
+  );
 
   it('is the only way in which a right is granted or a policy is set', () => {
     expect(inventory({ source }).filter(({ calls }) => calls !== undefined)).toEqual([]);

@@ -20,6 +20,7 @@ export {
   unknownName,
 } from '../connection/index.js';
 export {
+  checkMoves,
   describeTopic,
   groupMember,
   listTopics,

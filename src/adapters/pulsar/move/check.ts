@@ -2,7 +2,13 @@
 
 import { messageOf } from '../../../core/errors.js';
 import { placed } from '../../../core/health/index.js';
-import { describeItem, type InventoryItem, stopsCutover } from '../../../core/inventory/index.js';
+import {
+  acceptText,
+  describeItem,
+  type InventoryItem,
+  planClients,
+  stopsCutover,
+} from '../../../core/inventory/index.js';
 import {
   isPattern,
   type Move,
@@ -17,11 +23,17 @@ import {
 } from '../../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PatternCount, PlacedFinding, PlannedMove } from '../../../ports/index.js';
+import { plainName } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
+import { SERVER_ERROR } from '../protocol/index.js';
+import { RequestError, segmentTopic, storeOf } from '../topic/index.js';
 import { moveAdvice } from './advice.js';
+import { clientFacts } from './client-facts.js';
+import { tryToProduce } from './fence-producer.js';
 import { inspectMove } from './inspect.js';
 import { itemOf, Survey, takeInventory } from './inventory/index.js';
-import { describeTopic, listTopics, partitionsOf } from './topics.js';
+import { MoveRecords } from './record.js';
+import { describeTopic, type FoundTopic, listTopics, partitionsOf } from './topics.js';
 
 export interface MoveCheck {
   readonly findings: readonly PlacedFinding[];
@@ -34,10 +46,14 @@ type Clusters = ReadonlyMap<string, PulsarConnection>;
 const AT_ONCE = 8;
 const RIGHTS = 'check that the brokers answer, and that the role may produce and consume in both namespaces';
 
-/** Leaves out the moves of clusters that cannot be used. */
-export async function checkMoves(selection: Selection, clusters: Clusters): Promise<MoveCheck> {
+/** Leaves out the moves of clusters that cannot be used. With `group`, it checks only those topics. */
+export async function checkMoves(
+  selection: Selection,
+  clusters: Clusters,
+  group?: readonly string[],
+): Promise<MoveCheck> {
   const { moves = new Map() } = selection;
-  const { wanted, findings, patterns } = await selectMoves(moves, clusters);
+  const { wanted, findings, patterns } = await selectMoves(moves, clusters, group && new Set(group));
   const turns = new ConcurrencyLimit(AT_ONCE);
   const checks = wanted.map((move) =>
     turns.run(async () => {
@@ -49,7 +65,7 @@ export async function checkMoves(selection: Selection, clusters: Clusters): Prom
         settingsFor(selection, move.topic).directions.length > 0
           ? { findings: [{ ...fault, ...REPLICATED_SOURCE }] }
           : await checkMove(move, moves, from, to).catch((error: unknown) => ({
-              findings: [{ ...fault, what: messageOf(error), remedy: RIGHTS }],
+              findings: [{ ...fault, what: messageOf(error), remedy: remedyOf(error) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
       return checked.planned ?? [];
@@ -63,6 +79,10 @@ interface Checked {
   readonly planned?: PlannedMove;
 }
 
+function remedyOf(error: unknown): string {
+  return error instanceof RequestError && error.type === 'unauthorized' ? 'grant that right' : RIGHTS;
+}
+
 function whereOf({ topic, from, to }: Move): string {
   return `topic ${topic} from ${from} to ${to}`;
 }
@@ -73,16 +93,27 @@ async function checkMove(move: Move, moves: Moves, from: PulsarConnection, to: P
   const { source, destination, shape, isVerbatim } = plan;
   const partitions = 'partitions' in shape ? shape.partitions : undefined;
   const topic = `${partitions === undefined ? 'topic' : 'persistent'}://${move.as}`;
-  const facts = await new Survey({
-    ...{ move, moves: () => moves, subscriptionPrefix: from.subscriptionPrefix, hasBegun: plan.begun !== undefined },
+  const [{ subscriptionPrefix }, hasBegun] = [from, plan.begun !== undefined];
+  const ends = {
     source: { cluster: from, topic: source.topic, partitions: partitionsOf(source) },
     destination: { cluster: to, topic, partitions, isMissing: destination === undefined },
-  }).read(0);
+  };
+  const [facts, ofClients, cutover, unfenceable] = await Promise.all([
+    new Survey({ ...ends, move, moves: () => moves, subscriptionPrefix, hasBegun }).read(0),
+    ends.source.partitions === undefined ? undefined : clientFacts(ends.source, ends.destination, subscriptionPrefix),
+    hasBegun ? new MoveRecords(to.state, storeOf(move.topic, move.from, move.to, move.as)).cutover() : undefined,
+    fenceRights(move, from, source),
+  ]);
   const inventory = takeInventory(facts).map(itemOf);
   const [count, unit] =
     'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
   return {
-    findings: [...findings, ...moveAdvice(facts), ...inventory.flatMap((item) => leftBehind(move, item))],
+    findings: [
+      ...findings,
+      ...unfenceable,
+      ...moveAdvice(facts),
+      ...inventory.flatMap((item) => leftBehind(move, item)),
+    ],
     planned: {
       ...{ topic: move.topic, from: move.from, to: move.to, as: move.as },
       source: describeTopic(source.layout),
@@ -90,27 +121,42 @@ async function checkMove(move: Move, moves: Moves, from: PulsarConnection, to: P
       createsDestination: destination === undefined,
       isVerbatim,
       inventory,
+      ...(ofClients && { clients: planClients(ofClients, move.accept) }),
+      ...(hasBegun && { stage: cutover?.stage ?? 'copying' }),
     },
   };
+}
+
+/** Copying needs only the right to consume, so a missing right to produce would not show before the cut-over. */
+async function fenceRights(move: Move, cluster: PulsarConnection, { topic, layout }: FoundTopic): Promise<Finding[]> {
+  const [first] = layout.active;
+  // A producer would create a partition that the brokers have deleted.
+  if (first === undefined || first.createdAtMs === 0) return [];
+  const { client, subscriptionPrefix } = cluster;
+  const refusal = await tryToProduce({ client, subscriptionPrefix, topic: segmentTopic(plainName(topic), first) });
+  if (refusal?.type !== 'refused' || refusal.code !== SERVER_ERROR.authorization) return [];
+  const what = `the fence of the cut-over is a producer: ${refusal.message}`;
+  return [{ severity: 'fault', where: whereOf(move), what, remedy: 'grant that right' }];
 }
 
 /** The move can begin all the same, so it is no fault. */
 function leftBehind(move: Move, item: InventoryItem): readonly Finding[] {
   if (item.fate !== 'leftBehind' || item.isAccepted) return [];
-  const accept = `${stopsCutover(item) ? 'Otherwise, the cut-over stops until the move has' : 'Or give the move'} accept: [${item.kind}]`;
+  const accept = `${stopsCutover(item) ? 'Otherwise, the cut-over stops until the move has' : 'Or give the move'} ${acceptText([item])}`;
   const [what, remedy] = [`it leaves behind ${describeItem(item)}`, `${item.remedy}. ${accept}`];
   return [{ severity: 'advice', code: 'leftBehind', where: whereOf(move), what, remedy }];
 }
 
-async function selectMoves(moves: Moves, clusters: Clusters) {
+async function selectMoves(moves: Moves, clusters: Clusters, group: ReadonlySet<string> | undefined) {
   const wanted = new Map<string, Move>();
   const findings: PlacedFinding[] = [];
   const patterns: PatternCount[] = [];
+  const namespaces = group && new Set(Array.from(group, namespaceOf));
   const lists = new Map<string, Promise<readonly string[] | string>>();
   for (const [entry, { from }] of moves) {
     const cluster = clusters.get(from);
-    if (cluster === undefined) continue;
     const namespace = namespaceOf(entry);
+    if (cluster === undefined || namespaces?.has(namespace) === false) continue;
     const list = () => listTopics(cluster.admin, namespace).catch(messageOf);
     const listed = await getOrCreate(lists, JSON.stringify([from, namespace]), list);
     if (typeof listed === 'string' && isPattern(entry)) {
@@ -123,9 +169,9 @@ async function selectMoves(moves: Moves, clusters: Clusters) {
       .filter((topic) => [topic, ...possibleOwners(topic)].some((name) => matches(entry, name)))
       .flatMap((topic) => moveOf(moves, topic, (name) => topics.has(name)) ?? [])
       .filter((move) => move.from === from);
-    for (const move of found) wanted.set(move.topic, move);
+    for (const move of found) if (group?.has(move.topic) !== false) wanted.set(move.topic, move);
     if (isPattern(entry)) patterns.push({ pattern: entry, topics: found.length });
-    if (found.length > 0) continue;
+    if (found.length > 0 || group !== undefined) continue;
     const [what, remedy] = ['it selects no topic yet', 'correct it, unless its topics will be created later'];
     findings.push({
       severity: 'advice',
@@ -136,5 +182,45 @@ async function selectMoves(moves: Moves, clusters: Clusters) {
       remedy,
     });
   }
+  const leaving = [...wanted.values()].filter(({ from, to }) => from !== to);
+  for (const [key, { from, topic }] of new Map(
+    leaving.map((one) => [JSON.stringify([one.from, namespaceOf(one.topic)]), one]),
+  )) {
+    const [cluster, listed] = [clusters.get(from), await lists.get(key)];
+    if (cluster === undefined || typeof listed !== 'object') continue;
+    findings.push(
+      ...(await notTaken(
+        cluster,
+        namespaceOf(topic),
+        listed.filter((one) => wanted.get(one)?.from !== from),
+      )),
+    );
+  }
   return { wanted: [...wanted.values()].sort((a, b) => a.topic.localeCompare(b.topic)), findings, patterns };
+}
+
+const NAMED_TOPICS = 10;
+
+/** Names the other topics of a namespace that leaves its cluster. Their clients may share an address with those of the move. */
+async function notTaken(
+  { name, admin, stateNamespace }: PulsarConnection,
+  namespace: string,
+  others: readonly string[],
+): Promise<readonly PlacedFinding[]> {
+  const stored = await admin.persistentTopics(namespace);
+  const transient = (stored.type === 'ok' ? stored.value : []).filter((one) => one.startsWith('non-persistent://'));
+  const ofApplications = others.filter((one) => one !== `${stateNamespace}/state` && one !== `${stateNamespace}/lock`);
+  const topics = [
+    ...new Set([...ofApplications, ...transient.map((one) => one.replace(/-partition-\d+$/, ''))]),
+  ].sort();
+  if (topics.length === 0) return [];
+  const more = topics.length > NAMED_TOPICS ? ` and ${topics.length - NAMED_TOPICS} more` : '';
+  return [
+    {
+      ...{ severity: 'advice', code: 'moveAtRisk', place: { cluster: name, namespace } },
+      where: `namespace ${namespace} on cluster ${name}`,
+      what: `this plan does not take ${topics.slice(0, NAMED_TOPICS).join(', ')}${more}`,
+      remedy: `if their clients use an address that you switch, move these topics too${transient.length > 0 ? '. Create a non-persistent one on the destination yourself' : ''}`,
+    },
+  ];
 }

@@ -38,7 +38,7 @@ export function describeClient(client: ConnectedClient): string {
 export function planClients(
   clients: readonly ConnectedClient[],
   ledgers: ReadonlyMap<number, Ledgers>,
-  accepted: readonly InventoryKind[] = [],
+  accepted: readonly string[] = [],
 ): readonly InventoryItem[] {
   const items = new Map<string, InventoryItem>();
   for (const client of clients) {

@@ -54,9 +54,9 @@ const ENCRYPTED: Note = {
   remedy: 'give the destination as many partitions as the source has, or a number that divides it',
 };
 
-function unreadPolicies({ from }: Move): Note {
+function unreadPolicies({ from }: Move, reason: string): Note {
   return {
-    what: 'the move has copyAttributes, but the credentials may not read the policies of the source',
+    what: `the move has copyAttributes, but the credentials may not read the policies of the source: ${reason}`,
     remedy: `give the cluster ${from} the layoutToken of a tenant admin`,
   };
 }
@@ -93,7 +93,8 @@ async function loadBegun(
 async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection): Promise<Plan> {
   const source =
     (await only(from, move.topic)) ?? refuse(`the source does not exist on ${from.name}`, 'correct its name');
-  const destination = await only(to, move.as);
+  const hasNamespace = await namespaceExists(to, namespaceOf(move.as));
+  const destination = hasNamespace ? await only(to, move.as) : undefined;
   const [createdAtMs, otherAtMs] = [source, destination].map((one) => one?.layout.active[0]?.createdAtMs);
   const mayBeSame = source.topic === destination?.topic && createdAtMs === otherAtMs && createdAtMs !== 0;
   if (mayBeSame && (await checkDistinct(source.topic, from, to)).length > 0) {
@@ -103,7 +104,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
     );
   }
   const shape = shapeOf(move, source, destination);
-  if (destination === undefined) await checkCreation(move, to, shape);
+  if (destination === undefined) await checkCreation(move, to, shape, hasNamespace);
   const { subscription } = directionNames(from.subscriptionPrefix, move);
   const readerName = `${from.subscriptionPrefix}.check`;
   const subscriptions = await from.admin.subscriptions(source.topic);
@@ -125,7 +126,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   if (survey?.hasEncryptedBatches && dividesBatches(source, shape, destination)) faults.push(ENCRYPTED);
   if (move.copyAttributes === true) {
     const policies = await from.admin.namespacePolicies(namespaceOf(move.topic));
-    if (policies.type === 'unauthorized') faults.push(unreadPolicies(move));
+    if (policies.type === 'unauthorized') faults.push(unreadPolicies(move, policies.reason));
   }
   if (faults.length > 0) throw new Refusal(faults);
   const partitioner = partitionerFor(move, source, shape);
@@ -187,19 +188,30 @@ function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destina
   return count === undefined ? { segments: model.layout.active.length } : { partitions: count };
 }
 
+/** Brokers tell only a tenant admin that a namespace is missing. They refuse any other role, as if it lacked a right. */
+async function namespaceExists({ admin }: PulsarConnection, namespace: string): Promise<boolean> {
+  const topics = await admin.persistentTopics(namespace);
+  const found = topics.type === 'unauthorized' ? await admin.namespacePolicies(namespace) : topics;
+  return found.type !== 'notFound';
+}
+
 async function checkCreation(
   { as, copyAttributes }: Move,
   { admin, client, name }: PulsarConnection,
   shape: Shape,
+  hasNamespace: boolean,
 ): Promise<void> {
   const namespace = namespaceOf(as);
-  const topics = await admin.persistentTopics(namespace);
-  if (topics.type !== 'notFound') required(topics, `the topics of ${namespace}`);
+  if (hasNamespace) required(await admin.persistentTopics(namespace), `the topics of ${namespace}`);
   else if (copyAttributes !== true)
     refuse(
       `the namespace ${namespace} does not exist on ${name}`,
       'create it, set copyAttributes: true, or correct as',
     );
+  const tenant = hasNamespace ? undefined : await admin.namespaces(namespace.slice(0, namespace.indexOf('/')));
+  const creating = tenant?.type === 'notFound' ? await admin.brokerConfiguration() : undefined;
+  if (creating?.type === 'unauthorized')
+    refuse(`the tenant of ${namespace} does not exist. To create it, ${creating.reason}`, 'create the tenant yourself');
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
   if (badName) throw new Refusal([badName]);
   if ('partitions' in shape) return;

@@ -12,6 +12,7 @@ export {
 export { RequestError, required, type TopicRequests, topicRequests } from './requests.js';
 export {
   newerSchemas,
+  numberedSchemas,
   placesOf,
   type SchemaDestination,
   type SchemaSource,

@@ -69,10 +69,15 @@ const NO_SCHEMA = 0;
  * Returns the versions of a topic's schema in their order, up to the latest or a given one. Leaves out those before a deletion.
  * Rejects if the broker does not tell them.
  */
-export async function schemaHistory(
+export async function schemaHistory(source: SchemaSource, upTo?: Uint8Array): Promise<readonly TopicSchema[]> {
+  return (await numberedSchemas(source, upTo)).history;
+}
+
+/** Like `schemaHistory`, with the number of the first version; 0 without one. */
+export async function numberedSchemas(
   { client, topic }: SchemaSource,
   upTo?: Uint8Array,
-): Promise<readonly TopicSchema[]> {
+): Promise<{ readonly first: number; readonly history: readonly TopicSchema[] }> {
   const read = async (version: Uint8Array | undefined) => {
     const found = await client.getSchema(topic, version);
     if (found.type === 'found') return found.schema.type === NO_SCHEMA ? undefined : found;
@@ -80,14 +85,14 @@ export async function schemaHistory(
     throw new Error(`the schemas of ${topic}: ${reasonOf(found)}`);
   };
   const last = await read(upTo);
-  if (last === undefined) return [];
+  if (last === undefined) return { first: 0, history: [] };
   const history = [last.schema];
   for (let number = numberOf(upTo ?? last.version) - 1; number >= 0; number--) {
     const earlier = await read(versionOf(number));
     if (earlier === undefined) break;
     history.push(earlier.schema);
   }
-  return history.reverse();
+  return { first: numberOf(upTo ?? last.version) + 1 - history.length, history: history.reverse() };
 }
 
 /** Returns the versions after the last one that a destination has. An older one would become its latest version. */

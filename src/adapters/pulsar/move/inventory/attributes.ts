@@ -11,23 +11,27 @@ import {
   valuesOf,
 } from '../../admin/index.js';
 import { labelOf } from '../../topic/index.js';
-import { type Attributes, COPY, CREATED_FROM, type Entry, type Facts, left } from './facts.js';
+import { type Attributes, COPY, CREATED_FROM, type Entry, type Facts, FILLED_FROM, left } from './facts.js';
 
 /**
- * True if the move may change the destination's namespace, because it creates or has created it. Any other namespace can have
- * topics of other applications, so its attributes are given to the destination topic alone.
+ * True if the move may change the destination's namespace, because it creates or fills it. Any other namespace can have topics of
+ * other applications, so its attributes are given to the destination topic alone. With `replaces`, the change would replace a value
+ * of the namespace, which is the operator's unless the move has created it.
  */
-export function ownsNamespace({ move, destination }: Facts): boolean {
-  const mark = valuesOf(valuesOf(destination.namespace).properties)[CREATED_FROM];
-  const isOwn = destination.namespace === 'missing' || mark === labelOf(move.from, namespaceOf(move.topic));
-  return move.copyAttributes === true && isOwn;
+export function ownsNamespace({ move, destination, willFill = false }: Facts, replaces = false): boolean {
+  const hasMark = (mark: string) =>
+    valuesOf(valuesOf(destination.namespace).properties)[mark] === labelOf(move.from, namespaceOf(move.topic));
+  const creates = destination.namespace === 'missing' || hasMark(CREATED_FROM);
+  return move.copyAttributes === true && (creates || (!replaces && (willFill || hasMark(FILLED_FROM))));
 }
 
 export function pathsOf({ name }: Attributes): { readonly topic: string; readonly namespace: string } {
   return { topic: persistentPath(name), namespace: `namespaces/${namespacePath(namespaceOf(name))}` };
 }
 
-export const ONLY_NAMESPACE = 'only a namespace can have it, and the move changes no namespace that it has not created';
+export const ONLY_NAMESPACE =
+  'only a namespace can have it, and the move leaves this namespace as the operator has set it';
+const ONLY_TOPICS = 'only the moved topics have them, so new topics, dead letters and pattern consumers are refused';
 export const NOT_COPIED = 'the destination lacks it';
 
 /** An item that `call` carries at the start. `obstacle` says why no call can. */
@@ -44,8 +48,8 @@ function copied(
   return { ...item, fate: 'carried', due: 'start', calls: [call] };
 }
 
-function namespaceObstacle(facts: Facts): string | undefined {
-  const isOpen = facts.move.copyAttributes !== true || ownsNamespace(facts);
+function namespaceObstacle(facts: Facts, replaces = false): string | undefined {
+  const isOpen = facts.move.copyAttributes !== true || ownsNamespace(facts, replaces);
   return isOpen ? undefined : ONLY_NAMESPACE;
 }
 
@@ -73,13 +77,24 @@ export function* rightEntries(facts: Facts): Iterable<Entry> {
     const isShared = level === 'onNamespace' && ownsNamespace(facts);
     for (const [role, actions] of wanted[level]) {
       const [onNamespace = [], onTopic = []] = [has.onNamespace.get(role), has.onTopic.get(role)];
-      const what = `the rights of ${role} on the ${level === 'onTopic' ? 'topic' : 'namespace'} (${actions.join(', ')})`;
+      const whatOn = (place: string) => `the rights of ${role} on the ${place} (${actions.join(', ')})`;
+      const isNarrowed = level === 'onNamespace' && !isShared && lacks(onNamespace, actions);
+      const what = whatOn(level === 'onTopic' || isNarrowed ? 'topic' : 'namespace');
       const path = `${isShared ? paths.namespace : paths.topic}/permissions/${encodeURIComponent(role)}`;
       const call = { method: 'POST', path, body: union(isShared ? onNamespace : onTopic, actions) } as const;
       const isThere = !lacks(isShared ? onNamespace : union(onNamespace, onTopic), actions);
       const isScalable = !isShared && destination.partitions === undefined;
       const obstacle = isScalable ? 'a scalable topic has only the rights of its namespace' : undefined;
-      yield copied(facts, { kind: 'rights', what }, isThere, call, obstacle);
+      const entry = copied(facts, { kind: 'rights', what }, isThere, call, obstacle);
+      if (!isNarrowed || entry.fate === 'carried') yield entry;
+      if (!isNarrowed) continue;
+      const remedy = facts.move.copyAttributes === true ? 'grant them on the namespace of the destination' : COPY;
+      yield left(
+        'rights',
+        whatOn('namespace'),
+        entry.fate === 'carried' ? ONLY_TOPICS : (entry.why ?? NOT_COPIED),
+        remedy,
+      );
     }
   }
   for (const [name, roles] of wanted.onSubscriptions) {
@@ -113,8 +128,12 @@ export function* propertyEntries(facts: Facts): Iterable<Entry> {
   const ofNamespace = ({ namespace }: Attributes) => valuesOf(valuesOf(namespace).properties);
   const isFixed = destination.partitions === undefined && destination.isMissing !== true;
   const immutable = isFixed ? 'a scalable topic gets its properties only when it is created' : undefined;
+  const present = ofNamespace(destination);
+  const replaces = Object.entries(withoutInternal(ofNamespace(source))).some(
+    ([name, value]) => (present[name] ?? value) !== value,
+  );
   for (const [level, all, has, obstacle] of [
-    ['namespace', ofNamespace(source), ofNamespace(destination), namespaceObstacle(facts)],
+    ['namespace', ofNamespace(source), present, namespaceObstacle(facts, replaces)],
     ['topic', source.properties, destination.properties, immutable],
   ] as const) {
     const wanted = Object.entries(withoutInternal(all));
@@ -137,17 +156,19 @@ const OF_ONE_CLUSTER = [
   ],
   ...['clusterDispatchRate', 'replicatorDispatchRate', 'is_allow_auto_update_schema_with_replicator'],
 ];
+const NOT_KNOWN = 'this version of isthmus does not know it';
 const KNOWN = new Set([...OF_ONE_CLUSTER, 'auth_policies', 'properties', ...POLICIES.map(({ key }) => key)]);
 
 /** Names what cannot be read or understood. It may be anything, so it counts as something that can lose a message. */
 export function* unknownEntries({ move, source, destination }: Facts): Iterable<Entry> {
-  for (const [{ namespace, policies }, end] of [
+  for (const [{ namespace, policies, refusal }, end] of [
     [source, 'source'],
     [destination, 'destination'],
   ] as const) {
     if (namespace !== 'unreadable' && policies !== 'unreadable') continue;
     const remedy = `give the cluster ${end === 'source' ? move.from : move.to} the layoutToken of a tenant admin`;
-    yield left('unknown', `the policies and rights of the ${end}`, 'the credentials may not read them', remedy, true);
+    const why = refusal ?? 'the credentials may not read them';
+    yield { ...left('unknown', `the policies and rights of the ${end}`, why, remedy, true), name: 'unreadPolicies' };
   }
   if (move.from !== move.to && (source.broker === undefined || destination.broker === undefined)) {
     const why = "only a super-user may read them, so Pulsar's defaults were compared";
@@ -160,7 +181,7 @@ export function* unknownEntries({ move, source, destination }: Facts): Iterable<
     if (KNOWN.has(key) || isEmpty(value) || value === false || value === '') continue;
     const what = `the policy ${key} of the namespace (${describeValue(value)})`;
     if (contains(valuesOf(destination.namespace)[key], value)) yield { kind: 'unknown', what, fate: 'carried' };
-    else yield left('unknown', what, 'this version of isthmus does not know it', 'set it on the destination', true);
+    else yield { ...left('unknown', what, NOT_KNOWN, 'set it on the destination', true), name: key };
   }
 }
 

@@ -1,21 +1,17 @@
 /** Changes the destination of a move, so that it has what the inventory says is due. */
-import { namespaceOf } from '../../../../core/selection/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../../platform/index.js';
 import type { PulsarAdmin } from '../../admin/index.js';
 import {
-  namespacePath,
   type PolicyCall,
   persistentPath,
   plainName,
   policyCall,
   policyNamed,
   topicPolicies,
-  valuesOf,
 } from '../../admin/index.js';
 import { reasonOf, SERVER_ERROR, type TopicSchema } from '../../protocol/index.js';
-import { labelOf, newerSchemas, required, schemaHistory, segmentTopic } from '../../topic/index.js';
-import { CREATED_FROM, type Facts } from './facts.js';
-import { type End, readTenant, tenantPath } from './read.js';
+import { newerSchemas, required, schemaHistory, segmentTopic } from '../../topic/index.js';
+import type { End } from './read.js';
 
 /** A broker applies a policy of a topic after it has read it from a system topic. */
 export const APPLY_MS = 5_000;
@@ -28,32 +24,6 @@ export async function send(admin: PulsarAdmin, calls: readonly PolicyCall[]): Pr
     if (result.type !== 'ok') return `the destination refuses it: ${result.reason}`;
   }
   return undefined;
-}
-
-/** Creates the tenant and the namespace of the destination if they are missing. Returns the names of those that it has created. */
-export async function createNamespace(
-  { topic, from, as }: Facts['move'],
-  source: PulsarAdmin,
-  destination: PulsarAdmin,
-): Promise<readonly string[]> {
-  const namespace = namespaceOf(as);
-  if ((await destination.namespacePolicies(namespace)).type !== 'notFound') return [];
-  const created: string[] = [];
-  const create = async (what: string, path: string, body: object) => {
-    const result = await destination.classic.requests.change({ method: 'PUT', path, body, as: 'layout' });
-    // The move of another topic may have been first.
-    if (result.type === 'conflict') return;
-    required(result, `creating ${what}`);
-    created.push(what);
-  };
-  if ((await readTenant(destination, as)) === 'missing') {
-    const { clusterName } = required(await destination.brokerConfiguration(), 'the name of the cluster');
-    const { adminRoles = [] } = valuesOf(await readTenant(source, topic));
-    await create(`the tenant of ${namespace}`, tenantPath(as), { adminRoles, allowedClusters: [clusterName] });
-  }
-  const properties = { [CREATED_FROM]: labelOf(from, namespaceOf(topic)) };
-  await create(`the namespace ${namespace}`, `namespaces/${namespacePath(namespace)}`, { properties });
-  return created;
 }
 
 export async function carrySchemas(source: End, destination: End): Promise<void> {

@@ -19,7 +19,7 @@ export function* subscriptionEntries(facts: Facts): Iterable<Entry> {
   for (const subscription of source.subscriptions) {
     const { name, isDurable, type, properties, ranges } = subscription;
     if (!SUBSCRIPTION_TYPES.includes(type)) {
-      yield left('unknown', `the type ${type} of the subscription ${name}`, NOT_KNOWN, TRY_IT, true);
+      yield { ...left('unknown', `the type ${type} of the subscription ${name}`, NOT_KNOWN, TRY_IT, true), name };
     }
     if (!isDurable) continue;
     const isPartial = ranges.size < (source.partitions ?? 0);
@@ -48,7 +48,7 @@ export function* subscriptionEntries(facts: Facts): Iterable<Entry> {
     yield left('readers', 'the positions of readers', why, 'start readers at the first message, or at a time');
   }
   for (const mode of source.accessModes.filter((one) => !ACCESS_MODES.includes(one))) {
-    yield left('unknown', `producers with the access mode ${mode}`, NOT_KNOWN, TRY_IT, true);
+    yield { ...left('unknown', `producers with the access mode ${mode}`, NOT_KNOWN, TRY_IT, true), name: mode };
   }
 }
 
@@ -60,13 +60,14 @@ function* acknowledgementEntries({ name, ranges }: SubscriptionFacts, { move, de
   const moved = destination.subscriptions.find((one) => one.name === name)?.ranges.values() ?? [];
   const [most, limit] = [Math.max(0, ...sums.values(), ...moved), storedRanges(destination.broker)];
   if (most <= limit) return;
-  yield left(
+  const entry = left(
     'acknowledgements',
     `some acknowledgements of the subscription ${name}`,
     `one partition of the destination gets ${most} separate ranges of them, and its broker stores ${limit}. The other messages come again after an unload`,
     `let the consumers acknowledge the messages in between, or raise ${RANGES_SETTING} on ${move.to}`,
     true,
   );
+  yield { ...entry, name };
 }
 
 export function* schemaEntries({ source, destination }: Facts): Iterable<Entry> {

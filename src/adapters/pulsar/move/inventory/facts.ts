@@ -17,6 +17,8 @@ export interface Attributes {
   readonly tenant: Values | 'missing' | 'unreadable';
   readonly namespace: Values | 'missing' | 'unreadable';
   readonly policies: TopicPolicies | 'unreadable';
+  /** Why the policies are unreadable. */
+  readonly refusal?: string;
   readonly properties: Values;
   readonly schemas: readonly TopicSchema[];
 }
@@ -61,6 +63,8 @@ export interface Facts {
   readonly sequenceIds: ReadonlyMap<string, bigint>;
   /** True if the move has begun without the compacted view of its source. */
   readonly skipsCompactedView?: boolean;
+  /** True if the move has yet to begin, and will mark the destination's namespace with `FILLED_FROM`. */
+  readonly willFill?: boolean;
   /** Why the destination has not taken an item, by `InventoryItem.what`. */
   readonly refusals: ReadonlyMap<string, string>;
 }
@@ -79,6 +83,9 @@ export interface Entry extends InventoryItem {
 
 /** This property marks a namespace that a move has created. Its value is `labelOf` the source's namespace. */
 export const CREATED_FROM = 'isthmus.createdFrom';
+
+/** Like `CREATED_FROM`, for a namespace that the operator has created, and that has only the topics of the source's. */
+export const FILLED_FROM = 'isthmus.filledFrom';
 
 export const COPY = 'set copyAttributes: true, or set it on the destination';
 

@@ -1,5 +1,5 @@
 /** Gives everything that the source of a move has a fate. */
-import type { InventoryItem } from '../../../../core/inventory/index.js';
+import { type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
 import { propertyEntries, rightEntries, unknownEntries } from './attributes.js';
 import { producerEntries, replicatorEntries, retryEntries, schemaEntries, subscriptionEntries } from './clients.js';
 import type { Entry, Facts } from './facts.js';
@@ -19,15 +19,14 @@ export function takeInventory(facts: Facts): readonly Entry[] {
       refusal === undefined
         ? entry
         : { ...entry, fate: 'leftBehind', why: refusal, remedy: 'remove that cause, or set it on the destination' };
-    return settled.fate === 'leftBehind'
-      ? { ...settled, isAccepted: facts.move.accept?.includes(entry.kind) ?? false }
-      : settled;
+    return settled.fate === 'leftBehind' ? { ...settled, isAccepted: isAccepted(entry, facts.move.accept) } : settled;
   });
 }
 
 /** Leaves out how an entry is carried. */
 export function itemOf({
   kind,
+  name,
   what,
   fate,
   due,
@@ -38,5 +37,5 @@ export function itemOf({
 }: Entry): InventoryItem {
   const rest =
     fate === 'leftBehind' ? { ...(remedy !== undefined && { remedy }), canLose, isAccepted } : due && { due };
-  return { kind, what, fate, ...(why !== undefined && { why }), ...rest };
+  return { kind, ...(name !== undefined && { name }), what, fate, ...(why !== undefined && { why }), ...rest };
 }

@@ -5,6 +5,8 @@ export { itemOf, takeInventory } from './fates.js';
 export { MoveInventory } from './move-inventory.js';
 export { idleSeconds, levelsOf } from './policies.js';
 export { withInventory } from './ports.js';
+export type { End } from './read.js';
 export { retryTopicsOf } from './retry-topics.js';
+export { schemaNumbers } from './schema-numbers.js';
 export { createByConsumer } from './subscriptions.js';
 export { Survey, topicsOf } from './survey.js';

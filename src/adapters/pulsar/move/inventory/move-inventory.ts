@@ -4,13 +4,15 @@ import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { sharedAbortController, systemClock } from '../../../../platform/index.js';
 import { type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
-import { directionOf, storeOf } from '../../topic/index.js';
+import { directionOf, keeperOf, storeOf } from '../../topic/index.js';
 import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
-import { APPLY_MS, carrySchemas, createNamespace, registerSchemas, send } from './carry.js';
+import { APPLY_MS, carrySchemas, registerSchemas, send } from './carry.js';
 import type { Entry, Facts } from './facts.js';
 import { itemOf, takeInventory } from './fates.js';
+import { prepareNamespace } from './namespace.js';
 import { readProperties } from './read.js';
+import { alignSchemas } from './schema-numbers.js';
 import { createSubscriptions } from './subscriptions.js';
 import { Survey } from './survey.js';
 import { InventoryWatch } from './watch.js';
@@ -43,8 +45,15 @@ export class MoveInventory {
 
   /** Returns what it has created, such as `the namespace shop/eu`. Does nothing without `copyAttributes`. */
   async createNamespace(): Promise<readonly string[]> {
-    const { move, from, to } = this.ends;
-    return move.copyAttributes === true ? createNamespace(move, from.admin, to.admin) : [];
+    const { move, moves, from, to } = this.ends;
+    if (move.copyAttributes !== true) return [];
+    return prepareNamespace({ move, moves: moves?.() ?? new Map(), source: from.admin, destination: to.admin });
+  }
+
+  /** Call it only before the record `begun` is stored. */
+  alignSchemas(begun: Begun): Promise<void> {
+    const { source, destination, subscriptionPrefix, move } = this.surveyOf(begun).of;
+    return alignSchemas(source, destination, keeperOf(subscriptionPrefix, move));
   }
 
   /** The properties with which a scalable destination is created, because they cannot be set later. */
@@ -127,7 +136,7 @@ export class MoveInventory {
       const facts = await this.surveyOf(begun).read(STATUS_MS);
       return takeInventory(withTakenRights(facts, (await this.records.cutover())?.rights ?? [])).map(itemOf);
     };
-    return new InventoryWatch(this.ends.move, take, isLeader);
+    return new InventoryWatch(() => this.surveyOf(begun).move, take, isLeader);
   }
 
   /** Carries the entries that `isDue` selects, until the destination shows them. Notes why it does not. */

@@ -84,14 +84,17 @@ function* entriesOf(policy: Policy, facts: Facts): Iterable<Entry> {
   const isDefault = wanted.ofNamespace === undefined && isSame(wanted.inherited, policy.ofBroker?.({}));
   const inherited = isDefault ? keptWhileIdle(policy, facts) : wanted.inherited;
   const owner = wanted.ofNamespace === undefined ? 'the brokers' : 'the namespace';
-  const isMirrored = ownsNamespace(facts) && inherited !== undefined;
+  const replaces = has.ofNamespace !== undefined && !contains(has.ofNamespace, inherited);
+  const isMirrored = ownsNamespace(facts, replaces) && inherited !== undefined;
   if (isMirrored) yield entryOf(policy, facts, { owner, value: inherited, has: has.inherited, level: 'namespace' });
   if (wanted.topic !== undefined) {
     // The topic needs a value of its own if that of its namespace is about to change.
     const present = isMirrored ? has.topic : has.applied;
     yield entryOf(policy, facts, { owner: 'the topic', value: wanted.topic, has: present, level: 'topic' });
   } else if (inherited !== undefined && !isMirrored) {
-    yield entryOf(policy, facts, { owner, value: inherited, has: has.applied, level: 'topic' });
+    const entry = entryOf(policy, facts, { owner, value: inherited, has: has.applied, level: 'topic' });
+    const isNarrowed = entry.fate === 'carried' && !contains(has.inherited, inherited);
+    yield isNarrowed ? { ...entry, why: 'only to the moved topics, not to later ones' } : entry;
   } else {
     const extra = isMirrored ? has.topic : has.applied;
     if (extra !== undefined && !isSame(extra, wanted.applied)) yield* extraOf(policy, extra, wanted.applied);

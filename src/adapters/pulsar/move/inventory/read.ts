@@ -36,12 +36,16 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
   const { cluster, topic, partitions, isMissing } = end;
   const { admin } = cluster;
   const name = plainName(topic);
-  const [broker, tenant, namespace] = await Promise.all([
+  const [broker, tenant, read] = await Promise.all([
     admin.brokerConfiguration().then((result) => known(result, `the settings of ${cluster.name}`)),
     readTenant(admin, name),
-    admin.namespacePolicies(namespaceOf(name)).then((result) => known(result, `the namespace of ${name}`)),
+    admin.namespacePolicies(namespaceOf(name)),
   ]);
-  const around = { name, partitions, broker: typeof broker === 'string' ? undefined : broker, tenant, namespace };
+  const namespace = known(read, `the namespace of ${name}`);
+  const around = {
+    ...{ name, partitions, broker: typeof broker === 'string' ? undefined : broker, tenant, namespace },
+    ...(read.type === 'unauthorized' && { refusal: read.reason }),
+  };
   if (isMissing) return { ...around, isMissing, policies: new Map(), properties: {}, schemas: [] };
   const isScalable = partitions === undefined;
   const [policies, properties, schemas] = await Promise.all([
@@ -86,9 +90,11 @@ export async function readClients({ cluster, topic, partitions, isMissing }: End
   const { admin } = cluster;
   if (isMissing) return clientsIn(new Map(), prefix);
   if (partitions !== undefined) {
-    const statistics = known(await admin.classic.statistics(topic), `the statistics of ${topic}`);
-    if (statistics === 'unreadable') throw new Error(`the credentials may not read the statistics of ${topic}`);
-    return clientsIn(statistics === 'missing' ? new Map() : statistics.partitions, prefix);
+    const read = await admin.classic.statistics(topic);
+    return clientsIn(
+      read.type === 'notFound' ? new Map() : required(read, `the statistics of ${topic}`).partitions,
+      prefix,
+    );
   }
   const all = required(await admin.subscriptions(topic), `the subscriptions of ${topic}`);
   const foreign = new Map([...all].filter(([name]) => isApplicationSubscription(name, prefix)));

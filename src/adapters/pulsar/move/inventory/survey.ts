@@ -1,10 +1,11 @@
 /** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
-import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
+import { configuredMove, type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
 import type { Policy, PulsarAdmin } from '../../admin/index.js';
 import { RequestError, storeOf } from '../../topic/index.js';
 import { listTopics } from '../topics.js';
 import type { Facts } from './facts.js';
+import { mayFill } from './namespace.js';
 import { policiesOf } from './policies.js';
 import { type End, readAttributes, readClients, readSequenceIds } from './read.js';
 import { retryTopicsOf } from './retry-topics.js';
@@ -27,9 +28,16 @@ export class Survey {
 
   constructor(readonly of: Surveyed) {}
 
+  /** The move with the present value of `accept`, which can change while the move runs. */
+  get move(): Facts['move'] {
+    const { move, moves } = this.of;
+    return { ...move, accept: (configuredMove(moves(), move) ?? move).accept };
+  }
+
   /** `listAgeMs` is how old the list of the source's namespace may be. */
   async read(maxAgeMs: number, listAgeMs = LIST_MS): Promise<Facts> {
-    const { move, moves, source, destination, subscriptionPrefix: prefix } = this.of;
+    const { move } = this;
+    const { moves, source, destination, subscriptionPrefix: prefix, hasBegun } = this.of;
     const nowMs = systemClock.now();
     const kept = nowMs - this.readAtMs < maxAgeMs ? this.last : undefined;
     const [ofSource, ofDestination] = await Promise.all([
@@ -44,7 +52,12 @@ export class Survey {
       topicsOf(source.cluster.admin, namespaceOf(move.topic), listAgeMs),
     ]);
     if (kept === undefined) this.readAtMs = nowMs;
+    const admins = { source: source.cluster.admin, destination: destination.cluster.admin };
     this.last = {
+      willFill:
+        !hasBegun &&
+        typeof to.namespace !== 'string' &&
+        (await mayFill({ move, moves: moves(), ...admins }, to.namespace)),
       ...{ move, sequenceIds, refusals: this.refusals },
       skipsCompactedView: ofSource.isCompacted && (await this.skipsCompactedView()),
       source: { ...from, ...ofSource },
@@ -56,7 +69,7 @@ export class Survey {
 
   /** Earlier releases moved a compacted source only if that was accepted, and stored no record of its view. */
   private async skipsCompactedView(): Promise<boolean> {
-    const { move, destination, hasBegun } = this.of;
+    const [{ move }, { destination, hasBegun }] = [this, this.of];
     if (!hasBegun || !move.accept?.includes('compacted')) return false;
     const store = storeOf(move.topic, move.from, move.to, move.as);
     return (await destination.cluster.state.loadMove(store, 'compacted')) === undefined;

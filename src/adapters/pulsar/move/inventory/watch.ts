@@ -1,7 +1,7 @@
 /** Takes the inventory of a running move from time to time, so that the status shows what is left behind. */
 import { messageOf } from '../../../../core/errors.js';
 import type { Condition } from '../../../../core/health/index.js';
-import { describeItem, type InventoryItem, stopsCutover } from '../../../../core/inventory/index.js';
+import { describeItem, type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
 import { sharedAbortController, sleepOrAbort, systemClock } from '../../../../platform/index.js';
 import type { Facts } from './facts.js';
 
@@ -17,7 +17,7 @@ export class InventoryWatch {
   private readonly closing = sharedAbortController();
 
   constructor(
-    private readonly move: Facts['move'],
+    private readonly move: () => Facts['move'],
     private readonly take: () => Promise<readonly InventoryItem[]>,
     private readonly isLeader: () => boolean,
   ) {
@@ -26,14 +26,14 @@ export class InventoryWatch {
 
   /** Leaves out what the operator has accepted. */
   *conditions(): Iterable<Condition> {
-    const { topic, from, to } = this.move;
+    const { topic, from, to, accept } = this.move();
     const about = { code: 'leftBehind', place: { topic, from, to }, command: ['check', topic] } as const;
-    const open = this.items.filter(({ fate, isAccepted }) => fate === 'leftBehind' && !isAccepted);
+    const open = this.items.filter((item) => item.fate === 'leftBehind' && !isAccepted(item, accept));
     if (this.failures.length >= REPORTED_FAILURES) {
       yield { ...about, cause: `it is not known what the move leaves behind: ${this.failures.at(-1)}` };
     } else if (open.length > 0) {
       const texts = open.map(
-        (item) => `${describeItem(item)} (${item.kind}${stopsCutover(item) ? ', stops a cut-over' : ''})`,
+        (item) => `${describeItem(item)} (${item.kind}${item.canLose ? ', stops a cut-over' : ''})`,
       );
       yield { ...about, cause: `the move leaves behind ${texts.join('; ')}` };
     }
