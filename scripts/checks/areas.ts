@@ -22,6 +22,8 @@ const BROKER_FILES = {
   adapter: /^(admin|identity|layout|leader|remote|restore|source|state|java-client|fault-run-clients)/,
 };
 
+const MORE_TOOLS: Readonly<Record<string, readonly Tool[]>> = { operations: ['prometheus'], moves: ['haproxy'] };
+
 function onBrokers(area: keyof typeof BROKER_FILES | 'replication', minutes: number, about: string): Area {
   const areaOf = (file: string) => Object.entries(BROKER_FILES).find(([, start]) => start.test(file))?.[0];
   const files = readdirSync(new URL('../../test/pulsar', import.meta.url), { recursive: true, encoding: 'utf8' })
@@ -31,7 +33,7 @@ function onBrokers(area: keyof typeof BROKER_FILES | 'replication', minutes: num
   return {
     about: `on real brokers: ${about}`,
     minutes,
-    tools: area === 'operations' ? ['pulsar', 'prometheus'] : ['pulsar'],
+    tools: ['pulsar', ...(MORE_TOOLS[area] ?? [])],
     isPacked: true,
     steps: [{ name: area, command, hasTests: true }],
   };
@@ -99,9 +101,9 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [project('browser')],
   },
   deploy: {
-    about: 'alerts, dashboard, unit file and container image',
+    about: 'alerts, dashboard, unit file, container image and switch programs',
     minutes: 2,
-    tools: ['prometheus', 'systemd'],
+    tools: ['prometheus', 'systemd', 'haproxy'],
     steps: [project('deploy')],
   },
 };

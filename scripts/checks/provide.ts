@@ -39,6 +39,14 @@ const TOOLS = {
     program('pgbouncer', 'pgbouncer'),
   ],
   prometheus: [program('prometheus', 'prometheus'), program('promtool', 'prometheus')],
+  haproxy: [
+    {
+      what: 'haproxy',
+      isThere: () => runs('haproxy', '-v') || runs('/usr/sbin/haproxy', '-v'),
+      debianPackage: 'haproxy',
+    },
+    { what: 'socat', isThere: () => runs('socat', '-V'), debianPackage: 'socat' },
+  ],
   systemd: [program('systemd-analyze', 'systemd')],
   chromium: [program(process.env.CHROMIUM ?? 'chromium', 'chromium')],
 } as const satisfies Record<string, readonly Need[]>;

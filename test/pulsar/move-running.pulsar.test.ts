@@ -9,6 +9,7 @@ import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { installedIn } from '../../scripts/real-brokers/replicator.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
 import { programOf } from '../../scripts/releases.js';
+import { startHaproxy } from '../support/haproxy.js';
 import { type Application, ensureNamespace } from './judge/index.js';
 import { expectCall, settingsOf, startMoves, untilFenced, useJudge } from './move-stage.js';
 import { openAddress } from './running/address.js';
@@ -125,8 +126,11 @@ it('an operator at a terminal switches the address by hand, after declining once
     child.stdout.on('data', (text) => (output += text));
     await expect.poll(() => output, LONG).toContain('Is that done? [y/N]');
     await before?.();
+    const ended = once(child, 'close');
     child.stdin.write(`${answer}\n`);
-    const [code] = await once(child, 'close');
+    await expect.poll(() => output, LONG).toMatch(/lead to the (source|destination) now/);
+    if (output.includes('lead to the destination now')) await switchTo('destination');
+    const [code] = await ended;
     expect(output.split('[y/N]')).toHaveLength(2);
     return [code, output];
   };
@@ -134,10 +138,50 @@ it('an operator at a terminal switches the address by hand, after declining once
   expect(await answering('y')).toEqual([1, expect.stringContaining('clients still reach the source')]);
   expect(await answering('y', () => switchTo('closed'))).toEqual([
     0,
-    expect.stringContaining('lead to the destination now'),
+    expect.stringContaining('6 of 6 clients have arrived on the destination'),
   ]);
-  await switchTo('destination');
   await expectExact(application, 'by hand', 2);
+});
+
+it('clients behind HAProxy return to the source if the move stalls, and later need nothing of isthmus on the destination', async () => {
+  const { topics, isthmus, destination } = await open(3, way.to);
+  const portOf = ({ serviceUrl }: Cluster) => Number(new URL(serviceUrl).port);
+  const { port, program } = await startHaproxy(portOf(way.from), portOf(way.to));
+  const url = `pulsar://127.0.0.1:${port}`;
+  const applications = await Promise.all(
+    LANGUAGES.map((language, i) => RunningApplication.start(language, url, topics.slice(i, i + 1), ['Shared'])),
+  );
+  await Promise.all(applications.map((one) => untilReceived(one, 20)));
+  const command = ['cutover', '--all', '--switch-address', program];
+  const freeze = (text: unknown) =>
+    String(text).includes('closing the address') && process.kill(Number(isthmus.pid), 'SIGSTOP');
+  const stalled = await isthmus.callWatching(freeze, ...command).finally(() => process.kill(Number(isthmus.pid), 'SIGCONT'));
+  expect(stalled).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('6 of 6 clients have arrived on the source'),
+  });
+  await Promise.all(applications.map((one) => untilReceived(one, 20)));
+
+  await expectCall(isthmus, command, 0, '6 of 6 clients have arrived on the destination');
+  const { subscriptions } = (await destination.admin('GET', 't0', 'stats')) as { subscriptions: object };
+  expect(Object.keys(subscriptions)).toEqual(['Shared']);
+  await Promise.all(applications.map((one, i) => expectExact(one, `${LANGUAGES[i]} behind HAProxy`, 2)));
+}, 400_000);
+
+it('an unload does not make a cut-over believe that the consumers have stopped', async () => {
+  const { topics, isthmus } = await open(1, way.to);
+  const application = await RunningApplication.start('java', way.from.serviceUrl, topics, ['Shared']);
+  await untilReceived(application, 20);
+  let progress = '';
+  const call = isthmus.callWatching((text) => (progress += text), 'cutover', '--all');
+  await expect.poll(() => progress, LONG).toContain('stop the consumers of');
+  for (let i = 0; i < 5; i++) {
+    await rest(way.from, 'PUT', `persistent/${topics[0]}/unload`);
+    await untilReceived(application, 10);
+  }
+  expect(progress).not.toContain('moving the subscriptions');
+  application.stop();
+  expect(await call).toMatchObject({ code: 0 });
 });
 
 it('unloads of busy sources without retention leave no doubt that would stop a cut-over', async () => {
