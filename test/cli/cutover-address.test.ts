@@ -39,7 +39,8 @@ it('a switch by hand shows the clients, asks once, and says when to open the add
   await switchAddress?.('closed');
   await switchAddress?.('destination');
   expect(lines).toEqual([
-    't/n/a: a\\nb: it follows',
+    expect.stringMatching(/^ *CLIENT +TOPIC/),
+    expect.stringMatching(/^ *a\\nb .* follows$/),
     expect.stringMatching(/^Let the address .* Is that done\?$/),
     'let the address of the clients lead to the destination now',
   ]);

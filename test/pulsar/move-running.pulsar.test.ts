@@ -155,7 +155,9 @@ it('clients behind HAProxy return to the source if the move stalls, and later ne
   const command = ['cutover', '--all', '--switch-address', program];
   const freeze = (text: unknown) =>
     String(text).includes('closing the address') && process.kill(Number(isthmus.pid), 'SIGSTOP');
-  const stalled = await isthmus.callWatching(freeze, ...command).finally(() => process.kill(Number(isthmus.pid), 'SIGCONT'));
+  const stalled = await isthmus
+    .callWatching(freeze, ...command)
+    .finally(() => process.kill(Number(isthmus.pid), 'SIGCONT'));
   expect(stalled).toMatchObject({
     code: 1,
     output: expect.stringContaining('6 of 6 clients have arrived on the source'),
@@ -201,11 +203,16 @@ it('a cut-over stops at a consumer that may acknowledge cumulatively, because it
   const { topics, isthmus, address, command, configure } = await open(1, way.from);
   const cumulative = await RunningApplication.start('java', address.url, topics, ['Cumulative']);
   await untilReceived(cumulative, 10);
-  await expectCall(isthmus, [...command, '--force'], 1, /Failover consumer of Cumulative .*accept: \[messageIds\]/);
+  await expectCall(
+    isthmus,
+    [...command, '--force'],
+    1,
+    /Failover consumer of Cumulative .*needs a restart[\s\S]*accept: \[messageIds:Cumulative\]/,
+  );
   expect(address.calls).toEqual([]);
 
-  configure({ accept: ['messageIds'] });
-  await expect.poll(() => isthmus.call(...command)).toMatchObject({ code: 0 });
+  configure({ accept: ['messageIds:Cumulative'] });
+  expect(await isthmus.call(...command)).toMatchObject({ code: 0 });
   const before = cumulative.progress;
   const delivered = async () => {
     const statistics = await rest(way.to, 'GET', `persistent/${topics[0]}/stats`);
@@ -308,7 +315,7 @@ it('30 topics move while Java, Python and Go clients produce, and consume with a
     LANGUAGES.map((language, i) => RunningApplication.start(language, address.url, topics.slice(10 * i, 10 * i + 10))),
   );
   await Promise.all(applications.map((one) => untilReceived(one, 5 * UNDER_WAY)));
-  const plan = await expectCall(isthmus, [...command, '--dry-run'], 0, '30 topics: 30 to do');
+  const plan = await expectCall(isthmus, [...command, '--dry-run', '--verbose'], 0, '30 topics: 30 to do');
   for (const library of ['Java', 'CPP', 'Go'])
     expect(plan).toMatch(
       new RegExp(`the producer at 127.0.0.1 \\(Pulsar.${library}.*\\d\\.\\d.*\\): it follows the address`),

@@ -7,8 +7,8 @@ import type { GroupOptions } from '../../runtime/index.js';
 import { UsageError } from '../arguments.js';
 import type { Invocation } from '../invocation.js';
 import { oneLine } from '../jobs.js';
+import { clientTable } from '../plan-text.js';
 import { plural } from '../status/index.js';
-import { clientLines } from './cutover-text.js';
 
 const PROGRAM_MS = 120_000;
 /** How long the command waits for the clients if an operator switches their address by hand. */
@@ -25,8 +25,7 @@ export function addressOptions(
   };
   const prepared = (topics: number) => `${plural(topics, 'topic is', 'topics are')} prepared.`;
   const show: NonNullable<GroupOptions['confirm']> = async (clients) => {
-    for (const [topic, items] of clients)
-      for (const line of clientLines(items)) print.error(oneLine(`${topic}: ${line}`));
+    for (const line of clientTable(clients)) print.error(line);
   };
   const canAsk = terminal.confirm !== undefined && !call.yes;
   if (call.redirect !== undefined) {

@@ -9,7 +9,7 @@ import { namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { addressOptions } from './cutover-address.js';
 import { begunMove, checkComplete, checkWhole, findGroup, type Moved, openMember } from './cutover-group.js';
 import { endRedirection } from './cutover-redirect.js';
-import { reportCutover, reportUndo } from './cutover-text.js';
+import { briefly, reportCutover, reportUndo } from './cutover-text.js';
 import { Operator } from './operator.js';
 import type { Session } from './session.js';
 
@@ -62,6 +62,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
     {
       ...{ jobs: all.map(jobOf), unit: 'topic', atOnce: 1, leftOut: session.leftOut },
       isPattern: all.length > 1 || namesPattern(call, session.topics.keys()),
+      brief: briefly(session, moved, print),
       destroys: call.terminate ? 'terminated' : undefined,
     },
     invocation,

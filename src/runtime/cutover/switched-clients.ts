@@ -3,7 +3,7 @@
  * locks out the copies too, and a Go consumer ends for good when it is refused.
  */
 import { IsthmusError, messageOf } from '../../core/errors.js';
-import { whyStopped } from '../../core/inventory/index.js';
+import { refusingClients, whyStopped } from '../../core/inventory/index.js';
 import type { Clock, ClusterEnd, SwitchAddress } from '../../ports/index.js';
 import type { ClientOptions, ClientTreatment } from './clients.js';
 import type { GroupRun, MemberRun } from './group-run.js';
@@ -28,7 +28,10 @@ export class SwitchedClients implements ClientTreatment {
 
   async plan(member: MemberRun): Promise<void> {
     member.clientPlan = await clientsOf(member).plan();
-    const reason = whyStopped(member.clientPlan);
+    const reason = whyStopped([
+      ...member.clientPlan,
+      ...refusingClients(member.run.leftBehind ?? [], member.clientPlan),
+    ]);
     if (reason !== undefined) refuse(reason);
     await this.checkNoneIsEarly(member);
   }

@@ -54,6 +54,7 @@ export async function openMove(
     destination: plan.begun?.destination ?? markOf(destination),
     partitioner: plan.partitioner,
   };
+  if (isNew) await inventory.alignSchemas(begun);
   if (JSON.stringify(begun) !== JSON.stringify(plan.begun)) await records.begin(begun);
   await inventory.carryFirst(begun);
 
