@@ -1,22 +1,65 @@
-/** Limits on how many asynchronous tasks run at once. */
+/** The queue for all work that takes turns. */
 import { checkInteger } from '../core/errors.js';
 
-/** Runs at most `maxRunning` tasks at once, in the order of the calls. A task that fails does not affect the others. */
-export class ConcurrencyLimit {
-  /** At most `maxRunning`. While it is lower, the queue is empty. */
-  private running = 0;
-  private readonly queue = new Set<() => void>();
+/** Ends a turn. Only the first call has an effect. */
+export type Release = () => void;
 
-  constructor(private readonly maxRunning: number) {
+/** Gives each item a turn, in the order of arrival. It holds an item once, and costs only a reference for each. */
+export class WorkQueue<Item> {
+  private readonly items = new Set<Item>();
+  /** A new iterator would pass all deleted items again. */
+  private next: Iterator<Item> | undefined;
+  private running = 0;
+
+  constructor(
+    private readonly maxRunning: number,
+    /** Begins the turn of an item. Must not throw. */
+    private readonly begin: (item: Item, release: Release) => void,
+    private readonly mayBegin: () => boolean = () => true,
+  ) {
     checkInteger('maxRunning', maxRunning, 1);
   }
 
-  /** The number of tasks that run or wait. */
+  /** The number of items that have a turn or wait for one. */
   get size(): number {
-    return this.running + this.queue.size;
+    return this.running + this.items.size;
   }
 
-  /** Runs the task when a slot is free. If the signal aborts before that, the task never runs, and the call rejects. */
+  add(item: Item): void {
+    this.items.add(item);
+    this.resume();
+  }
+
+  delete(item: Item): void {
+    this.items.delete(item);
+    if (this.items.size === 0) this.next = undefined;
+  }
+
+  /** Call this when `mayBegin` may have become true. */
+  resume(): void {
+    while (this.running < this.maxRunning && this.items.size > 0 && this.mayBegin()) {
+      this.next ??= this.items.values();
+      const item: Item = this.next.next().value;
+      this.delete(item);
+      this.running++;
+      let isReleased = false;
+      this.begin(item, () => {
+        if (isReleased) return;
+        isReleased = true;
+        this.running--;
+        this.resume();
+      });
+    }
+  }
+}
+
+/** A queue of callers. Runs at most `maxRunning` tasks at once. A task that fails does not affect the others. */
+export class ConcurrencyLimit extends WorkQueue<(release: Release) => void> {
+  constructor(maxRunning: number) {
+    super(maxRunning, (grant, release) => grant(release));
+  }
+
+  /** Runs the task in its turn. If the signal aborts before that, the task never runs, and the call rejects. */
   async run<T>(task: () => T | Promise<T>, signal?: AbortSignal): Promise<T> {
     const release = await this.acquire(signal);
     try {
@@ -26,35 +69,21 @@ export class ConcurrencyLimit {
     }
   }
 
-  /** Waits for a free slot, and returns the function that frees it. Only the first call of that function has an effect. */
-  acquire(signal?: AbortSignal): Promise<() => void> {
+  /** Waits for a turn. Rejects if the signal aborts before that. */
+  acquire(signal?: AbortSignal): Promise<Release> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
       const cancel = () => {
-        this.queue.delete(grant);
+        this.delete(grant);
         reject(signal?.reason);
       };
-      const grant = () => {
+      const grant = (release: Release) => {
         signal?.removeEventListener('abort', cancel);
-        this.queue.delete(grant);
-        resolve(this.takeSlot());
+        resolve(release);
       };
-      if (this.running < this.maxRunning) return grant();
       signal?.addEventListener('abort', cancel, { once: true });
-      this.queue.add(grant);
+      this.add(grant);
     });
-  }
-
-  private takeSlot(): () => void {
-    this.running++;
-    let isReleased = false;
-    return () => {
-      if (isReleased) return;
-      isReleased = true;
-      this.running--;
-      const [grantNext] = this.queue;
-      grantNext?.();
-    };
   }
 }
 

@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { memoryStorage } from '../../src/adapters/memory/index.js';
 import { openBroker } from '../../src/adapters/storage/index.js';
 import { createSupervisor } from '../../src/runtime/index.js';
-import { Admission } from '../../src/runtime/supervisor/admission.js';
+import { admissionOf } from '../../src/runtime/supervisor/admission.js';
 import { HandClock } from '../support/hand-clock.js';
 
 function starting(topics: number) {
   const clock = new HandClock(0);
   const state = { isClusterBusy: false, started: 0 };
-  const admission = new Admission(clock, () => state.isClusterBusy);
+  const admit = admissionOf({ isBusy: () => state.isClusterBusy }, clock);
   const stops = Array.from({ length: topics }, () => new AbortController());
   const results = stops.map(({ signal }) =>
-    admission.admit(signal).then(
+    admit(signal).then(
       () => ++state.started,
       () => 'cancelled',
     ),
@@ -27,7 +27,7 @@ function starting(topics: number) {
   return { state, stops, results, startedAfter };
 }
 
-describe('Admission', () => {
+describe('admissionOf', () => {
   it('32 topics start at once, and 32 more each time that the process and the cluster are calm', async () => {
     const { startedAfter } = starting(100);
     expect([await startedAfter(), await startedAfter(50), await startedAfter(50), await startedAfter(50)]).toEqual([

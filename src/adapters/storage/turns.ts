@@ -2,7 +2,7 @@
  * Runs the transactions of this process that share a key one after the other, in the order of the calls. So those that wait hold
  * no connection, and on an optimistic storage they do not abort each other.
  */
-import { after, deferred, systemRandom } from '../../platform/index.js';
+import { after, getOrCreate, Sequence, systemRandom } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 
 /** A transaction that has waited this long fails with the one before it. Otherwise, the time limits of a queue would add up. */
@@ -13,12 +13,14 @@ const LONG_WAIT_MS = 1_000;
  */
 const REST = { share: 1 / 32, transactions: 3, maxMs: 200 };
 
-/** Resolves when a transaction has given up its keys, with its error if the storage has failed. */
-type Turn = Promise<{ readonly error: unknown } | undefined>;
+/** The transactions that use a key. */
+class KeyQueue extends Sequence {
+  /** The error of the last one, if the storage has failed. */
+  failure: { readonly error: unknown } | undefined;
+}
 
 export class Turns {
-  /** The last transaction that has asked for each key. */
-  private readonly last = new Map<string, Turn>();
+  private readonly queues = new Map<string, KeyQueue>();
 
   constructor(
     private readonly clock: Clock,
@@ -27,16 +29,17 @@ export class Turns {
 
   async run(keys: readonly string[], transaction: () => Promise<void>): Promise<void> {
     const { clock } = this;
-    const earlier = keys.flatMap((key) => this.last.get(key) ?? []);
-    const turn = deferred<Awaited<Turn>>();
-    for (const key of keys) this.last.set(key, turn.promise);
-    const end = (failure?: Awaited<Turn>) => {
-      for (const key of keys) if (this.last.get(key) === turn.promise) this.last.delete(key);
-      turn.resolve(failure);
-    };
     const askedAtMs = clock.now();
+    const queues = keys.map((key) => getOrCreate(this.queues, key, () => new KeyQueue()));
+    // A transaction joins all its queues at once, so no two can wait for each other.
+    const releases = await Promise.all(queues.map((queue) => queue.acquire()));
+    const end = (failure?: KeyQueue['failure']) => {
+      for (const queue of queues) queue.failure = failure;
+      for (const release of releases) release();
+      for (const key of keys) if (this.queues.get(key)?.size === 0) this.queues.delete(key);
+    };
     try {
-      const failure = earlier.length === 0 ? undefined : (await Promise.all(earlier)).find(Boolean);
+      const failure = queues.find((queue) => queue.failure)?.failure;
       const startMs = clock.now();
       if (failure !== undefined && startMs - askedAtMs >= LONG_WAIT_MS) throw failure.error;
       await transaction();

@@ -13,36 +13,28 @@ const LATE_MS = 25;
 /** The longest turn, in milliseconds. So topics start even if the process or the cluster is always busy. */
 const MAX_TURN_MS = { process: 5_000, cluster: 30_000 };
 
+/** Resolves when a topic may start. Rejects if the signal aborts before that. */
+export type Admission = (signal: AbortSignal) => Promise<void>;
+
 export function admissionsOf(clusters: readonly SupervisedCluster[], clock: Clock): ReadonlyMap<string, Admission> {
   const paced = clusters.filter((cluster) => cluster.isBusy !== undefined);
-  const isBusy = (cluster: SupervisedCluster) => callHost('isBusy', () => cluster.isBusy?.()) === true;
-  return new Map(paced.map((cluster) => [cluster.name, new Admission(clock, () => isBusy(cluster))]));
+  return new Map(paced.map((cluster) => [cluster.name, admissionOf(cluster, clock)]));
 }
 
-export class Admission {
-  private readonly turns = new ConcurrencyLimit(AT_ONCE);
-
-  constructor(
-    private readonly clock: Clock,
-    /** Returns true while requests wait for the cluster. */
-    private readonly isClusterBusy: () => boolean,
-  ) {}
-
-  /** Resolves when a topic may start. Rejects if the signal aborts before that. */
-  async admit(signal: AbortSignal): Promise<void> {
-    const release = await this.turns.acquire(signal);
-    void this.untilCalm(signal).finally(release);
-  }
-
-  private async untilCalm(signal: AbortSignal): Promise<void> {
-    const { clock } = this;
+export function admissionOf(cluster: Pick<SupervisedCluster, 'isBusy'>, clock: Clock): Admission {
+  const turns = new ConcurrencyLimit(AT_ONCE);
+  const untilCalm = async (signal: AbortSignal) => {
     const begunAtMs = clock.now();
     while (!signal.aborted) {
       const dueMs = clock.now() + CHECK_MS;
       await sleepOrAbort(clock, CHECK_MS, signal);
       const isLate = clock.now() - dueMs > LATE_MS;
-      const limitMs = this.isClusterBusy() ? MAX_TURN_MS.cluster : isLate ? MAX_TURN_MS.process : 0;
-      if (clock.now() - begunAtMs >= limitMs) return;
+      const isBusy = callHost('isBusy', () => cluster.isBusy?.()) === true;
+      if (clock.now() - begunAtMs >= (isBusy ? MAX_TURN_MS.cluster : isLate ? MAX_TURN_MS.process : 0)) return;
     }
-  }
+  };
+  return async (signal) => {
+    const release = await turns.acquire(signal);
+    void untilCalm(signal).finally(release);
+  };
 }

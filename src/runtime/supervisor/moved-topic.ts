@@ -100,7 +100,7 @@ export class MovedTopic implements RunningTopic {
     if (source?.openMove === undefined || destination === undefined) return undefined;
     const conflicts = owner.conflicts();
     if (conflicts.length > 0) throw new Refused(conflicts);
-    await context.admissions.get(place.from)?.admit(signal);
+    await context.admissions.get(place.from)?.(signal);
     const opened = await source.openMove(current, destination, {
       signal,
       notify: (message) => context.emit({ type: 'notice', place, message }),

@@ -171,7 +171,7 @@ export class ReplicatedTopic implements TopicControl {
       if (!signal.aborted) this.recreated(name, deleted);
     };
     const admission = this.context.admissions.get(name);
-    if (admission !== undefined) await admission.admit(signal);
+    if (admission !== undefined) await admission(signal);
     const ports = await member.cluster.openTopic(this.name, { signal, onRecreated });
     member.ports = ports;
     this.reconcile();

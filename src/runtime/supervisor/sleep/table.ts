@@ -4,7 +4,7 @@
  */
 
 import type { Selection } from '../../../core/selection/index.js';
-import { sleepOrAbort, withSignals } from '../../../platform/index.js';
+import { sleepOrAbort, WorkQueue, withSignals } from '../../../platform/index.js';
 import type { SupervisedCluster } from '../../../ports/index.js';
 import type { Context } from '../context.js';
 import type { ReplicatedTopic, ResolvedSettings } from '../topic.js';
@@ -13,7 +13,6 @@ import { Plans } from './plans.js';
 import type { Plan, Row } from './row.js';
 import { Shares } from './shares.js';
 import { Watches } from './watches.js';
-import { WorkQueue } from './work-queue.js';
 
 const TICK_MS = 250;
 /** How many topics start at once, and for how long one keeps its turn at most. */
@@ -65,10 +64,10 @@ export class TopicTable implements AwakeHost {
     const runs = () => !context.stopping.aborted;
     this.shares = new Shares(context, owner.ready, owner.leads);
     this.plans = new Plans(context, this.shares);
-    this.work = new WorkQueue(TURNS.work, (row) => this.takeTurn(row, 'started'), runs);
+    this.work = new WorkQueue(TURNS.work, (row, release) => void this.takeTurn(row, 'started').then(release), runs);
     this.checks = new WorkQueue(
       TURNS.checks,
-      (row) => this.takeTurn(row, 'ended'),
+      (row, release) => void this.takeTurn(row, 'ended').then(release),
       () => runs() && this.checking < MAX_CHECKING,
     );
     this.watches = new Watches(context, {

@@ -1,10 +1,9 @@
 /** Opens, confirms and closes the watches of the rows. A row keeps its proof only while all its watches last. */
 import { messageOf } from '../../../core/errors.js';
-import { callHost, getOrCreate, orUndefined, sleepOrAbort } from '../../../platform/index.js';
+import { callHost, getOrCreate, orUndefined, sleepOrAbort, WorkQueue } from '../../../platform/index.js';
 import type { WatchIdle } from '../../../ports/index.js';
 import type { Context } from '../context.js';
 import { type Guard, type Row, type Share, stampOf } from './row.js';
-import { WorkQueue } from './work-queue.js';
 
 const AT_ONCE = 64;
 const RETRY_MS = 1_000;
@@ -28,7 +27,7 @@ export class Watches {
     private readonly context: Context,
     private readonly listener: WatchListener,
   ) {
-    this.confirmations = new WorkQueue(AT_ONCE, (row) => this.confirm(row), this.runs);
+    this.confirmations = new WorkQueue(AT_ONCE, (row, release) => void this.confirm(row).then(release), this.runs);
   }
 
   /** Takes the proof away, and opens the missing watches in their turn. */
@@ -73,7 +72,7 @@ export class Watches {
     return getOrCreate(
       this.openings,
       cluster,
-      () => new WorkQueue(AT_ONCE, (row) => this.openInTurn(row, cluster), this.runs),
+      () => new WorkQueue(AT_ONCE, (row, release) => void this.openInTurn(row, cluster).then(release), this.runs),
     );
   }
 
