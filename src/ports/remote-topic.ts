@@ -73,6 +73,8 @@ export interface RemotePin {
    * last yielded a layout, because a stale position could acknowledge entries of the new topic.
    */
   move(segmentId: number, position: SourcePosition): Promise<void>;
+  /** True while this process waits to connect to the pin of a segment again. Meanwhile, `move` may have no effect. @internal */
+  isDisconnected?(segmentId: number): boolean;
   /**
    * True if the remote has deleted no entry after `position`. The replicator asks this if the pin has passed a checkpoint, and then
    * continues instead of stopping with `pinLost`.

@@ -1,10 +1,12 @@
 /** Tests how entries are sent to a simulated broker, for cases that rarely occur with real brokers. */
+
 import { createLayout, type IsthmusError, type Layout, type Segment, type SendResult } from 'isthmus';
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../src/adapters/pulsar/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
+import { PinKeeper } from '../../../src/runtime/recovery/pin-keeper.js';
 import { chain, sendOf } from '../../../src/testing/remote-lane.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { until } from '../../support/until.js';
@@ -454,26 +456,33 @@ describe('pulsarRemote: readBack', () => {
 describe('pulsarRemote: pin', () => {
   const at = (entryId: number) => ({ ledgerId: 3n, entryId: BigInt(entryId) });
 
-  it('the pin has no position until it is first advanced, and keeps its position after a ledger rollover', async () => {
+  it('the pin has the position that the broker reports, never moves back, and has none where that report is ambiguous', async () => {
     const { remote, client } = stage();
     expect(await remote.pin.position(0)).toBeUndefined();
     const [consumer] = client.consumers as [FakeConsumer];
     consumer.standAt(3n, -1n);
     expect(await remote.pin.position(0)).toBeUndefined();
     await remote.pin.move(0, at(8));
+    consumer.standAt(3n, 8n);
     await remote.pin.move(0, at(7));
-    expect(consumer.acks).toEqual([at(8)]);
+    expect([consumer.acks, await remote.pin.position(0)]).toEqual([[at(8)], at(8)]);
     consumer.standAt(4n, -1n);
-    expect(await remote.pin.position(0)).toEqual(at(8));
+    expect(await remote.pin.position(0)).toBeUndefined();
   });
 
-  it('while another process is connected to the pin, this process cannot move the pin, but moves it after that process has ended', async () => {
+  it('while another process is connected to the pin, the goal of the keeper waits, and is reached once after that process has ended', async () => {
     const { remote, client, clock } = stage({}, ONE_SEGMENT);
     client.subscribeAnswers.push(...Array(3).fill(refusal(5, 'Exclusive consumer is already connected')));
+    const record = { session: 1, drained: false, skipped: [], checkpoints: new Map([[0, at(8)]]) };
+    const load = async () => new Map([[0, record]]);
+    const keeper = new PinKeeper(remote.pin, { load, write: async () => ({ type: 'written' }) });
+    const state = () => keeper.move(ONE_SEGMENT, { cluster: 'b', ...ONE_SEGMENT }, new AbortController().signal);
     expect(await remote.pin.position(0)).toBeUndefined();
-    await remote.pin.move(0, at(8));
+    await state();
     clock.advance(30_000);
-    await until(() => client.consumers[0]?.acks.length === 1);
+    await until(() => client.consumers.length === 1);
+    await state();
+    await state();
     expect(client.consumers[0]?.acks).toEqual([at(8)]);
   });
 

@@ -141,7 +141,7 @@ class TopicRemote implements PulsarRemote {
     for await (const { epoch, active, segments } of this.settings.layouts.watch(signal)) {
       if (isEarlierLayout({ segments }, this.topics.lastYielded)) this.pin.wentBack();
       this.topics.lastYielded = { segments };
-      void this.pin.closeSealed();
+      void this.pin.consumers.closeSealed();
       // Applications need the segments even if nothing is sent. A failure is repeated when a producer is opened.
       this.settings.requests.restore?.().catch(() => undefined);
       yield { cluster, epoch, active, segments };

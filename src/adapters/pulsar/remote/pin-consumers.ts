@@ -1,0 +1,100 @@
+/**
+ * The consumers with which this process is connected to the pin, one for each segment. Such a consumer is exclusive and receives no
+ * entries. It stays connected so that the subscription does not expire, until its segment is sealed and fully acknowledged.
+ */
+import { hasReached } from '../../../core/entry/index.js';
+import { after, getOrCreate } from '../../../platform/index.js';
+import type { Clock } from '../../../ports/index.js';
+import { type Consumer, isTaken, type PulsarClient, type Refusal, SERVER_ERROR } from '../protocol/index.js';
+import type { SegmentTopics } from '../topic/index.js';
+
+export interface PinPlace {
+  readonly client: PulsarClient;
+  readonly topics: SegmentTopics;
+  readonly subscription: string;
+  readonly clock: Clock;
+}
+
+/** The delay before a consumer is opened again: the broker has closed it, has refused it, or another process is connected. */
+const RETRY_MS = { closed: 1_000, refused: 5_000, taken: 30_000 };
+
+type Subscribed = { readonly type: 'subscribed'; readonly consumer: Consumer } | Refusal;
+
+export class PinConsumers {
+  /** The sealed segments whose pins have reached the end, or that cannot get one. They need no consumer. */
+  readonly finished = new Set<number>();
+  /** By segment id: the function that cancels the next attempt to connect. */
+  readonly retries = new Map<number, () => void>();
+  isClosed = false;
+  private readonly opened = new Map<number, Promise<Subscribed>>();
+
+  constructor(private readonly place: PinPlace) {}
+
+  /** A missing pin starts at the end. At the first entry, all that the topic retains would count against its backlog quota. */
+  open(segmentId: number, topic: string): Promise<Subscribed> {
+    if (this.isClosed) return Promise.resolve({ type: 'unreachable', reason: 'the remote is closed' });
+    return getOrCreate(this.opened, segmentId, () => this.subscribe(segmentId, topic));
+  }
+
+  /**
+   * Closes the consumers on sealed, fully acknowledged segments. Deleting a topic leaves behind any segment that has a connected
+   * consumer. A new topic with the same name would then reuse that sealed segment, and could not write to it.
+   */
+  async closeSealed(): Promise<void> {
+    if (this.opened.size === 0) return;
+    for (const [segmentId] of await this.place.topics.all('sealed').catch(() => [])) {
+      const subscribing = this.opened.get(segmentId);
+      const opened = await subscribing;
+      if (opened?.type !== 'subscribed') continue;
+      const answer = await opened.consumer.lastMessageId();
+      if (answer.type !== 'answered' || !hasReached(answer.markDelete, answer.last)) continue;
+      // A concurrent call may have closed or replaced this consumer while we waited for the broker.
+      if (this.opened.get(segmentId) !== subscribing) continue;
+      this.opened.delete(segmentId);
+      this.finished.add(segmentId);
+      await opened.consumer.close();
+    }
+  }
+
+  async disconnect(): Promise<void> {
+    const opening = [...this.opened.values()];
+    this.opened.clear();
+    for (const subscribed of await Promise.all(opening)) {
+      if (subscribed.type === 'subscribed') await subscribed.consumer.close();
+    }
+    for (const cancel of this.retries.values()) cancel();
+    this.retries.clear();
+    this.finished.clear();
+  }
+
+  private async subscribe(segmentId: number, topic: string): Promise<Subscribed> {
+    const { client, clock, subscription, topics } = this.place;
+    this.retries.get(segmentId)?.();
+    this.retries.delete(segmentId);
+    const reconnect = () => void this.open(segmentId, topic).then(() => this.closeSealed());
+    const lost = (retryMs: number) => {
+      this.opened.delete(segmentId);
+      if (!this.isClosed) this.retries.set(segmentId, after(clock, retryMs, reconnect));
+    };
+    const subscribed = await client.subscribe(
+      { topic, subscription, durable: true, startsAtEnd: true },
+      { onEntry: () => undefined, onClosed: () => lost(RETRY_MS.closed) },
+    );
+    if (subscribed.type !== 'subscribed') {
+      if (isMissing(subscribed)) this.opened.delete(segmentId);
+      else lost(isTaken(subscribed) ? RETRY_MS.taken : RETRY_MS.refused);
+      return subscribed;
+    }
+    const reason = await topics.whyReplaced();
+    if (reason === undefined) return subscribed;
+    lost(RETRY_MS.refused);
+    await subscribed.consumer.close();
+    return { type: 'unreachable', reason };
+  }
+}
+
+/** True if a segment lacks its Pulsar topic, or lacks the pin in a namespace where consumers cannot create subscriptions. */
+export function isMissing(refusal: Refusal): boolean {
+  const { topicNotFound, subscriptionNotFound } = SERVER_ERROR;
+  return refusal.type === 'refused' && (refusal.code === topicNotFound || refusal.code === subscriptionNotFound);
+}
