@@ -77,7 +77,7 @@ export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
     ['garbage'],
     'a cluster without a direction keeps the topic open',
     'topic',
-    'if (!used.has(cluster)) this.remove(cluster);',
+    'if (!clusters.includes(name)) this.remove(name);',
     ';',
   ),
   simulated(
@@ -87,7 +87,13 @@ export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
     '...this.connecting(name).map(({ stopped }) => stopped)',
     '',
   ),
-  simulated(['garbage'], 'a topic of which nothing runs is not forgotten', 'topics', 'this.byName.delete(topic);', ''),
+  simulated(
+    ['garbage'],
+    'a topic of which nothing runs is not forgotten',
+    'sleep/table',
+    'this.stopping.delete(name);\n      this.owner.byName.delete(name);',
+    'this.stopping.delete(name);',
+  ),
   simulated(['garbage'], 'a deletion in an update is ignored', 'search', ': update.removed;', ': [];'),
   simulated(
     ['garbage', ...STALLS],
@@ -226,8 +232,8 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   ),
   tested('unreadable policies stop replication', 'policies', 'read.findings.length > 0 && known', 'false'),
   tested('the time to live of a policy is ignored', 'topic', 'messageTtlMs.get(from) ?? 0', '0'),
-  tested('a deleted topic is closed at once', 'topic', 'keepDeletedMs === 0', 'true'),
-  tested('a topic that came back is removed all the same', 'topic', 'known.cancelRemoval?.();', ''),
+  tested('a deleted topic is closed at once', 'topics', 'keepDeletedMs === 0', 'true'),
+  tested('a topic that came back is removed all the same', 'topics', 'this.removals.get(key)?.();', ''),
   tested(
     'the controllers of other clusters outlive a recreation',
     'topic',
@@ -253,7 +259,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     'if (cluster.watchTopics === undefined) this.add(name, cluster.name);',
     ';',
   ),
-  tested('an assumed cluster keeps a deleted topic', 'topics', 'void this.byName.get(topic)?.stop();', ';'),
+  tested('an assumed cluster keeps a deleted topic', 'topics', 'this.table.remove(topic);', ';'),
   tested(
     'a created topic is taken to exist after its deletion',
     'topics',

@@ -176,7 +176,7 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
         for (const { place, stopped } of topics.get(topic)?.directions ?? []) {
           if (!selected.some(({ from, to }) => from === place.from && to === place.to)) await stopped;
         }
-        await topics.table?.stopped();
+        await topics.table.stopped();
         const results = [];
         for await (const step of endTopic(operations, selection, { topic, directions, lost, isDryRun })) {
           if (step.type === 'removed') results.push(step.direction);

@@ -106,7 +106,7 @@ class RunningSupervisor implements Supervisor {
       codecs: () => (codecs ??= defaultCodecs()),
       emit: (event) => {
         // Directions start and stop whenever their topic wakes or falls asleep.
-        if (event.type === 'direction' && this.topics.table?.rows.has(event.topic)) return;
+        if (event.type === 'direction' && this.topics.table.sleeps && this.topics.table.rows.has(event.topic)) return;
         this.events.emit(event);
         this.monitor.notice(event);
       },
@@ -124,7 +124,7 @@ class RunningSupervisor implements Supervisor {
     if (this.isStarted) return;
     this.isStarted = true;
     void this.monitor.run();
-    void this.topics.table?.run();
+    void this.topics.table.run();
     this.topics.moved.refresh();
     void this.topics.classic.run();
     for (const cluster of this.clusters.values()) {
@@ -161,7 +161,7 @@ class RunningSupervisor implements Supervisor {
       else this.leaderships.set(name, leadership);
       this.topics.classic.refresh();
       return Promise.all([
-        this.topics.table?.stopped(),
+        this.topics.table.stopped(),
         ...this.topics.all().map((topic) => topic.leadershipChanged(cluster)),
       ]);
     };
@@ -265,7 +265,7 @@ class RunningSupervisor implements Supervisor {
   exchangeHandler(cluster: string): ExchangeHandler {
     checkCluster('exchangeHandler', cluster, this.clusters);
     const handler = createExchangeHandler((topic) => this.topic(topic)?.controller(cluster));
-    if (this.topics.table === undefined) return handler;
+    if (!this.topics.table.sleeps) return handler;
     const hasController = (topic: TopicControl) =>
       !this.leaderships.has(cluster) || topic.controller(cluster) !== undefined;
     return {
@@ -277,17 +277,17 @@ class RunningSupervisor implements Supervisor {
   }
 
   async wake(name: string): Promise<TopicControl | undefined> {
-    const { wanted = [], clusters = [] } = this.topics.table?.rows.get(name)?.plan ?? {};
+    const { wanted = [], clusters = [] } = this.topics.table.rows.get(name)?.plan ?? {};
     const hasStarted = (topic: TopicControl) =>
       wanted.every(([from, to]) => !clusters.includes(to) || topic.direction(from, to));
-    await this.wakeUntil(name, hasStarted, WAKE_MS.operator);
+    if (this.topics.table.sleeps) await this.wakeUntil(name, hasStarted, WAKE_MS.operator);
     return this.topic(name);
   }
 
   private async wakeUntil(name: string, isReady: (topic: TopicControl) => boolean, timeoutMs: number): Promise<void> {
     const isOver = () => {
       const topic = this.topics.wake(name);
-      return !this.topics.table?.rows.has(name) || (topic !== undefined && isReady(topic));
+      return !this.topics.table.rows.has(name) || (topic !== undefined && isReady(topic));
     };
     await pollUntil(this.context.clock, isOver, { intervalMs: 50, timeoutMs, signal: this.stopping.signal }).catch(
       () => undefined,
@@ -296,7 +296,7 @@ class RunningSupervisor implements Supervisor {
 
   async prune(): Promise<void> {
     for (const topic of [...this.topics.byName.values()]) await topic.prune();
-    if (this.topics.table) await pruneSleeping(this.topics.table, (cluster) => this.leaderships.has(cluster));
+    if (this.topics.table.sleeps) await pruneSleeping(this.topics.table, (cluster) => this.leaderships.has(cluster));
   }
 
   replicators(): ReturnType<Supervisor['replicators']> {

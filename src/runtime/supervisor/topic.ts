@@ -5,7 +5,7 @@
 import type { Layout } from '../../core/layout/index.js';
 import { detourOf, missingDirections } from '../../core/routing/index.js';
 import type { TopicSettings } from '../../core/selection/index.js';
-import { after, getOrCreate } from '../../platform/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { LayoutController } from '../layout-controller.js';
 import { type Context, reportFailure } from './context.js';
@@ -24,8 +24,6 @@ export interface TopicOwner {
   leadership(cluster: string): Leadership | undefined;
   /** True if a cluster lacks the topic, and the others keep no messages for it meanwhile. */
   keepsNothingFor(cluster: string): boolean;
-  /** No cluster has the topic, and nothing of it runs any more. */
-  onIdle(): void;
 }
 
 /** A topic that is replicated or moved, as the supervisor and its health monitor use it. */
@@ -39,8 +37,6 @@ interface Member {
   readonly cluster: SupervisedCluster;
   /** The ports of the topic; undefined until it is open. */
   ports?: SupervisedTopic;
-  /** Set while the topic is deleted, but kept open. Cancels the timer after which the cluster is removed. */
-  cancelRemoval?: (() => void) | undefined;
 }
 
 /**
@@ -63,10 +59,6 @@ export class ReplicatedTopic implements TopicControl {
     private readonly owner: TopicOwner,
   ) {}
 
-  has(cluster: string): boolean {
-    return this.members.has(cluster);
-  }
-
   /** Undefined until the topic is open on that cluster. */
   portsOn(cluster: string): SupervisedTopic | undefined {
     return this.members.get(cluster)?.ports;
@@ -76,42 +68,23 @@ export class ReplicatedTopic implements TopicControl {
     return [...this.directionsByKey.values()];
   }
 
-  /** Call this when a cluster has the topic. Starts replication from and to the other clusters that have it. */
-  add(cluster: SupervisedCluster): void {
+  /** Starts replication from and to the other clusters that have it. */
+  private add(cluster: SupervisedCluster): void {
     const { name } = cluster;
-    const known = this.members.get(name);
-    if (known !== undefined) {
-      known.cancelRemoval?.();
-      known.cancelRemoval = undefined;
-      return;
-    }
+    if (this.members.has(name)) return;
     this.members.set(name, { cluster });
     const create = () =>
       new Restarter<Instance>(this.context, {
         step: 'openTopic',
         place: { cluster: name, topic: this.name },
         start: (signal) => this.open(name, signal),
-        onIdle: () => this.forget(this.openers, name),
+        onIdle: () => void this.openers.delete(name),
       });
     getOrCreate(this.openers, name, create).restart();
   }
 
-  /** Call this when the topic was deleted on a cluster. Calls `onRemoved` unless it comes back within `keepDeletedMs`. */
-  deleted(cluster: string, onRemoved: () => void): void {
-    const member = this.members.get(cluster);
-    if (member === undefined) return;
-    const remove = () => {
-      this.remove(cluster);
-      onRemoved();
-    };
-    const { keepDeletedMs = 0 } = member.cluster;
-    if (keepDeletedMs === 0) remove();
-    else member.cancelRemoval ??= after(this.context.clock, keepDeletedMs, remove);
-  }
-
   /** Stops replication from and to a cluster, and then closes the topic there. */
   private remove(cluster: string): void {
-    this.members.get(cluster)?.cancelRemoval?.();
     this.members.delete(cluster);
     this.reconcile();
     this.openers.get(cluster)?.stop();
@@ -123,14 +96,7 @@ export class ReplicatedTopic implements TopicControl {
     await Promise.all(Array.from(this.openers.values(), ({ stopped }) => stopped));
   }
 
-  change(settings: ResolvedSettings): void {
-    this.settings = settings;
-    const used = new Set(settings.directions.flat());
-    for (const cluster of [...this.members.keys()]) if (!used.has(cluster)) this.remove(cluster);
-    this.reconcile();
-  }
-
-  /** Replaces `add`, `deleted` and `change` for a topic that can sleep. It costs nothing if the arguments are the same objects. */
+  /** Sets the settings and the clusters that have the topic. It costs nothing if the arguments are the same objects. */
   assign(settings: ResolvedSettings, clusters: readonly string[], only: TopicSettings['directions'] | undefined): void {
     if (settings === this.settings && clusters === this.assigned && only === this.only) return;
     [this.settings, this.assigned, this.only] = [settings, clusters, only];
@@ -228,7 +194,7 @@ export class ReplicatedTopic implements TopicControl {
         return leadership?.term !== undefined && leadership.holds();
       },
       onRecreated: (cluster: string) => this.recreated(cluster, undefined),
-      onIdle: () => this.forget(this.directionsByKey, key),
+      onIdle: () => void this.directionsByKey.delete(key),
     };
     return getOrCreate(
       this.directionsByKey,
@@ -241,14 +207,9 @@ export class ReplicatedTopic implements TopicControl {
     const listener = {
       hasDrained: (peer: string, segmentId: number) => this.hasDrained(cluster.name, peer, segmentId),
       onRecreated: () => this.recreated(cluster.name, undefined),
-      onIdle: () => this.forget(this.leaders, cluster.name),
+      onIdle: () => void this.leaders.delete(cluster.name),
     };
     return getOrCreate(this.leaders, cluster.name, () => new LayoutLeader(this.context, cluster, this.name, listener));
-  }
-
-  private forget(parts: Map<string, unknown>, key: string): void {
-    parts.delete(key);
-    if (this.openers.size + this.directionsByKey.size + this.leaders.size === 0) this.owner.onIdle();
   }
 
   private connecting(cluster: string): readonly Direction[] {
@@ -333,7 +294,7 @@ export class ReplicatedTopic implements TopicControl {
       };
     });
     const notKept = this.settings.directions.flatMap(([from, to]) =>
-      this.has(from) && !this.has(to) && this.owner.keepsNothingFor(to) ? { from, to } : [],
+      this.members.has(from) && !this.members.has(to) && this.owner.keepsNothingFor(to) ? { from, to } : [],
     );
     const missing = missingDirections(this.settings.directions);
     return {

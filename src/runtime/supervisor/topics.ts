@@ -1,7 +1,7 @@
 /** Keeps the set of replicated topics: adds those that the clusters have, creates missing ones, and forgets those that are gone. */
 import { placeText } from '../../core/health/index.js';
 import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
-import { getOrCreate } from '../../platform/index.js';
+import { after, getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import { ClassicCreation } from './classic-creation.js';
 import type { Context } from './context.js';
@@ -16,9 +16,9 @@ import { TopicCreation } from './topic-creation.js';
 import type { Obstacle } from './types.js';
 
 export class Topics {
-  /** If topics can sleep, this has only the awake ones, and `table` has all. */
+  /** The topics that are awake. `table` has all. */
   readonly byName = new Map<string, ReplicatedTopic>();
-  readonly table: TopicTable | undefined;
+  readonly table: TopicTable;
   readonly sleeping: SleepReport | undefined;
   readonly moved: MovedTopics;
   readonly classic: ClassicCreation;
@@ -27,33 +27,36 @@ export class Topics {
   readonly ready = new Map<string, SupervisedCluster>();
   private readonly searches = new Map<string, TopicSearch>();
   private readonly retention: Retention;
+  /** By cluster and topic: cancels the removal of a topic that is deleted, but kept open for `keepDeletedMs`. */
+  private readonly removals = new Map<string, () => void>();
 
   constructor(
     private readonly context: Context,
     private current: Selection,
-    private readonly leadership: (cluster: string) => Leadership | undefined,
+    readonly leadership: (cluster: string) => Leadership | undefined,
   ) {
     this.moved = new MovedTopics(context, { ready: this.ready, selection: () => this.current, leadership });
     const leads = (cluster: string) => leadership(cluster)?.holds() === true;
     this.classic = new ClassicCreation(context, { ready: this.ready, selection: () => this.current, leads });
-    const { sleepAfterMs } = context.options;
-    if (sleepAfterMs !== undefined) {
-      this.table = new TopicTable(context, sleepAfterMs, {
-        ready: this.ready,
-        byName: this.byName,
-        leads: (cluster) => leadership(cluster) !== undefined,
-        settingsOf: (topic) => this.settingsOf(topic),
-        create: (topic, settings) => this.create(topic, settings, () => undefined),
-        onGone: (topic) => this.forget(topic),
-      });
-      this.table.select(current);
-      this.sleeping = new SleepReport(this.table, (topic, to) => this.keepsNothingFor(topic, to));
-    }
+    this.table = new TopicTable(context, {
+      ready: this.ready,
+      byName: this.byName,
+      leads: (cluster) => leadership(cluster) !== undefined,
+      settingsOf: (topic) => this.settingsOf(topic),
+      create: (topic, settings) =>
+        new ReplicatedTopic(context, topic, settings, {
+          leadership,
+          keepsNothingFor: (to) => this.keepsNothingFor(topic, to),
+        }),
+      onGone: (topic, stopped) => void this.forget(topic, stopped),
+    });
+    this.table.select(current);
+    if (this.table.sleeps) this.sleeping = new SleepReport(this.table, (topic, to) => this.keepsNothingFor(topic, to));
     this.retention = new Retention(context, {
       ready: this.ready,
       settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
       isReplicating: ({ topic, from, to }) =>
-        this.table?.isCaredFor(topic, from, to) ||
+        this.table.isCaredFor(topic, from, to) ||
         Boolean(this.byName.get(topic)?.direction(from, to)?.replicator?.status().segments.length),
     });
     this.creation = new TopicCreation(context, {
@@ -84,7 +87,7 @@ export class Topics {
 
   /** Like `get`, but wakes a sleeping topic. Its parts start a moment later. */
   wake(name: string): RunningTopic | undefined {
-    this.table?.ask(name);
+    this.table.ask(name);
     return this.get(name);
   }
 
@@ -97,11 +100,8 @@ export class Topics {
   select(selection: Selection): void {
     this.current = selection;
     this.retention.refresh();
-    this.table?.select(selection);
-    for (const topic of [...this.known.keys()]) {
-      if (this.table === undefined) this.byName.get(topic)?.change(this.settingsOf(topic));
-      this.stopIfGone(topic);
-    }
+    this.table.select(selection);
+    for (const topic of [...this.table.rows.keys()]) this.stopIfGone(topic);
     this.creation.refresh();
     this.moved.refresh();
     this.classic.refresh();
@@ -111,22 +111,16 @@ export class Topics {
   search(cluster: SupervisedCluster): void {
     const { name } = cluster;
     const search = new TopicSearch(this.context, cluster, {
-      knownTopics: () => this.known.keys(),
+      knownTopics: () => this.table.rows.keys(),
       onFound: (topic) => this.found(topic, name),
-      onMissing: (missing) => {
-        const topic = this.byName.get(missing);
-        if (!this.isNamed(missing)) void this.retention.end((place) => place.topic === missing && place.from === name);
-        if (this.table === undefined) return topic?.deleted(name, () => this.stopIfGone(missing));
-        this.table.remove(missing, name);
-        this.stopIfGone(missing);
-      },
+      onMissing: (topic) => this.deleted(topic, cluster),
     });
     this.searches.get(name)?.stop();
     this.searches.set(name, search);
     search.start(this.current);
     for (const topic of namedTopics(this.current)) if (this.isCreated(topic)) this.creation.want(topic);
     for (const topic of namedTopics(this.current)) this.retention.keep(topic, name);
-    for (const topic of this.known.keys()) this.assume(topic);
+    for (const topic of this.table.rows.keys()) this.assume(topic);
   }
 
   private found(topic: string, cluster: string): void {
@@ -137,31 +131,28 @@ export class Topics {
     this.assume(topic);
   }
 
-  private add(name: string, clusterName: string): void {
-    const cluster = this.ready.get(clusterName);
-    if (cluster === undefined || this.context.stopping.aborted) return;
-    if (!settingsFor(this.current, name).directions.flat().includes(clusterName)) return;
-    if (this.table !== undefined) return this.table.add(name, clusterName);
-    const onIdle = () => this.forget(name);
-    getOrCreate(this.byName, name, () => this.create(name, this.settingsOf(name), onIdle)).add(cluster);
+  private deleted(topic: string, { name, keepDeletedMs = 0 }: SupervisedCluster): void {
+    if (!this.isNamed(topic)) void this.retention.end((place) => place.topic === topic && place.from === name);
+    const key = `${name} ${topic}`;
+    const remove = () => {
+      this.removals.delete(key);
+      this.table.remove(topic, name);
+      this.stopIfGone(topic);
+    };
+    if (keepDeletedMs === 0 || this.table.sleeps || !this.table.has(topic, name)) remove();
+    else getOrCreate(this.removals, key, () => after(this.context.clock, keepDeletedMs, remove));
   }
 
-  private create(name: string, settings: ResolvedSettings, onIdle: () => void): ReplicatedTopic {
-    const keepsNothingFor = (to: string) => this.keepsNothingFor(name, to);
-    return new ReplicatedTopic(this.context, name, settings, { leadership: this.leadership, keepsNothingFor, onIdle });
+  private add(name: string, clusterName: string): void {
+    if (!this.ready.has(clusterName) || this.context.stopping.aborted) return;
+    const key = `${clusterName} ${name}`;
+    this.removals.get(key)?.();
+    this.removals.delete(key);
+    if (settingsFor(this.current, name).directions.flat().includes(clusterName)) this.table.add(name, clusterName);
   }
 
   private keepsNothingFor(topic: string, to: string): boolean {
     return !this.isKept(topic) && this.searches.get(to)?.lacks(topic) === true;
-  }
-
-  /** The replicated topics, awake or not. */
-  private get known(): ReadonlyMap<string, unknown> {
-    return this.table?.rows ?? this.byName;
-  }
-
-  private has(topic: string, cluster: string): boolean {
-    return this.table?.has(topic, cluster) ?? this.byName.get(topic)?.has(cluster) === true;
   }
 
   /** Adds the clusters that cannot list their topics to a topic that another cluster has listed. */
@@ -172,19 +163,19 @@ export class Topics {
 
   /** Stops a topic that only assumed clusters still have. */
   private stopIfGone(topic: string): void {
-    if (this.isNamed(topic) || this.isListed(topic)) return;
-    this.table?.remove(topic);
-    void this.byName.get(topic)?.stop();
+    if (!this.isNamed(topic) && !this.isListed(topic)) this.table.remove(topic);
   }
 
   private isListed(topic: string): boolean {
-    return [...this.ready.values()].some(({ name, watchTopics }) => watchTopics !== undefined && this.has(topic, name));
+    return [...this.ready.values()].some(
+      ({ name, watchTopics }) => watchTopics !== undefined && this.table.has(topic, name),
+    );
   }
 
-  private forget(topic: string): void {
-    this.byName.delete(topic);
+  private async forget(topic: string, stopped: Promise<void> | undefined): Promise<void> {
     if (!this.isNamed(topic)) this.creation.forget(topic);
-    if (!this.context.stopping.aborted) this.context.emit({ type: 'forgotten', topic });
+    if (stopped !== undefined) await stopped;
+    if (!this.table.rows.has(topic) && !this.context.stopping.aborted) this.context.emit({ type: 'forgotten', topic });
   }
 
   private isNamed(topic: string): boolean {
@@ -229,10 +220,10 @@ export class Topics {
     if (createTopics && !this.creation.isDone(name)) return [];
     const expected = isNamed
       ? directions.flat()
-      : directions.filter(([from]) => this.has(name, from)).map(([, to]) => to);
+      : directions.filter(([from]) => this.table.has(name, from)).map(([, to]) => to);
     return [...new Set(expected)].flatMap((cluster): Obstacle | [] => {
       const search = this.searches.get(cluster);
-      if (search === undefined || this.has(name, cluster) || search.isChecking(name)) return [];
+      if (search === undefined || this.table.has(name, cluster) || search.isChecking(name)) return [];
       if ((isNamed || createTopics) && !search.lacks(name)) return [];
       const place = { cluster, topic: name };
       const remedy = createTopics
@@ -251,7 +242,7 @@ export class Topics {
 
   async stop(): Promise<void> {
     for (const search of this.searches.values()) search.stop();
-    const topics = [this.table?.stop(), ...Array.from(this.byName.values(), (topic) => topic.stop())];
-    await Promise.all([this.creation.stop(), this.retention.end(() => true), this.moved.stop(), ...topics]);
+    for (const cancel of this.removals.values()) cancel();
+    await Promise.all([this.table.stop(), this.creation.stop(), this.retention.end(() => true), this.moved.stop()]);
   }
 }

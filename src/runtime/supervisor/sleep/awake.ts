@@ -26,6 +26,8 @@ export interface AwakeHost {
   readonly context: Context;
   readonly shares: Shares;
   readonly watches: Watches;
+  /** False if no topic ever sleeps. */
+  readonly sleeps: boolean;
   /** How long a topic stays awake after its last entry. */
   idleMs(): number;
   /** Nothing of the topic is needed here any more. */
@@ -59,7 +61,7 @@ export class AwakeTopic {
   ) {
     this.wokenAtMs = this.healthyAtMs = this.nowMs;
     this.seen = { entries: 0, atMs: this.nowMs };
-    this.ended = this.run(this.ending.signal);
+    this.ended = host.sleeps ? this.run(this.ending.signal) : this.started;
   }
 
   get calls(): boolean {
@@ -87,7 +89,8 @@ export class AwakeTopic {
   }
 
   private get isTogether(): boolean {
-    return this.calls || this.nowMs < this.askedUntilMs || this.host.shares.called.has(this.row.name);
+    const { sleeps, shares } = this.host;
+    return !sleeps || this.calls || this.nowMs < this.askedUntilMs || shares.called.has(this.row.name);
   }
 
   private get maySleep(): boolean {

@@ -54,6 +54,7 @@ export class Shares {
   }
 
   owns(topic: string, [from, to]: Direction): boolean {
+    if (this.context.options.sleepAfterMs === undefined) return false;
     if (this.context.clusters.get(from)?.sharesSegments !== true) return this.leads(from);
     // A process counts only if it reaches both clusters.
     const [view, other = view] = [from, to].flatMap((name) => this.views.get(name) ?? []);

@@ -1,6 +1,7 @@
 /**
- * The topics of a supervisor whose idle topics sleep. Each is a row. The owner of a row watches it, and wakes it for its work. It
- * also wakes it for a check whenever it lacks a proof that all is replicated: at the start, after a takeover, and after a doubt.
+ * The replicated topics of a supervisor. Each is a row. The owner of a row watches it, and wakes it for its work. It also wakes it
+ * for a check whenever it lacks a proof that all is replicated: at the start, after a takeover, and after a doubt. Without
+ * `sleepAfterMs`, no row has an owner, and each is always awake in all processes.
  */
 
 import type { Selection } from '../../../core/selection/index.js';
@@ -33,8 +34,8 @@ export interface TableOwner {
   leads(cluster: string): boolean;
   settingsOf(topic: string): ResolvedSettings;
   create(topic: string, settings: ResolvedSettings): ReplicatedTopic;
-  /** No cluster has the topic any more, or it is no longer selected. */
-  onGone(topic: string): void;
+  /** No cluster has the topic any more, or it is no longer selected. `stopped` is given if parts of it still run. */
+  onGone(topic: string, stopped: Promise<void> | undefined): void;
 }
 
 export class TopicTable implements AwakeHost {
@@ -58,7 +59,6 @@ export class TopicTable implements AwakeHost {
 
   constructor(
     readonly context: Context,
-    private readonly sleepAfterMs: number,
     private readonly owner: TableOwner,
   ) {
     const runs = () => !context.stopping.aborted;
@@ -76,6 +76,10 @@ export class TopicTable implements AwakeHost {
     });
   }
 
+  get sleeps(): boolean {
+    return this.context.options.sleepAfterMs !== undefined;
+  }
+
   get names(): readonly string[] {
     this.sorted ??= [...this.rows.keys()].sort();
     return this.sorted;
@@ -88,7 +92,7 @@ export class TopicTable implements AwakeHost {
   /** True if a direction is that of another process, or has started here and sleeps now. */
   isCaredFor(topic: string, from: string, to: string): boolean {
     const row = this.rows.get(topic);
-    if (row === undefined || !this.has(topic, from) || !this.has(topic, to)) return false;
+    if (!this.sleeps || row === undefined || !this.has(topic, from) || !this.has(topic, to)) return false;
     return row.share?.provenAtMs !== undefined || !row.plan.owned.some(([a, b]) => a === from && b === to);
   }
 
@@ -122,17 +126,20 @@ export class TopicTable implements AwakeHost {
   }
 
   idleMs(): number {
-    return this.awake.size > MANY.topics ? Math.min(MANY.idleMs, this.sleepAfterMs) : this.sleepAfterMs;
+    const { sleepAfterMs = Number.POSITIVE_INFINITY } = this.context.options;
+    return this.awake.size > MANY.topics ? Math.min(MANY.idleMs, sleepAfterMs) : sleepAfterMs;
   }
 
   onRest(awake: AwakeTopic): void {
     const { name } = awake.row;
     this.awake.delete(name);
-    this.owner.byName.delete(name);
-    this.stopping.set(
-      name,
-      awake.stop().then(() => void this.stopping.delete(name)),
-    );
+    if (this.sleeps) this.owner.byName.delete(name);
+    const stopped = awake.stop().then(() => {
+      this.stopping.delete(name);
+      this.owner.byName.delete(name);
+      if (!this.sleeps) this.wake(name)?.update();
+    });
+    this.stopping.set(name, stopped);
   }
 
   /** Resolves when the topics have stopped that were falling asleep at the call. */
@@ -142,7 +149,7 @@ export class TopicTable implements AwakeHost {
 
   async run(): Promise<void> {
     const { clock, stopping } = this.context;
-    for (let ticks = 1; !stopping.aborted; ticks++) {
+    for (let ticks = 1; this.sleeps && !stopping.aborted; ticks++) {
       this.refresh();
       if (ticks % CONFIRM.everyTicks === 0) this.confirmSome();
       await sleepOrAbort(clock, TICK_MS, stopping);
@@ -200,11 +207,11 @@ export class TopicTable implements AwakeHost {
     if (isGone) {
       this.rows.delete(name);
       if (awake !== undefined) this.onRest(awake);
-      return this.owner.onGone(name);
+      return this.owner.onGone(name, this.stopping.get(name));
     }
     this.rows.set(name, row);
-    if (awake === undefined) this.watches.doubt(row);
-    else awake.update();
+    if (awake === undefined && this.sleeps) this.watches.doubt(row);
+    else this.wake(name)?.update();
   }
 
   private newShare({ watched }: Plan): Row['share'] {
