@@ -2,10 +2,9 @@
  * A client for the parts of Pulsar's admin REST API that replication needs: scalable topics with their subscriptions and layouts,
  * the namespace and topics in which isthmus stores its state, and policies. No call creates a topic as a side effect.
  */
-import { checkInteger, messageOf } from '../../../core/errors.js';
+import { checkInteger } from '../../../core/errors.js';
 import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
-import { CLIENT_VERSION } from '../protocol/index.js';
-import { objectOf, texts } from './answers.js';
+import { objectOf, parsed, texts } from './answers.js';
 import { ClassicAdmin, isClassic, subscriptionInPath } from './classic.js';
 import { AdminHttp } from './http.js';
 import { IdleWatch, type TopicActivity } from './idle-watch.js';
@@ -18,6 +17,7 @@ import {
   topicPath,
   twinFilter,
 } from './paths.js';
+import { activityOf, identityOf, subscriptionsOf, terminatedOf } from './statistics.js';
 import { subscribingObstacle } from './subscribing.js';
 import type { AdminCall, AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';
 
@@ -262,14 +262,7 @@ export class PulsarAdmin {
     signal?: AbortSignal,
     as: 'data' | 'layout' = 'data',
   ): AdminReply<T> {
-    const result = await this.http.call({ method: 'GET', path, as, ...(signal === undefined ? {} : { signal }) });
-    if (result.type !== 'ok') return result;
-    try {
-      // Accept an empty answer, which means that the policy is not set.
-      return { type: 'ok', value: parse(result.value.trim() === '' ? undefined : JSON.parse(result.value)) };
-    } catch (error) {
-      return { type: 'unavailable', reason: `invalid answer to ${path}: ${messageOf(error)}` };
-    }
+    return parsed(await this.http.call({ method: 'GET', path, as, ...(signal && { signal }) }), path, parse);
   }
 }
 
@@ -302,60 +295,4 @@ function policyOf(value: unknown): AutoScalePolicy | undefined {
   if (value === undefined || value === null) return undefined;
   const entries = Object.entries(value).filter(([, set]) => typeof set === 'number' || typeof set === 'boolean');
   return Object.fromEntries(entries);
-}
-
-export function subscriptionsOf(value: unknown): ReadonlyMap<string, TopicSubscription> {
-  const { layout, subscriptions: given } = objectOf(value);
-  const subscriptions = Object.entries(objectOf(given ?? {}));
-  const unavailable = Object.entries(objectOf(objectOf(layout ?? {}).segments ?? {})).flatMap(([id, segment]) =>
-    typeof objectOf(segment).ownerBroker === 'string' ? [] : [Number(id)],
-  );
-  return new Map(
-    subscriptions.map(([name, subscription]) => {
-      const { type, segments, consumers, uncoveredSegmentIds } = objectOf(subscription);
-      const found = Object.entries(objectOf(segments ?? {})).map(
-        ([id, segment]) => [Number(id), objectOf(segment)] as const,
-      );
-      const backlogs = found.map(([id, { msgBacklog }]) => [id, checkInteger('msgBacklog', msgBacklog)] as const);
-      const uncovered = Array.isArray(uncoveredSegmentIds)
-        ? uncoveredSegmentIds.map((id) => checkInteger('uncoveredSegmentIds', id))
-        : [];
-      const applications = (Array.isArray(consumers) ? consumers.map(objectOf) : []).filter(
-        ({ connected, clientVersion }) => connected === true && clientVersion !== CLIENT_VERSION,
-      );
-      const counts = { backlogs: new Map(backlogs), consumers: applications.length };
-      const isGroup = found.length === 0 && applications.length > 0 && !Array.isArray(uncoveredSegmentIds);
-      return [
-        name,
-        { type: String(type), ...counts, uncovered, unavailable, ...(isGroup && { isCheckpointGroup: true }) },
-      ];
-    }),
-  );
-}
-
-/** Parses a broker's report, which groups the topics by namespace and bundle. */
-function activityOf(value: unknown): [string, TopicActivity][] {
-  const bundles = Object.values(objectOf(value)).flatMap((namespace) => Object.values(objectOf(namespace)));
-  const topics = bundles.flatMap((bundle) => Object.entries(objectOf(objectOf(bundle).persistent ?? {})));
-  return topics.map(([topic, statistics]) => {
-    const { msgInCount, subscriptions } = objectOf(statistics);
-    const caughtUp = Object.entries(objectOf(subscriptions)).filter(([, one]) => objectOf(one).msgBacklog === 0);
-    return [topic, { messages: checkInteger('msgInCount', msgInCount), caughtUp: caughtUp.map(([name]) => name) }];
-  });
-}
-
-function identityOf(value: unknown): string {
-  const { controllerBroker, layout } = objectOf(value);
-  const [first] = Object.entries(objectOf(objectOf(layout).segments)).sort(([a], [b]) => Number(a) - Number(b));
-  if (typeof controllerBroker !== 'string' || first === undefined) throw new Error('the topic has no controller now');
-  const [segmentId, segment] = first;
-  return `${controllerBroker} ${segmentId} ${String(objectOf(segment).createdAt)}`;
-}
-
-function terminatedOf(value: unknown): readonly number[] {
-  const { segments } = objectOf(objectOf(value).layout);
-  return Object.entries(objectOf(segments)).flatMap(([id, segment]) => {
-    const { state, terminated } = objectOf(segment);
-    return state === 'ACTIVE' && terminated === true ? [Number(id)] : [];
-  });
 }

@@ -1,16 +1,36 @@
-/** Checks the JSON values that the admin REST API returns. */
-import { show } from '../../../core/errors.js';
+/** Checks the JSON values that the admin REST API returns. A schema names only the members that its reader needs. */
+import { z } from 'zod';
+import { isRecord, messageOf, show } from '../../../core/errors.js';
 import type { AdminResult } from './types.js';
 
-export function texts(value: unknown): readonly string[] {
-  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
-  throw new Error('it is not a list of strings');
+/** Returns a function that checks a value. Its error names the first member that does not fit. */
+export function reader<T>(schema: z.ZodType<T>): (value: unknown) => T {
+  return (value) => {
+    const result = schema.safeParse(value, { reportInput: true });
+    if (result.success) return result.data;
+    const [issue] = result.error.issues;
+    throw new Error(`${issue?.path.join('.') || 'the answer'} is ${show(issue?.input)}: ${issue?.message}`);
+  };
 }
 
-export function objectOf(value: unknown): Record<string, unknown> {
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject) return value as Record<string, unknown>;
-  throw new Error(`${show(value)} is not an object`);
+/** Reads an object as a map, which is empty if the object is absent. `z.record` would drop the name `__proto__`. */
+export function byName<T>(schema: z.ZodType<T>): z.ZodType<ReadonlyMap<string, T>> {
+  const toMap = (value: unknown) => (isRecord(value) ? new Map(Object.entries(value)) : (value ?? new Map()));
+  return z.preprocess(toMap, z.map(z.string(), schema)).default(new Map());
+}
+
+export const COUNT: z.ZodType<number> = z.int().min(0);
+export const texts: (value: unknown) => readonly string[] = reader(z.array(z.string()));
+export const objectOf = reader(z.custom<Record<string, unknown>>(isRecord, 'must be an object'));
+
+/** Parses the text of an answer. An empty text is undefined, which means that a policy is not set. */
+export function parsed<T>(result: AdminResult<string>, path: string, parse: (value: unknown) => T): AdminResult<T> {
+  if (result.type !== 'ok') return result;
+  try {
+    return { type: 'ok', value: parse(result.value.trim() === '' ? undefined : JSON.parse(result.value)) };
+  } catch (error) {
+    return { type: 'unavailable', reason: `invalid answer to ${path}: ${messageOf(error)}` };
+  }
 }
 
 /** Throws if the call has failed. */

@@ -7,11 +7,11 @@ import { messageOf } from '../../../core/errors.js';
 import type { LookUp } from '../../../core/topic-creation/index.js';
 import { RETRY, retry, systemClock } from '../../../platform/index.js';
 import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
-import { subscriptionsOf } from './admin.js';
-import { objectOf } from './answers.js';
-import { subscriptionInPath } from './classic.js';
+import { objectOf, parsed } from './answers.js';
+import { EARLIEST, subscriptionInPath } from './classic.js';
 import { COMPACTION, durableOnly } from './durable.js';
 import type { AdminHttp } from './http.js';
+import { partitionIn, subscriptionsOf } from './statistics.js';
 import { type ReadBelow, subscribingObstacle } from './subscribing.js';
 import type { AdminCall } from './types.js';
 
@@ -33,8 +33,8 @@ export async function readAttributes(
   signal: AbortSignal,
 ): Promise<LookUp<TopicAttributes>> {
   const read = async (at: string): Promise<unknown> => {
-    const result = await http.call({ method: 'GET', path: at, as: 'layout', signal });
-    if (result.type === 'ok') return result.value.trim() === '' ? undefined : JSON.parse(result.value);
+    const result = parsed(await http.call({ method: 'GET', path: at, as: 'layout', signal }), at, (value) => value);
+    if (result.type === 'ok') return result.value;
     // If topic-level policies are disabled on the broker, treat the policy as unset.
     if (result.reason.startsWith('Topic level policies is disabled')) return undefined;
     throw new Error(`${at}: ${result.reason}`);
@@ -68,13 +68,11 @@ async function readClassic(path: string, statsOf: string, read: Read): Promise<T
   const [properties, stats] = await Promise.all([read(`${path}/properties`), read(`${statsOf}/stats`)]);
   const policies: Record<string, unknown> = {};
   for (const name of CLASSIC_POLICIES) policies[name] = await read(`${path}/${name}`);
-  const subscriptions = Object.entries(objectOf(objectOf(stats).subscriptions ?? {})).flatMap(([name, value]) =>
-    objectOf(value).durable === true && name !== COMPACTION ? [[name, '']] : [],
-  );
+  const durable = [...partitionIn(stats).subscriptions].filter(([name, one]) => one.durable && name !== COMPACTION);
   return {
     properties: propertiesOf(properties),
     policies: present(policies),
-    subscriptions: Object.fromEntries(subscriptions),
+    subscriptions: Object.fromEntries(durable.map(([name]) => [name, ''])),
   };
 }
 
@@ -111,10 +109,8 @@ export async function addToScalable(
   path: string,
   attributes: TopicAttributes,
 ): Promise<CreationResult> {
-  const read: ReadBelow = async (suffix) => {
-    const result = await http.call({ method: 'GET', path: path + suffix, as: 'layout' });
-    return result.type === 'ok' ? { type: 'ok', value: JSON.parse(result.value) } : result;
-  };
+  const read: ReadBelow = async (suffix) =>
+    parsed(await http.call({ method: 'GET', path: path + suffix, as: 'layout' }), path + suffix, objectOf);
   const names = Object.keys(attributes.subscriptions);
   const stats = names.length === 0 ? undefined : await read('/stats');
   for (const name of names) {
@@ -162,9 +158,6 @@ function* requestsFor(path: string, { properties, policies, subscriptions }: Top
     yield { label: 'properties', part: { properties }, call };
   }
 }
-
-/** The position before the first message of a classic topic. */
-const EARLIEST = { ledgerId: -1, entryId: -1, partitionIndex: -1 };
 
 function propertiesOf(value: unknown): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(objectOf(value ?? {})).map(([name, text]) => [name, String(text)]));

@@ -1,10 +1,13 @@
 /** The requests for classic topics, which are the same on Pulsar 4.0 and 5.0. Topic names are `persistent://tenant/namespace/name`. */
+
+import { z } from 'zod';
 import { checkInteger } from '../../../core/errors.js';
 import { type Layout, parseLayout } from '../../../core/layout/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
-import { objectOf, texts } from './answers.js';
+import { byName, COUNT, objectOf, reader, texts } from './answers.js';
 import { TOO_LARGE } from './exchange.js';
 import { namespacePath, persistentPath } from './paths.js';
+import { partitionIn } from './statistics.js';
 import type { AdminCall, AdminResult, TopicSubscription } from './types.js';
 
 type Reply<T> = Promise<AdminResult<T>>;
@@ -22,8 +25,12 @@ export interface ClassicStatistics {
   readonly partitions: ReadonlyMap<number, Statistics>;
 }
 
+const PARTITIONS = z.object({ partitions: COUNT });
+const partitionsIn = reader(z.object({ metadata: PARTITIONS, partitions: byName(z.unknown().transform(objectOf)) }));
+
 const STATISTICS = 'getPreciseBacklog=true&subscriptionBacklogSize=false';
-const EARLIEST = { ledgerId: -1, entryId: -1, partitionIndex: -1 };
+/** The position before the first message of a classic topic. */
+export const EARLIEST = { ledgerId: -1, entryId: -1, partitionIndex: -1 };
 
 /** Brokers decode the name of a subscription of a classic topic twice. The names `.` and `..` would change the path. */
 export function subscriptionInPath(subscription: string): string {
@@ -89,12 +96,12 @@ export class ClassicAdmin {
     const all = await this.requests.read(
       `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,
       (value) => {
-        const { metadata, partitions } = objectOf(value);
-        const known = Object.entries(objectOf(partitions)).flatMap(([name, one]) => {
+        const { metadata, partitions } = partitionsIn(value);
+        const known = [...partitions].flatMap(([name, one]) => {
           const [, index] = /-partition-(\d+)$/.exec(name) ?? [];
-          return index === undefined ? [] : [[Number(index), objectOf(one)] as const];
+          return index === undefined ? [] : [[Number(index), one] as const];
         });
-        return { count: checkInteger('partitions', objectOf(metadata).partitions), partitions: new Map(known) };
+        return { count: metadata.partitions, partitions: new Map(known) };
       },
     );
     if (all.type === 'unavailable' && all.reason.includes(TOO_LARGE)) {
@@ -169,9 +176,7 @@ export class ClassicAdmin {
   }
 
   private partitionCount(topic: string): Reply<number> {
-    return this.requests.read(`${persistentPath(topic)}/partitions`, (value) =>
-      checkInteger('partitions', objectOf(value).partitions),
-    );
+    return this.requests.read(`${persistentPath(topic)}/partitions`, (value) => reader(PARTITIONS)(value).partitions);
   }
 
   private async ofEachPartition(topic: string): Reply<ClassicStatistics> {
@@ -196,32 +201,27 @@ function partitionNames(topic: string, count: number): readonly string[] {
 }
 
 function subscriptionsIn({ count, partitions }: ClassicStatistics): ReadonlyMap<string, TopicSubscription> {
-  const byName = new Map<string, Map<number, Statistics>>();
-  for (const [index, { subscriptions }] of partitions) {
-    for (const [name, value] of Object.entries(objectOf(subscriptions))) {
-      const one = objectOf(value);
-      if (one.isDurable !== false) byName.set(name, (byName.get(name) ?? new Map()).set(index, one));
-    }
-  }
+  const all = Array.from(partitions, ([index, one]) => [index, partitionIn(one).subscriptions] as const);
   const unavailable = Array.from({ length: count }, (_, index) => index).filter((index) => !partitions.has(index));
   return new Map(
-    Array.from(byName, ([name, found]) => {
-      const all = [...found.values()];
-      const applications = ({ consumers }: Statistics) =>
-        (Array.isArray(consumers) ? consumers.map(objectOf) : []).filter(
-          ({ clientVersion }) => clientVersion !== CLIENT_VERSION,
-        ).length;
+    [...new Set(all.flatMap(([, subscriptions]) => [...subscriptions.keys()]))].flatMap((name) => {
+      const found = all.flatMap(([index, subscriptions]) => {
+        const one = subscriptions.get(name);
+        return one === undefined || one.isDurable === false ? [] : { ...one, index };
+      });
+      const backlogs = new Map(found.map(({ index, msgBacklog }) => [index, checkInteger('msgBacklog', msgBacklog)]));
+      const applications = found.map(({ consumers }) =>
+        (consumers ?? []).filter((one) => one.clientVersion !== CLIENT_VERSION),
+      );
       const subscription: TopicSubscription = {
-        type: all.some(({ type }) => type === 'Shared') ? 'QUEUE' : 'STREAM',
-        backlogs: new Map(
-          Array.from(found, ([index, { msgBacklog }]) => [index, checkInteger('msgBacklog', msgBacklog)]),
-        ),
+        type: found.some(({ type }) => type === 'Shared') ? 'QUEUE' : 'STREAM',
+        backlogs,
         // A consumer connects to every partition.
-        consumers: Math.max(...all.map(applications)),
-        uncovered: [...partitions.keys()].filter((index) => !found.has(index)),
+        consumers: Math.max(...applications.map(({ length }) => length)),
+        uncovered: [...partitions.keys()].filter((index) => !backlogs.has(index)),
         unavailable,
       };
-      return [name, subscription];
+      return found.length === 0 ? [] : [[name, subscription] as const];
     }),
   );
 }

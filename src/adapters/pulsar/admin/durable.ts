@@ -2,7 +2,7 @@
  * Separates the durable subscriptions of a scalable topic from those of temporary readers. The statistics of Pulsar 5.0.1 list both,
  * and do not say which is which.
  */
-import { objectOf } from './answers.js';
+import { partitionIn } from './statistics.js';
 import type { TopicSubscription } from './types.js';
 
 /** The names of the temporary readers of isthmus end in a UUID. */
@@ -28,8 +28,8 @@ export async function durableOnly(
     if (name === COMPACTION || isCheckpointGroup || IS_OWN_READER.test(name) || IS_READER.test(name)) continue;
     const [segmentId] = backlogs.keys();
     if (type === 'QUEUE' && consumers > 0 && segmentId !== undefined) {
-      const onSegment = objectOf(objectOf(await segmentStats(segmentId)).subscriptions ?? {})[name];
-      if (onSegment === undefined || objectOf(onSegment).type === 'Exclusive') continue;
+      const onSegment = partitionIn(await segmentStats(segmentId)).subscriptions.get(name);
+      if (onSegment === undefined || onSegment.type === 'Exclusive') continue;
     }
     durable.set(name, subscription);
   }

@@ -4,8 +4,9 @@
  * create the missing Pulsar topics.
  */
 import { isLegacy } from '../../../core/layout/index.js';
-import { type AdminReply, type PulsarAdmin, subscriptionsOf } from './admin.js';
+import type { AdminReply, PulsarAdmin } from './admin.js';
 import { durableOnly } from './durable.js';
+import { subscriptionsOf } from './statistics.js';
 
 /**
  * Makes the broker create the missing Pulsar topics of active segments, by repeating the create request for existing

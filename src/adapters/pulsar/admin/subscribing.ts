@@ -5,7 +5,7 @@
  * On a sealed segment, the subscription starts at the end instead. On an active one it must wait, because writes in flight can
  * still be stored there.
  */
-import { objectOf } from './answers.js';
+import { layoutIn, partitionIn } from './statistics.js';
 import type { AdminFailure, AdminResult } from './types.js';
 
 /** Reads the JSON at `suffix` below one scalable topic. */
@@ -20,8 +20,8 @@ export async function wouldBlock(
   const stats = await read(`/segments/${segmentId}/stats`);
   if (stats.type === 'notFound') return { type: 'ok', value: false };
   if (stats.type !== 'ok') return { ...stats, reason: `the statistics of segment ${segmentId}: ${stats.reason}` };
-  const { terminated, storageSize, subscriptions } = objectOf(stats.value);
-  const isThere = subscription !== undefined && Object.hasOwn(objectOf(subscriptions ?? {}), subscription);
+  const { terminated, storageSize, subscriptions } = partitionIn(stats.value);
+  const isThere = subscription !== undefined && subscriptions.has(subscription);
   return { type: 'ok', value: terminated === true && storageSize === 0 && !isThere };
 }
 
@@ -39,8 +39,7 @@ export async function subscribingObstacle(
   stats: unknown,
   subscription: string,
 ): Promise<AdminFailure | undefined> {
-  for (const [id, segment] of Object.entries(objectOf(objectOf(objectOf(stats).layout ?? {}).segments ?? {}))) {
-    const { state, terminated } = objectOf(segment);
+  for (const [id, { state, terminated }] of layoutIn(stats).layout?.segments ?? []) {
     // The statistics of the topic say nothing about a segment that no broker serves at the moment.
     if (state !== 'ACTIVE' || terminated === false) continue;
     const blocks = await wouldBlock(read, Number(id), subscription);

@@ -2,6 +2,8 @@
  * Looks up and creates topics through the admin REST API of Pulsar 5.0.1. Look-ups never create a topic. All requests use the
  * tenant admin's token, which is needed to create a topic and to detect a missing namespace.
  */
+
+import { z } from 'zod';
 import { messageOf, show } from '../../../core/errors.js';
 import { parseLayout } from '../../../core/layout/index.js';
 import {
@@ -18,7 +20,7 @@ import type {
   TopicLookUps,
   TopicName,
 } from '../../../ports/index.js';
-import { objectOf, texts } from './answers.js';
+import { COUNT, reader, texts } from './answers.js';
 import { addToScalable, giveAttributes, readAttributes } from './attributes.js';
 import { AdminHttp, reasonOf, saidIn } from './http.js';
 import { isPlainInPath, namespacePath, scalablePath, topicPath } from './paths.js';
@@ -192,12 +194,11 @@ function failed(failure: LookUpFailure, reason: string): Extract<LookUp<never>, 
   return { type: 'failed', failure, reason };
 }
 
-export function partitionsIn(value: unknown): number {
-  const { partitions, deleted } = objectOf(value);
-  if (deleted === true) throw new Error('the topic is being deleted');
-  if (typeof partitions === 'number' && Number.isSafeInteger(partitions) && partitions >= 0) return partitions;
-  throw new Error(`${show(partitions)} is not a valid number of partitions`);
-}
+export const partitionsIn: (value: unknown) => number = reader(
+  z
+    .object({ deleted: z.literal(false, 'the topic is being deleted').nullish(), partitions: COUNT })
+    .transform(({ partitions }) => partitions),
+);
 
 function segmentsIn(value: unknown): readonly ListedSegment[] {
   const { active, deleted } = parseLayout(value);
