@@ -18,6 +18,11 @@ import type { DirectionPlace, Obstacle, SupervisedTopicStatus } from './types.js
  * if a segment is sealed midway, which never happens to a partition.
  */
 const CHUNK_EXPIRY_MS = { classic: 15_000, scalable: 60_000 };
+/**
+ * After its cut-over, a move keeps a producer and the pin on the destination only while it copies a message that has passed the
+ * fence. The change of this option restarts the replicator, which releases both at once.
+ */
+const CUT_OVER = { restMs: 1_000 };
 
 export interface MoveOwner {
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
@@ -106,6 +111,7 @@ export class MovedTopic implements RunningTopic {
       notify: (message) => context.emit({ type: 'notice', place, message }),
       moves: owner.moves,
       isLeader: () => owner.leadership(place.from)?.holds() === true,
+      onStage: () => this.reconcile(),
       onChanged: () => {
         if (!signal.aborted) this.restart();
       },
@@ -137,7 +143,9 @@ export class MovedTopic implements RunningTopic {
     const kind = layout === undefined || partitionCountOf(layout) === undefined ? 'scalable' : 'classic';
     const chunkExpiryMs = this.context.options.replicator?.chunkExpiryMs ?? CHUNK_EXPIRY_MS[kind];
     const audit = auditOf(this.owner.settings(), 0, () => this.owner.leadership(this.place.from)?.holds() === true);
-    const rest = { runsHere, rate, subscriptions: [], audit, options: { move: { hash }, chunkExpiryMs } };
+    const isCutOver = opened?.stage !== undefined && opened.stage !== 'fencing';
+    const options = { move: { hash }, chunkExpiryMs, ...(isCutOver && CUT_OVER) };
+    const rest = { runsHere, rate, subscriptions: [], audit, options };
     this.only.change(opened && { source: opened.source, destination: opened.destination, ...rest });
   }
 
