@@ -79,9 +79,10 @@ export class MovedTopic implements RunningTopic {
     if (!this.context.stopping.aborted) this.opener.restart();
   }
 
-  /** `from` and `to` must stay the same. A change of `rate` does not interrupt the move. */
+  /** `from` and `to` must stay the same. A change of `rate` or `accept` does not interrupt the move, except for `grown`. */
   change(move: Move): void {
-    const textOf = (one: Move) => JSON.stringify({ ...one, rate: undefined });
+    const textOf = (one: Move) =>
+      JSON.stringify([{ ...one, rate: undefined, accept: undefined }, one.accept?.includes('grown') === true]);
     const isSame = textOf(move) === textOf(this.current);
     this.current = move;
     if (isSame) this.reconcile();

@@ -3,10 +3,11 @@ import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js
 import { RateLimit } from '../../core/replication/index.js';
 import { PARTITION_HASHES } from '../../core/ring/index.js';
 import {
+  ACCEPTANCES,
   classicConflict,
   defaultSettings,
   type GivenSettings,
-  INVENTORY_KINDS,
+  isAcceptance,
   isPattern,
   MAX_MOVE_SEGMENTS,
   MISMATCH_CHOICES,
@@ -89,8 +90,8 @@ function movesOf({ moves: given = {} }: SupervisorSettings, clusters: Clusters):
     if (hash !== undefined && !PARTITION_HASHES.includes(hash)) {
       refuse(`${entry}: hash is ${show(hash)}: must be ${PARTITION_HASHES.join(' or ')}`);
     }
-    if (!Array.isArray(accept) || !accept.every((kind) => INVENTORY_KINDS.includes(kind))) {
-      refuse(`${entry}: accept is ${show(accept)}: must be a list of ${INVENTORY_KINDS.join(', ')}`);
+    if (!Array.isArray(accept) || !accept.every(isAcceptance)) {
+      refuse(`${entry}: accept is ${show(accept)}: must be a list of ${ACCEPTANCES}`);
     }
     if (typeof copyAttributes !== 'boolean') {
       refuse(`${entry}: copyAttributes is ${show(copyAttributes)}: must be true or false`);
