@@ -1,4 +1,4 @@
-/** Runs the layout controller of a topic on one cluster, while this process is the leader of that cluster. */
+/** Repairs the layout of a topic on one cluster and runs its controller, while this process is the leader of that cluster. */
 import { DEFAULT_CAPS } from '../../core/convergence/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { deferred, orUndefined, sleepOrAbort } from '../../platform/index.js';
@@ -17,6 +17,8 @@ export interface LayoutPlan extends ScalingPlan {
   readonly leadership: Leadership;
   /** The clusters that have the topic. */
   readonly members: readonly string[];
+  /** If false, the layout is only repaired, and no controller runs. */
+  readonly converges: boolean;
 }
 
 export interface LayoutLeaderListener {
@@ -75,11 +77,11 @@ export class LayoutLeader {
 
   /** Undefined as soon as the controller is to stop, so that it gets no more requests. */
   get controller(): LayoutController | undefined {
-    return this.plan && this.restarter.current?.controller;
+    return this.plan?.converges ? this.restarter.current?.controller : undefined;
   }
 
   get term(): number | undefined {
-    return this.plan?.leadership.term;
+    return this.plan?.converges ? this.plan.leadership.term : undefined;
   }
 
   get obstacles(): readonly Obstacle[] {
@@ -122,12 +124,13 @@ export class LayoutLeader {
     const deleted = repairs.flatMap((repair) => repair.deleted ?? []);
     const notify = (message: string) => context.emit({ type: 'notice', place, message });
     await reportFailure(context, place, () => topic?.repairLayout?.(deleted, notify));
-    if (this.plan !== undefined) await this.scaling.apply(this.plan, signal);
+    if (this.plan?.converges) await this.scaling.apply(this.plan, signal);
     for (const { done } of repairs) done();
     if (signal.aborted || this.plan === undefined) return undefined;
+    void this.restartForRepair(this.plan.topic, signal);
+    if (!this.plan.converges) return undefined;
     const running = this.run(this.plan, signal);
     void this.followScaling(signal);
-    void this.restartForRepair(this.plan.topic, signal);
     return running;
   }
 
@@ -185,5 +188,6 @@ export class LayoutLeader {
 }
 
 function isSameController(a: LayoutPlan | undefined, b: LayoutPlan | undefined): boolean {
-  return (['topic', 'leadership', 'mergeColdSegments', 'keepLowestCap'] as const).every((key) => a?.[key] === b?.[key]);
+  const keys = ['topic', 'leadership', 'converges', 'mergeColdSegments', 'keepLowestCap'] as const;
+  return keys.every((key) => a?.[key] === b?.[key]);
 }

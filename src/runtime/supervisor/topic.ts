@@ -166,8 +166,10 @@ export class ReplicatedTopic implements TopicControl {
       const member = this.members.get(name);
       const [topic, leadership] = [member?.ports, this.owner.leadership(name)];
       const converges = this.settings.convergeLayouts && members.includes(name);
-      if (converges && member && topic?.layoutHost && leadership) {
-        this.leaderOf(member.cluster).change({ topic, leadership, members, ...this.scalingPlan() });
+      // A segment that accepts no messages stops replication, whether or not the layouts are to become equal.
+      const repairs = topic?.untilRepairNeeded !== undefined && members.includes(name);
+      if ((converges || repairs) && member && topic?.layoutHost && leadership) {
+        this.leaderOf(member.cluster).change({ topic, leadership, members, converges, ...this.scalingPlan() });
       } else this.leaders.get(name)?.change(undefined);
     }
   }

@@ -342,6 +342,20 @@ describe('layouts', () => {
     expect(supervisor.topic('x')?.controller('b')).toBeDefined();
   });
 
+  it('the leader repairs a layout also without convergeLayouts, and starts no controller', async () => {
+    const { b, clusters } = recreating();
+    let [repairs, damage] = [0, () => {}];
+    b.topicPorts = {
+      repairLayout: async () => void repairs++,
+      untilRepairNeeded: () => new Promise((resolve) => (damage = resolve)),
+    };
+    const { supervisor, advance } = supervise(clusters, { topics: { x: { convergeLayouts: false } } });
+    await advance();
+    damage();
+    await advance(10_000);
+    expect([repairs, supervisor.topic('x')?.controller('b')]).toEqual([2, undefined]);
+  });
+
   it('replicators wait for the repair of a recreated topic, also if another restart was already pending', async () => {
     const { a, b, clusters, recreate } = recreating();
     const repairs: (readonly Layout[])[] = [];

@@ -134,7 +134,7 @@ export class AwakeTopic {
     if (!hasStarted || all.length === 0) return undefined;
     this.running.resolve();
     this.scaling ??= this.restrictScaling();
-    if (row.plan.settings.convergeLayouts) for (const name of row.plan.watched) void this.callForRepair(name);
+    for (const name of row.plan.watched) void this.callForRepair(name);
     return all;
   }
 
