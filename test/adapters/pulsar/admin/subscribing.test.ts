@@ -96,3 +96,23 @@ it('a consumer starts at the end of an empty sealed segment, and waits while tha
   expect(await startsAtEnd({ ...ENDED, subscriptions: { app: {} } }, 'ACTIVE')).toBe(false);
   await expect(startsAtEnd(ENDED, 'ACTIVE')).rejects.toThrow('segment 0 is active, but terminated and empty');
 });
+
+it('attributes stay missing if the statistics of a topic are no JSON', async () => {
+  const url = await serve((_, response) => void response.end('<html>'));
+  const topic = { tenant: 't', namespace: 'n', name: 'x' };
+  const { signal } = new AbortController();
+  expect(await pulsarTopicAdmin({ urls: [url] }).addAttributes?.(topic, 'scalable', attributes, signal)).toEqual({
+    type: 'incomplete',
+    reason: expect.stringContaining('invalid answer to scalable/t/n/x/stats'),
+    missing: attributes,
+  });
+});
+
+it('statistics of another form are refused with the member that does not fit, whatever its name', async () => {
+  const text = '{"subscriptions":{"__proto__":{"segments":{"0":{"msgBacklog":-1}}}}}';
+  const url = await serve((_, response) => void response.end(text));
+  expect(await new PulsarAdmin({ urls: [url] }).subscriptions(TOPIC)).toEqual({
+    type: 'unavailable',
+    reason: expect.stringContaining('subscriptions.__proto__.segments.0.msgBacklog is -1'),
+  });
+});
