@@ -176,10 +176,24 @@ const OF_CUTOVERS: readonly Change[] = [
 
 export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
   {
+    what: 'cut-over: the clients wait for a stalled move without a limit',
+    file: 'runtime/cutover/subscriptions.ts',
+    from: 'waitedMs > copiesMs',
+    to: 'false',
+    test: 'runtime/cutover-group.test.ts',
+  },
+  {
+    what: 'cut-over: consumers that reconnect after an unload count as stopped',
+    file: 'runtime/cutover/restarted-clients.ts',
+    from: 'unloaded.includes(name)',
+    to: 'false',
+    test: 'runtime/cutover.test.ts',
+  },
+  {
     what: 'cut-over: consumers keep running with --redirect',
     file: 'cli/operate/cutover-address.ts',
-    from: 'return { confirm: canAsk ? ({ size })',
-    to: 'return { switchAddress: async () => undefined, confirm: canAsk ? ({ size })',
+    from: 'confirm: canAsk ? ({ size })',
+    to: 'switchAddress: async () => undefined, confirm: canAsk ? ({ size })',
     test: 'cli/cutover-address.test.ts',
   },
   {

@@ -1,4 +1,4 @@
-/** What a cut-over learns of clients from the brokers' statistics, and what it leaves on the destination. */
+/** A cut-over reads its clients from the statistics of the brokers, and removes its subscriptions from the destination. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { PulsarAdmin, StateTopic } from '../../../src/adapters/pulsar/index.js';
 import type { MoveEnds } from '../../../src/adapters/pulsar/move/cutover.js';
