@@ -36,7 +36,9 @@ function hasSameShape({ topic, partitions }: End, destination: End): boolean {
 
 /** The source must be a classic topic. */
 export async function clientFacts(source: End, destination: End, prefix: string): Promise<ClientFacts> {
-  const { partitions } = required(await source.cluster.admin.classic.statistics(source.topic), source.topic);
+  // Brokers delete idle partitions, so one can be missing on either end before the move has begun.
+  const read = await source.cluster.admin.classic.statistics(source.topic);
+  const partitions = read.type === 'notFound' ? new Map<number, Values>() : required(read, source.topic).partitions;
   const clients = clientsAmong(partitions, prefix);
   const facts = {
     clients,
@@ -87,9 +89,10 @@ function clientsAmong(partitions: ReadonlyMap<number, Values>, prefix: string): 
 
 async function ledgersOf(from: End, to: End, index: number, subscriptions: readonly string[]): Promise<Ledgers> {
   const partition = from.partitions === 0 ? from.topic : `${from.topic}-partition-${index}`;
-  const read = async ({ cluster }: End) =>
-    required(await cluster.admin.read(`${persistentPath(partition)}/internalStats`, objectOf), partition);
-  const [source, destination] = await Promise.all([read(from), to.isMissing ? undefined : read(to)]);
+  const read = ({ cluster }: End) => cluster.admin.read(`${persistentPath(partition)}/internalStats`, objectOf);
+  const [ofSource, found] = await Promise.all([read(from), to.isMissing ? undefined : read(to)]);
+  const source = required(ofSource, partition);
+  const destination = found === undefined || found.type === 'notFound' ? undefined : required(found, partition);
   const idsOf = (ledgers: unknown) => listOf(ledgers).map(({ ledgerId }) => BigInt(String(ledgerId)));
   // The name of a cursor is that of its subscription, encoded as in a form.
   const oldest = Object.entries(valuesOf(source.cursors))
