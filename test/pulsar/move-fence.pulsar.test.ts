@@ -154,9 +154,8 @@ it('a cut-over changes nothing if the source would refuse its fence, and works w
   await source.admin('POST', 'blocked', 'backlogQuota', { limitSize: 1, policy: 'producer_exception' });
   await expect.poll(() => send(source, 'blocked')).toMatch(/Quota/);
 
-  const output = await expectCall(isthmus, 'cutover --all', 1, '2 failed');
+  const output = await expectCall(isthmus, 'cutover --all', 1, /full: .*has reached its limit of producers/);
 
-  expect(output).toMatch(/full: .*has reached its limit of producers/);
   expect(output).toMatch(/blocked: .*its backlog quota is exceeded/);
   expect(await subscriptionsOf(destination, 'full')).not.toHaveProperty('app');
   await producer.send(numbered(20, 21)).finally(producer.close);
@@ -172,7 +171,7 @@ it('a cut-over of a pattern names the topics whose moves are refused, and fences
   const isthmus = await startMoves(source, destination, { '*': {}, 'a-partition-x': { partitions: 2, hash: 'java' } });
   await isthmus.until('two moves are refused', (now) => causes(now, 'moveRefused').split('\n').length === 2);
 
-  const output = await expectCall(isthmus, ['cutover', source.nameOf('*')], 1, '3 topics: 3 failed');
+  const output = await expectCall(isthmus, ['cutover', source.nameOf('*'), '--verbose'], 1, '3 topics: 3 failed');
 
   expect(output).toMatch(/orders: its group has failed at /);
   expect(await send(source, 'orders')).toBe('ok');

@@ -31,7 +31,7 @@ it('two names and their dead-letter topics are cut over, undone and terminated a
   await expectStage('copying');
   await expectCall(isthmus, command, 0, '4 topics: 4 done');
   await destination.send('b', numbered(5, 6));
-  await expectCall(isthmus, [...command, '--undo'], 1, /\/a: its group has failed at \S+\/b\n/);
+  await expectCall(isthmus, [...command, '--undo', '--verbose'], 1, /\/a: its group has failed at \S+\/b\n/);
   await expectStage('done');
   await expectCall(isthmus, [...command, '--undo', '--force'], 0, '4 topics: 4 done');
   await expectStage('copying');

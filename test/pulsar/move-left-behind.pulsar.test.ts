@@ -21,12 +21,15 @@ import {
   to,
   WAIT,
 } from './move-places.js';
-import { cutOverAll, expectCall, settingsOf, startMoves } from './move-stage.js';
+import { cutOverAll, expectCall, settingsOf, startMoves, unwrapped } from './move-stage.js';
 
 openPlaces();
 
 const check = (source: App, destination: App, moves?: Record<string, object>, ...flags: string[]) =>
-  ReplicatorProcess.run(settingsOf(source, destination, moves), 'check', ...flags);
+  ReplicatorProcess.run(settingsOf(source, destination, moves), 'check', ...flags).then(({ code, output }) => ({
+    code,
+    output: unwrapped(output),
+  }));
 
 async function expectStopped(isthmus: ReplicatorProcess, kind: string, text: string | RegExp): Promise<void> {
   await isthmus.until('all is copied', (now) => now.topics.length > 0 && isCaughtUp(now));
@@ -70,7 +73,7 @@ describe('retention', () => {
     isthmus.configure(settingsOf(source, destination, { '*': { accept: 'retention' } }).more);
     const output = await cutOverAll(isthmus);
     expect(output).toContain('left behind, as accepted: the policy retention');
-    expect(output).not.toContain('all equal');
+    expect(output).toContain('all equal');
   });
 
   it('with copyAttributes, a replay gets the whole history after the move has ended and the topic was trimmed', async () => {
@@ -134,7 +137,11 @@ it('more ranges of acknowledgements than the destination stores stop the cut-ove
 
   const isthmus = await startMoves(source, destination, { orders: { partitions: 1 } });
 
-  await expectStopped(isthmus, 'acknowledgements', 'gets 10400 separate ranges of them, and its broker stores 10000');
+  await expectStopped(
+    isthmus,
+    'acknowledgements:app',
+    'gets 10400 separate ranges of them, and its broker stores 10000',
+  );
 });
 
 it('the sequence id of a named producer stops the cut-over, and producers without a name do not', async () => {
@@ -144,7 +151,7 @@ it('the sequence id of a named producer stops the cut-over, and producers withou
   const messages = numbered(0, 50).map((message, sequenceId) => ({ ...message, sequenceId }));
   await source.send('named', messages, { name: 'shipper' });
   await source.send('unnamed', numbered(0, 5));
-  const isthmus = await startMoves(source, destination, { '*': { copyAttributes: true } });
+  const isthmus = await startMoves(source, destination, { '*named': { copyAttributes: true } });
   await isthmus.until('both are copied', (now) => now.topics.length === 2 && isCaughtUp(now));
 
   await expectCall(isthmus, ['cutover', source.nameOf('unnamed')], 0, 'all equal');

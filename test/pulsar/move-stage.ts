@@ -146,6 +146,11 @@ export async function cutOverAll(isthmus: ReplicatorProcess, topics = 1, ...flag
   return expectCall(isthmus, ['cutover', '--all', ...flags], 0, '');
 }
 
+/** Joins the lines into which a plan has broken its sentences. */
+export function unwrapped(output: string): string {
+  return output.replaceAll('\n    ', ' ');
+}
+
 export async function expectCall(
   isthmus: ReplicatorProcess,
   args: string | readonly string[],
@@ -153,7 +158,8 @@ export async function expectCall(
   text: string | RegExp,
 ): Promise<string> {
   const result = await isthmus.call(...(typeof args === 'string' ? args.split(' ') : args));
-  expect(result.output).toMatch(text);
-  expect(result.code, result.output).toBe(code);
-  return result.output;
+  const output = unwrapped(result.output);
+  expect(output).toMatch(text);
+  expect(result.code, output).toBe(code);
+  return output;
 }

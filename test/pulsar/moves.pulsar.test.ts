@@ -124,7 +124,7 @@ it('check and run refuse a bad move with the same words, and change nothing', as
   await rest(old, 'POST', `namespaces/${space}/messageTTL`, 86_400);
   await rest(old, 'POST', `namespaces/${space}/subscriptionExpirationTime`, 600);
   await rest(old, 'POST', `namespaces/${space}/backlogQuota`, { limitSize: 2 ** 30, policy: 'producer_exception' });
-  const { output } = await isthmus.call('check');
+  const { output } = await isthmus.call('check', '--verbose');
   for (const risk of [
     'with deduplication, the brokers drop new messages',
     'the destination has a time to live of 86400 s',
@@ -165,7 +165,7 @@ it('a pattern moves a whole namespace with its schemas, and a second move copies
     second,
     `cutover ${space}/four`,
     0,
-    /200 messages compared\n.*left behind: the order of publish times/,
+    /200 messages compared, all equal\n.*left behind: the order of publish times/,
   );
   expect(left).toHaveLength(150);
   expect(numbersOf(await stage.onClassic(next, `${later}/three`).consume(APP))).toEqual(numbersOf(left));
@@ -179,7 +179,12 @@ it('a cut-over can be tried, undone and repeated, reports messages that pass its
   const isthmus = await start({ [topic]: { from: 'old', to: 'old', as } });
   const send = (first: number, to = apps) => to.produce({ first, count: 20, timeoutMs: 2_000 });
   await isthmus.until('all is copied', isCaughtUp);
-  await expectCall(isthmus, `cutover ${topic} --dry-run`, 0, /would move the subscription app with \d+ entries left/);
+  await expectCall(
+    isthmus,
+    `cutover ${topic} --dry-run --verbose`,
+    0,
+    /would move the subscription app with \d+ entries left/,
+  );
   expect(await subscriptionsOf(old, `${as}-partition-0`)).not.toContain('app');
 
   const consumer = stage.clients.consume(old, topic, { subscription: 'app', type: 'Failover' });
