@@ -13,7 +13,7 @@ export function titleOf({
   createsDestination,
   isVerbatim,
 }: PlannedMove): string {
-  const target = `${as} on ${to} (${destination}${createsDestination ? ', to be created' : ''})`;
+  const target = `${as === topic ? '' : `${as} on `}${to} (${destination}${createsDestination ? ', to be created' : ''})`;
   return `${topic} on ${from} (${source}) moves to ${target}, ${isVerbatim ? 'verbatim' : 're-batched'}`;
 }
 

@@ -110,7 +110,9 @@ export function clientTable(byTopic: ReadonlyMap<string, readonly InventoryItem[
 
 /** Subscriptions and schemas are only counted, and the title names the retry topics. */
 function carriedLines(items: readonly Placed[], topics: number): readonly string[] {
-  const carried = items.filter(({ fate, kind }) => fate === 'carried' && kind !== 'retryTopics');
+  const carried = [undefined, 'start', 'cutover'].flatMap((when) =>
+    items.filter(({ fate, kind, due }) => fate === 'carried' && kind !== 'retryTopics' && due === when),
+  );
   const isCounted = ({ kind }: Placed) => kind === 'subscriptions' || kind === 'schemas';
   const lines = grouped(
     carried,
@@ -123,7 +125,7 @@ function carriedLines(items: readonly Placed[], topics: number): readonly string
         : plural(group.length, 'subscription');
     return `${headingOf(first)}: ${isCounted(first) ? counted : describeItem(first) + placeOf(group, topics)}`;
   });
-  return [...lines.slice(0, MAX.carried).sort(), ...rest(lines.length - MAX.carried, 'carried: ')];
+  return [...lines.slice(0, MAX.carried), ...rest(lines.length - MAX.carried, 'carried: ')];
 }
 
 function leftLines(items: readonly Placed[], topics: number): readonly string[] {

@@ -16,3 +16,4 @@ export { checkRights } from './rights.js';
 
 /** @internal */
 export { clientConditions, stateConditions } from './conditions.js';
+export { namesMissingRight } from './roles.js';

@@ -34,11 +34,11 @@ export async function checkRights(
     const remedy = /prefixed/.test(reader.message)
       ? 'set subscriptionPrefix to the name of the role, as subscriptionAuthMode demands'
       : 'grant the role consume on the namespace, and on this subscription if it has permissions of its own';
-    return fault(`the role may not consume with the subscription ${subscription}`, remedy);
+    return fault(`${reader.message}, so it may not consume with the subscription ${subscription}`, remedy);
   }
   if (!directions.some(([, to]) => to === name)) return [];
   // Registering a schema needs the same right as producing. Unlike a producer, it never creates a topic.
   const schema = await client.getOrCreateSchema(segment, STRING_SCHEMA);
   if (schema.type !== 'refused' || schema.code !== SERVER_ERROR.authorization) return [];
-  return fault('the role may not produce', 'grant the role produce on the namespace');
+  return fault(`${schema.message}, so it may not produce`, 'grant the role produce on the namespace');
 }

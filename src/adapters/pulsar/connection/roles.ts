@@ -69,6 +69,11 @@ async function refusalText(given: Credentials, as: 'data' | 'layout', need: stri
   return `on cluster ${name}, ${who} needs ${need}${absent} (${said})`;
 }
 
+/** True if an error, however it was passed on, has the text of a refusal of rights. */
+export function namesMissingRight(text: string): boolean {
+  return /on cluster \S+, .* the setting (token|layoutToken|certificate) needs /.test(text);
+}
+
 /** The subject of a JSON web token, which brokers take as the role by default. It is no secret. */
 async function roleIn(provider: TokenProvider | undefined): Promise<string | undefined> {
   try {

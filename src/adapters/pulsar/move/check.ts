@@ -24,9 +24,9 @@ import {
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PatternCount, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import { plainName } from '../admin/index.js';
-import type { PulsarConnection } from '../connection/index.js';
+import { namesMissingRight, type PulsarConnection } from '../connection/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
-import { RequestError, segmentTopic, storeOf } from '../topic/index.js';
+import { segmentTopic, storeOf } from '../topic/index.js';
 import { moveAdvice } from './advice.js';
 import { clientFacts } from './client-facts.js';
 import { tryToProduce } from './fence-producer.js';
@@ -44,7 +44,7 @@ export interface MoveCheck {
 type Clusters = ReadonlyMap<string, PulsarConnection>;
 
 const AT_ONCE = 8;
-const RIGHTS = 'check that the brokers answer, and that the role may produce and consume in both namespaces';
+const GRANT = 'grant that right';
 
 /** Leaves out the moves of clusters that cannot be used. With `group`, it checks only those topics. */
 export async function checkMoves(
@@ -65,7 +65,7 @@ export async function checkMoves(
         settingsFor(selection, move.topic).directions.length > 0
           ? { findings: [{ ...fault, ...REPLICATED_SOURCE }] }
           : await checkMove(move, moves, from, to).catch((error: unknown) => ({
-              findings: [{ ...fault, what: messageOf(error), remedy: remedyOf(error) }],
+              findings: [{ ...fault, ...failureOf(messageOf(error)) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
       return checked.planned ?? [];
@@ -79,8 +79,8 @@ interface Checked {
   readonly planned?: PlannedMove;
 }
 
-function remedyOf(error: unknown): string {
-  return error instanceof RequestError && error.type === 'unauthorized' ? 'grant that right' : RIGHTS;
+function failureOf(what: string): Pick<Finding, 'what' | 'remedy'> {
+  return { what, remedy: namesMissingRight(what) ? GRANT : 'check that the brokers answer' };
 }
 
 function whereOf({ topic, from, to }: Move): string {
@@ -136,7 +136,7 @@ async function fenceRights(move: Move, cluster: PulsarConnection, { topic, layou
   const refusal = await tryToProduce({ client, subscriptionPrefix, topic: segmentTopic(plainName(topic), first) });
   if (refusal?.type !== 'refused' || refusal.code !== SERVER_ERROR.authorization) return [];
   const what = `the fence of the cut-over is a producer: ${refusal.message}`;
-  return [{ severity: 'fault', where: whereOf(move), what, remedy: 'grant that right' }];
+  return [{ severity: 'fault', where: whereOf(move), what, remedy: GRANT }];
 }
 
 /** The move can begin all the same, so it is no fault. */
@@ -161,7 +161,7 @@ async function selectMoves(moves: Moves, clusters: Clusters, group: ReadonlySet<
     const listed = await getOrCreate(lists, JSON.stringify([from, namespace]), list);
     if (typeof listed === 'string' && isPattern(entry)) {
       const [place, where] = [{ cluster: from, namespace }, `namespace ${namespace} on cluster ${from}`];
-      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, what: listed, remedy: RIGHTS });
+      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, ...failureOf(listed) });
       continue;
     }
     const topics = new Set(typeof listed === 'string' ? [] : listed);
