@@ -157,6 +157,8 @@ describe('a change of the moves', () => {
   it.each<[string, Partial<MoveSettings>, readonly string[]]>([
     ['nothing', {}, []],
     ['the rate', { rate: { messagesPerSecond: 5 } }, []],
+    ['what is accepted', { accept: ['retention', 'messageIds:app'] }, []],
+    ['accepting a grown source', { accept: ['grown'] }, [`close ${OLD}`, `open ${OLD} b ${NEW}`]],
     ['the hash', { hash: 'go' }, [`close ${OLD}`, `open ${OLD} b ${NEW}`]],
     ['the name of the destination', { as: 't/n/x' }, [`close ${OLD}`, `open ${OLD} b t/n/x`]],
     ['the cluster of the destination', { to: 'a' }, [`close ${OLD}`, `open ${OLD} a ${NEW}`]],
