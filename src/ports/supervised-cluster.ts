@@ -163,8 +163,8 @@ export interface SupervisedTopic {
    */
   repairLayout?(deleted: readonly Layout[], notify: Notify): Promise<void>;
   /**
-   * Called on the leader while a layout controller runs. When it resolves, the controller stops, `repairLayout` is called, and a new
-   * controller starts. A rejection is ignored.
+   * Called on the leader. When it resolves, the layout controller stops, `repairLayout` is called, and a new controller starts. A
+   * rejection is ignored. A topic with this port is also repaired without `convergeLayouts`, when no controller runs.
    */
   untilRepairNeeded?(signal: AbortSignal): Promise<void>;
   /** Keeps the cluster from merging segments by itself. Returns why that failed; it is then repeated every minute. */
