@@ -100,9 +100,10 @@ export class SwitchedClients implements ClientTreatment {
         sum('expected') === 0 ? `no client is known to wait, so none is expected on the ${end}` : counted(),
       );
     const names = listed(missing().flatMap((one) => one.describeMissing()));
+    const ifEnded = isForced ? '' : ', and repeat the command. If they have ended, add --force';
     const remedy = isOpen
       ? 'Look at the logs of those applications'
-      : `Their address may not lead there, so repeat the command when it does${isForced ? '' : '. If the clients have ended, add --force'}`;
+      : `If they still run, let their address lead there${ifEnded}`;
     refuse(`${counted()}. Missing: ${names}. ${remedy}`);
   }
 }

@@ -146,7 +146,7 @@ function checkFailed(group: Group, { command, message }: Ending): void {
   }
   // A command that cannot even load the records knows nothing about an earlier one.
   const knowsNothing = failed[0] === 'load' && changes.length === 0;
-  if (address === 'closed' && !message.includes(', so repeat') && !knowsNothing)
+  if (address === 'closed' && !/, so repeat|let their address lead there/.test(message) && !knowsNothing)
     throw new BrokenInvariant(`group: the address stays closed after: ${message}`);
   if (!stages.includes('fencing')) return;
   // A fence may stay if its record is out of reach, or if another topic is cut over.
