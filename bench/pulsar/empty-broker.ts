@@ -1,17 +1,25 @@
 /**
- * A stub Pulsar broker that stores nothing. It runs in a separate process, so that only the client is measured, and sends its
- * address to the parent process. Arguments: the number of entries in the topic `source`, and the size of each entry in bytes.
+ * A stub Pulsar broker that stores nothing. The model of a broker would parse and keep each entry, and so be slower than the client
+ * that is measured. The stub runs in a separate process, and sends its address to the parent process.
+ * Arguments: the number of entries in the topic `source`, and the size of each entry in bytes.
  */
 import { createServer, type Socket } from 'node:net';
-import { type Command, decodeCommand } from '../../src/adapters/pulsar/protocol/commands.js';
+import { type Command, decodeCommand, encodeCommand } from '../../src/adapters/pulsar/protocol/commands.js';
 import { FrameDecoder } from '../../src/adapters/pulsar/protocol/frames.js';
 import { singleEntry } from '../entries.js';
-import { frame } from './simulated/wire.js';
 
 const [ENTRIES = 0, entryBytes = 0] = process.argv.slice(2).map(Number);
 const entry = singleEntry(entryBytes);
 const readers = new Map<bigint, { isSource: boolean; sent: number; acknowledged: bigint }>();
 let stored = 0n;
+
+function frame(command: Command, bytes: Uint8Array = new Uint8Array(0)): Buffer {
+  const encoded = encodeCommand(command);
+  const sizes = Buffer.alloc(8);
+  sizes.writeUInt32BE(4 + encoded.length + bytes.length, 0);
+  sizes.writeUInt32BE(encoded.length, 4);
+  return Buffer.concat([sizes, encoded, bytes]);
+}
 
 function serve(socket: Socket, url: string): void {
   let answers: Buffer[] = [];

@@ -1,5 +1,5 @@
 /**
- * Shows how the cost of topics without traffic grows with their number, against simulated clusters. Each argument is one setup:
+ * Shows how the cost of topics without traffic grows with their number, against models of brokers. Each argument is one setup:
  * `10000` topics in one process, or `100000x4` in four. `--profile FOLDER` writes CPU profiles.
  */
 import { type ChildProcess, fork } from 'node:child_process';
@@ -27,7 +27,7 @@ const servers: ChildProcess[] = [];
 const groups: (readonly ReplicatorProcess[])[] = [];
 
 async function startCluster(name: string, topics: number): Promise<Cluster> {
-  const server = fork(new URL('./simulated/cluster.ts', import.meta.url), [name, NAMESPACE, String(topics)]);
+  const server = fork(new URL('./model-cluster.ts', import.meta.url), [name, NAMESPACE, String(topics)]);
   servers.push(server);
   const [cluster] = await once(server, 'message');
   return cluster as Cluster;
