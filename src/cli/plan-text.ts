@@ -86,10 +86,15 @@ export function clientTable(byTopic: ReadonlyMap<string, readonly InventoryItem[
     const numbers = risks.filter(isOpen).map((risk) => `(${reasons.indexOf(reasonOf(risk)) + 1})`);
     const accepted = risks.some(({ isAccepted }) => isAccepted) ? ', as accepted' : '';
     const fate = numbers.length > 0 ? `needs a restart ${numbers.join(' ')}` : `follows${accepted}`;
-    return { topic, role, library: version.replace(/^Pulsar[- ]/, ''), fate };
+    const rank = Math.min(
+      ...risks.map((risk) =>
+        isOpen(risk) ? reasons.indexOf(reasonOf(risk)) : reasons.length + (risk.isAccepted ? 0 : 1),
+      ),
+    );
+    return { topic, role, library: version.replace(/^Pulsar[- ]/, ''), fate, rank };
   });
   const rows = [...grouped(clients, ({ role, library, fate }) => JSON.stringify([role, library, fate]))]
-    .sort(([a], [b]) => b.fate.localeCompare(a.fate) || a.role.localeCompare(b.role))
+    .sort(([a], [b]) => a.rank - b.rank || a.role.localeCompare(b.role))
     .map((group) => [
       group[0].role,
       some(
