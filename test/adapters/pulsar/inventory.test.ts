@@ -5,7 +5,7 @@ import { PulsarAdmin } from '../../../src/adapters/pulsar/admin/index.js';
 import { POLICIES } from '../../../src/adapters/pulsar/admin/policy-table.js';
 import { topicPolicies } from '../../../src/adapters/pulsar/admin/topic-policies.js';
 import { type Facts, itemOf, takeInventory } from '../../../src/adapters/pulsar/move/inventory/index.js';
-import { clientsIn } from '../../../src/adapters/pulsar/move/inventory/read.js';
+import { clientsIn, readAttributes } from '../../../src/adapters/pulsar/move/inventory/read.js';
 import { retryTopicsOf } from '../../../src/adapters/pulsar/move/inventory/retry-topics.js';
 import { discardRulesOf } from '../../../src/adapters/pulsar/source/discard-rules.js';
 import { verdictOf } from '../../../src/cli/check-moves.js';
@@ -271,6 +271,21 @@ describe('with copyAttributes', () => {
 });
 
 describe('the policies of a topic', () => {
+  it('are left behind if the brokers have none, also if their settings are unreadable', async () => {
+    const url = await serve(({ url: path = '' }, response) => {
+      const status = path.includes('brokers') ? 401 : path.includes('persistent') ? 405 : 200;
+      response
+        .writeHead(status)
+        .end(JSON.stringify(status === 405 ? { reason: 'Topic level policies is disabled' } : {}));
+    });
+    const cluster = { admin: new PulsarAdmin({ urls: [url] }) } as never;
+    const destination = await readAttributes(
+      { cluster, topic: 'persistent://t/n/x', partitions: 2, isMissing: true },
+      [],
+    );
+    expect(leftBehind({ source: onTopic({ retention: FOR_EVER }), destination, move: COPY })).toContain('retention!');
+  });
+
   it('are empty for a new topic, and have each one that was set', async () => {
     const read = async (answers: Record<string, unknown>) => topicPolicies(await adminOf(answers), 't/n/x', POLICIES);
     expect(await read(OLD.newTopic)).toEqual({ type: 'ok', value: new Map() });

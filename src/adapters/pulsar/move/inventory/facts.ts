@@ -17,6 +17,8 @@ export interface Attributes {
   readonly tenant: Values | 'missing' | 'unreadable';
   readonly namespace: Values | 'missing' | 'unreadable';
   readonly policies: TopicPolicies | 'unreadable';
+  /** True if the brokers refuse policies of single topics. Asked only if their settings are unreadable. */
+  readonly lacksTopicPolicies?: boolean;
   /** Why the policies are unreadable. */
   readonly refusal?: string;
   readonly properties: Values;

@@ -166,7 +166,9 @@ function topicObstacle({ onTopic }: Policy, { move, destination }: Facts): strin
   const isOff = ['topicLevelPoliciesEnabled', 'systemTopicEnabled'].some(
     (one) => destination.broker?.[one] === 'false',
   );
-  return isOff ? `the brokers of ${move.to} have no policies for single topics` : undefined;
+  return isOff || destination.lacksTopicPolicies
+    ? `the brokers of ${move.to} have no policies for single topics`
+    : undefined;
 }
 
 /** A policy that only the destination has. The move never removes one. */

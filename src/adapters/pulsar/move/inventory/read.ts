@@ -44,6 +44,8 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
   const namespace = known(read, `the namespace of ${name}`);
   const around = {
     ...{ name, partitions, broker: typeof broker === 'string' ? undefined : broker, tenant, namespace },
+    lacksTopicPolicies:
+      typeof broker === 'string' && partitions !== undefined && (await lacksTopicPolicies(admin, topic)),
     ...(read.type === 'unauthorized' && { refusal: read.reason }),
   };
   if (isMissing) return { ...around, isMissing, policies: new Map(), properties: {}, schemas: [] };
@@ -59,6 +61,11 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
     properties,
     schemas,
   };
+}
+
+async function lacksTopicPolicies(admin: PulsarAdmin, topic: string): Promise<boolean> {
+  const read = await admin.read(`${persistentPath(topic)}/retention`, () => undefined, undefined, 'layout');
+  return read.type === 'refused' && read.reason.startsWith('Topic level policies is disabled');
 }
 
 export async function readProperties(admin: PulsarAdmin, topic: string): Promise<Values> {
