@@ -23,7 +23,7 @@ function topicWith(policy: AutoScalePolicy | undefined) {
     writeScaling: async (_: string, record?: object) =>
       write({ record: record && JSON.parse(JSON.stringify({ version: 1, ...record })) }),
   };
-  return { stored, scaling: new PulsarScaling(admin as PulsarAdmin, state, 't/n/x') };
+  return { stored, admin, scaling: new PulsarScaling(admin as PulsarAdmin, state, 't/n/x') };
 }
 
 const capped = (maxSegments: number, isPartial = false) => ({ mergesCold: true, cap: { maxSegments, isPartial } });
@@ -44,6 +44,19 @@ it.each([undefined, OWN])('the policy %j is restored after a kill at any write',
     await scaling.release();
     expect([stored.policy, stored.record]).toEqual([own, undefined]);
   }
+});
+
+it('a change that another caller makes during a slow read is not taken for that of an operator', async () => {
+  const { stored, admin, scaling } = topicWith(undefined);
+  const { autoScalePolicy } = admin;
+  admin.autoScalePolicy = async () => {
+    Object.assign(admin, { autoScalePolicy });
+    await scaling.restrict({ mergesCold: true });
+    return { type: 'ok', value: stored.policy };
+  };
+  await scaling.restrict({ mergesCold: true });
+  await scaling.release();
+  expect(stored.policy).toBeUndefined();
 });
 
 it('a cap lowers the minimum too, and is raised only when all clusters have answered', async () => {

@@ -98,10 +98,9 @@ export class PulsarScaling implements BrokerScaling {
   }
 
   private async find(): Promise<Found> {
-    const [policy, record] = await Promise.all([
-      this.admin.autoScalePolicy(this.topic),
-      this.state.loadScaling(this.topic),
-    ]);
+    // A change writes the record first. Read in the other order, the change of another caller would look like that of an operator.
+    const policy = await this.admin.autoScalePolicy(this.topic);
+    const record = await this.state.loadScaling(this.topic);
     const present = (policy.type === 'notFound' ? undefined : resultOf(policy)) ?? {};
     const stored = parseChanges(record);
     const standing = Object.fromEntries(
