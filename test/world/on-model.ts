@@ -1,6 +1,6 @@
 /** Runs one function of a test against the model of a broker, in a simulated process and on the virtual clock. */
 import { adminUrlOf } from './actors/product.js';
-import { Broker } from './broker/broker.js';
+import { Broker, type BrokerSettings } from './broker/broker.js';
 import { serviceUrlOf } from './broker/connection.js';
 import { Loop, Process } from './machine/loop.js';
 import { Network } from './machine/network.js';
@@ -11,10 +11,19 @@ export const ADDRESSES = { serviceUrl: serviceUrlOf('a'), adminUrl: adminUrlOf('
 const LIMIT_MS = 3_600_000;
 
 /** `script` reaches the broker at `ADDRESSES`, and may also act on it directly. It must not wait for the real disk or network. */
-export async function onModel<T>(script: (broker: Broker) => Promise<T>): Promise<T> {
+export async function onModel<T>(
+  script: (broker: Broker) => Promise<T>,
+  settings: Partial<BrokerSettings> = {},
+): Promise<T> {
   const loop = new Loop(1);
   const network = new Network(loop, 1);
-  const broker = new Broker(loop, 'a', { entriesPerLedger: 50_000, checkMs: 5_000, workMs: 2, hasSuperUser: true });
+  const broker = new Broker(loop, 'a', {
+    entriesPerLedger: 50_000,
+    checkMs: 5_000,
+    workMs: 2,
+    hasSuperUser: true,
+    ...settings,
+  });
   network.add(broker);
   let ended: Promise<T> | undefined;
   new Process(loop, 'test').after(0, () => {

@@ -1,7 +1,7 @@
 /** Faults that releases have had, each with the mutants that take its fix out. Random seeds must find them. */
 import type { Rule } from './judges/violation.js';
 import { LOSSES } from './plan/losses.js';
-import { has, type Plan, sendsAtEnd } from './plan/plan.js';
+import { has, isStory, type Plan, sendsAtEnd } from './plan/plan.js';
 
 export interface PastFault {
   readonly what: string;
@@ -22,6 +22,17 @@ const STOPS: readonly Rule[] = ['progress: stuck', 'progress: problem stays', 'l
 const destroys = ({ happenings }: Plan) => happenings.some(({ kind }) => kind in LOSSES);
 const hasOn = ({ happenings }: Plan, kind: string, cluster: string) =>
   happenings.some((one) => one.kind === kind && one.cluster === cluster);
+/** True if one of the kinds `inner` happens during one of the kinds `outer`. */
+const hasWithin = ({ happenings }: Plan, outer: readonly string[], inner: readonly string[]) =>
+  happenings.some(
+    ({ kind, atMs, ms }) =>
+      outer.includes(kind) &&
+      happenings.some((one) => inner.includes(one.kind) && one.atMs > atMs && one.atMs < atMs + ms),
+  );
+const PROCESS_ENDS = ['stopAllProcesses', 'killProcess', 'stopProcess', 'loseHost'];
+const NEW_LEDGERS = ['unloadTopic', 'killBroker', 'stopBroker'];
+const SEALS = ['split', 'merge', 'rebucket'];
+const retains = ({ mix }: Plan) => mix.policies.retention?.retentionTimeInMinutes !== 0;
 const sleeps = ({ mix }: Plan) => mix.sleepAfterMs !== undefined && !mix.audit && !mix.follows;
 
 export const PAST_FAULTS: readonly PastFault[] = [
@@ -39,9 +50,11 @@ export const PAST_FAULTS: readonly PastFault[] = [
     needs: (plan) =>
       sleeps(plan) &&
       !sendsAtEnd(plan.seed) &&
-      has(plan, 'timeToLive', 'clearBacklog') &&
-      has(plan, 'unloadTopic') &&
-      has(plan, 'stopAllProcesses', 'killProcess', 'stopProcess'),
+      isStory(plan.seed) &&
+      !retains(plan) &&
+      has(plan, 'lastingTimeToLive', 'evictingQuota') &&
+      hasWithin(plan, PROCESS_ENDS, ['produce']) &&
+      hasWithin(plan, PROCESS_ENDS, NEW_LEDGERS),
   },
   {
     what: 'a sleeping topic does not notice that its subscription is gone',
@@ -54,14 +67,18 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a restored source doubles a segment that was pruned after the backup',
     mutants: ['restore: a pruned segment that a backup brings back has no cursor, with dedup by readBack'],
     rules: ['messages: duplicate', 'messages: duplicate of a deleted copy'],
-    needs: (plan) => hasOn(plan, 'restore', 'a') && has(plan, 'split', 'merge', 'rebucket'),
+    needs: (plan) => isStory(plan.seed) && hasOn(plan, 'restore', 'a') && hasWithin(plan, ['restore'], SEALS),
   },
   {
     what: 'messages are never sent after restores of the source and of the destination',
     mutants: ['restore: an empty backlog proves a drained cursor'],
     rules: ['progress: stuck', 'truth: green'],
     needs: (plan) =>
-      hasOn(plan, 'restore', 'a') && hasOn(plan, 'restore', 'b') && has(plan, 'split', 'merge', 'rebucket'),
+      isStory(plan.seed) &&
+      retains(plan) &&
+      hasOn(plan, 'restore', 'a') &&
+      hasOn(plan, 'restore', 'b') &&
+      hasWithin(plan, ['restore'], SEALS),
   },
   {
     what: 'a consumer that the broker closes while it opens stays dead',

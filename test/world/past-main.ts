@@ -32,7 +32,7 @@ async function find({ mutants, rules, needs }: PastFault, first: number): Promis
     const violation = (await faulty.runWorld(plan)).violations.find(({ rule }) => rules.includes(rule));
     if (violation === undefined) continue;
     if ((await mended.runWorld(plan)).violations.some(({ rule }) => rules.includes(rule))) continue;
-    return `seed ${seed}, after ${ran} worlds: ${violation.rule}: ${violation.text}`;
+    return `seed ${seed}, after ${seed - first + 1} seeds, of which ${ran} were run: ${violation.rule}: ${violation.text}`;
   }
   return undefined;
 }

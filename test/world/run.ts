@@ -1,12 +1,15 @@
 /** Runs one world: a start, the happenings, a last message in each segment, and the time in which all must settle. */
 import type { SupervisorStatus } from '../../src/index.js';
-import { leftovers } from './judges/leftovers.js';
+import { judgePauses } from './judges/commands.js';
+import { leftAfterEnd, leftovers } from './judges/leftovers.js';
 import { judgeMessages } from './judges/messages.js';
-import { terminatedSegments, unfinishedWork } from './judges/progress.js';
+import { STANDING, terminatedSegments, unfinishedWork } from './judges/progress.js';
+import { isAt } from './judges/record.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
 import type { Violation } from './judges/violation.js';
 import { Loop } from './machine/loop.js';
 import { withSimulatedNode } from './machine/replace-node.js';
+import { uses } from './plan/features.js';
 import { KINDS, type Plan, sendsAtEnd } from './plan/plan.js';
 import { sourcesOf } from './plan/work.js';
 import { World } from './world.js';
@@ -66,31 +69,90 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   if (sendsAtEnd(loop.seed)) sendToEachSegment();
   if (mix.move !== undefined) await cutOver(world);
   if (world.violations.has('progress: cut-over')) return;
-  await settle(world);
+  await settle(world, (statuses) => [
+    ...unfinishedWork(world, statuses),
+    ...unreportedLosses(world, statuses),
+    ...leftovers(world),
+  ]);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
-  while (world.operator.running > 0) await observe(world);
+  await untilCommandsEnd(world);
   world.report(judgeVerdicts(world));
+  if (uses(mix, 'commands') && world.violations.size === 0) await tidyUp(world);
 }
 
 /** The faults have ended, so the cut-over must succeed. A first attempt may meet the locks of one that was killed. */
 async function cutOver(world: World): Promise<void> {
-  const { mix, operator, record } = world;
-  for (let attempts = 0; attempts < 2; attempts++) {
-    for (const topic of mix.topics) operator.cutOver(topic);
-    while (operator.running > 0) await observe(world);
+  const { mix, cutovers, record } = world;
+  const left = () => mix.topics.filter((topic) => !record.cutovers.get(topic)?.isDone);
+  const attempt = async () => {
+    for (let attempts = 0; attempts < 2; attempts++) {
+      for (const topic of left()) cutovers.cutOver(topic);
+      await untilCommandsEnd(world);
+    }
+  };
+  await attempt();
+  // A cut-over may refuse running clients if they would meet lower message ids, or other numbers of schemas.
+  const mayRefuse = !uses(mix, 'higherIds') || uses(mix, 'deletedSchema');
+  if (left().length > 0 && cutovers.keepsClients && cutovers.address === 'source' && mayRefuse) {
+    record.count('cutOver:refuses running clients');
+    cutovers.keepsClients = false;
+    await attempt();
   }
-  const left = mix.topics.filter((topic) => !record.cutovers.get(topic)?.isDone);
+  if (uses(mix, 'undo') && left().length === 0) {
+    for (const topic of mix.topics) cutovers.undo(topic);
+    await untilCommandsEnd(world);
+    for (const topic of mix.topics) world.producer('a').sendToEachSegment(topic);
+    await attempt();
+  }
   world.report(
-    left.map((topic) => ({ rule: 'progress: cut-over', text: `the cut-over of ${topic} has failed twice` })),
+    left().map((topic) => ({
+      rule: 'progress: cut-over',
+      text: `the cut-over of ${topic} has failed twice: ${cutovers.errors.get(topic)}`,
+    })),
   );
 }
 
+/** The operator checks the clusters, repairs, closes the reports, and ends all replication. */
+async function tidyUp(world: World): Promise<void> {
+  const { mix, maintenance, product, broken } = world;
+  const onEach = (command: (topic: string) => void) => {
+    for (const topic of mix.topics) command(topic);
+    return untilCommandsEnd(world);
+  };
+  const lost = mix.clusters.find((name) => broken.has(name));
+  if (broken.size > 0 && lost === undefined) return;
+  maintenance.check(lost === undefined);
+  if (lost === undefined) {
+    await onEach((topic) => maintenance.repair(topic));
+    await onEach((topic) => maintenance.acceptLosses(topic));
+    await settle(world, function* (statuses) {
+      for (const { code } of statuses.flatMap(({ problems }) => problems)) {
+        const stays = STANDING.includes(code) && code !== 'copiesDiffer';
+        if (stays) yield { rule: 'progress: problem stays', text: `${code} stands after accept-loss` };
+      }
+    });
+  }
+  if (mix.move !== undefined) await onEach((topic) => world.cutovers.cutOver(topic, undefined, true));
+  product.isEmptied = true;
+  for (const program of world.programs) program.reload();
+  await onEach((topic) => maintenance.end(topic, lost));
+  await observe(world);
+  world.report(leftAfterEnd(world));
+}
+
+async function untilCommandsEnd(world: World): Promise<void> {
+  while (world.operator.running > 0) await observe(world);
+}
+
 /** Waits until no demand is left twice in a row, and reports those that are left at the time limit. */
-async function settle(world: World): Promise<void> {
+async function settle(
+  world: World,
+  demands: (statuses: readonly SupervisorStatus[]) => Iterable<Violation>,
+): Promise<void> {
   const endMs = world.loop.nowMs + SETTLE_MS;
   for (let calm = 0; calm < 2; ) {
     const statuses = await observe(world);
-    const left = [...unfinishedWork(world, statuses), ...unreportedLosses(world, statuses), ...leftovers(world)];
+    const left = [...demands(statuses)];
     calm = left.length === 0 ? calm + 1 : 0;
     if (world.loop.nowMs >= endMs)
       return world.report(left.length === 0 ? [] : [...terminatedSegments(world), ...left].slice(0, 1));
@@ -108,6 +170,10 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
     });
   }
   await world.loop.run(0);
-  world.report(judgeMessages(world));
+  world.report([...judgeMessages(world), ...judgePauses(world)]);
+  for (const { code, place } of uses(world.mix, 'smallDestination') ? statuses.flatMap((one) => one.problems) : []) {
+    const direction = world.directions.find((one) => isAt(place, one));
+    if (code === 'entryHeld' && direction?.from === 'a' && direction.to === 'b') world.maintenance.skip(direction);
+  }
   return statuses;
 }

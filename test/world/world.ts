@@ -1,17 +1,23 @@
 /** The parts of one world: its loop and network, its brokers, the processes of isthmus, the applications and the operator. */
 import { Consumer } from './actors/consumer.js';
+import { Cutovers } from './actors/cutovers.js';
+import { Maintenance } from './actors/maintenance.js';
 import { Operator } from './actors/operator.js';
-import { Producer } from './actors/producer.js';
+import { Producer, SMALL_BYTES } from './actors/producer.js';
+import { Product } from './actors/product.js';
 import { Program } from './actors/program.js';
 import { Broker, type Step } from './broker/broker.js';
 import { partsOf } from './broker/disk.js';
+import { judgeStep } from './judges/commands.js';
 import { judgeAcknowledgement } from './judges/consumers.js';
 import { type Direction, Record } from './judges/record.js';
 import type { Rule, Violation } from './judges/violation.js';
 import type { Loop } from './machine/loop.js';
 import { Network } from './machine/network.js';
+import { uses } from './plan/features.js';
+import { furnish } from './plan/furnish.js';
 import type { Happening } from './plan/happening.js';
-import { BILLING, type Mix, NAMESPACE } from './plan/mix.js';
+import { BILLING, type Mix } from './plan/mix.js';
 import { describeHappening, KINDS } from './plan/plan.js';
 
 export class World {
@@ -22,6 +28,9 @@ export class World {
   /** By topic. */
   readonly consumers = new Map<string, Consumer>();
   readonly operator = new Operator(this);
+  readonly maintenance = new Maintenance(this);
+  readonly cutovers: Cutovers;
+  readonly product: Product;
   readonly directions: readonly Direction[];
   /** The names of the clusters and processes that have a fault for ever. */
   readonly broken = new Set<string>();
@@ -39,12 +48,15 @@ export class World {
   ) {
     this.network = new Network(loop, mix.latencyMs);
     this.record = new Record(loop);
+    this.product = new Product(loop, mix);
+    this.cutovers = new Cutovers(this);
     this.brokers = mix.clusters.map((name) => this.addBroker(name));
-    this.producers = new Map(this.brokers.map((broker) => [broker.name, new Producer(broker, this.record)]));
-    this.programs = mix.processes.map((name) => new Program(loop, mix, name));
+    this.producers = new Map(this.brokers.map((broker) => [broker.name, new Producer(broker, this.record, mix)]));
+    this.programs = mix.processes.map((name) => new Program(loop, this.product, name));
     this.directions = mix.topics.flatMap((topic) => mix.directions.map(([from, to]) => ({ topic, from, to })));
     for (const topic of mix.topics) {
-      if (mix.consumer) this.consumers.set(topic, new Consumer(this.broker('a'), topic, mix.consumer, this.record));
+      if (mix.consumer)
+        this.consumers.set(topic, new Consumer(this.broker('a'), topic, mix, this.record, (one) => this.report([one])));
     }
   }
 
@@ -103,10 +115,19 @@ export class World {
 
   private addBroker(name: string): Broker {
     const { mix, record, loop } = this;
-    const broker = new Broker(loop, name, mix.broker, {
+    const limit = name === 'b' && uses(mix, 'smallDestination') && { maxMessageBytes: SMALL_BYTES };
+    const settings = { ...mix.broker, ...limit };
+    const broker = new Broker(loop, name, settings, {
       onNote: (kind) => record.count(`broker:${kind}`),
-      onStep: (step) => this.trigger(name, step),
-      onAcknowledged: (acknowledged) => this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat()),
+      onStep: (step) => {
+        this.report(judgeStep(name, step));
+        this.trigger(name, step);
+      },
+      onExpired: (topic) => record.addCause({ kind: 'drop', cluster: name, topic: partsOf(topic).topic }),
+      onAcknowledged: (acknowledged) => {
+        record.noteDrop(name, acknowledged);
+        this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat());
+      },
       onDeleted(entries) {
         for (const payload of entries.flatMap(({ payloads }) => payloads)) {
           record.messages.get(payload)?.deletedAtMs.set(name, loop.nowMs);
@@ -114,7 +135,7 @@ export class World {
       },
     });
     this.network.add(broker);
-    broker.disk.namespaces.set(NAMESPACE, { ...mix.policies });
+    furnish(broker, mix);
     const segments = mix.segments[name] ?? 0;
     for (const topic of segments > 0 ? mix.topics : []) this.createTopic(broker, topic, segments);
     return broker;

@@ -3,7 +3,17 @@ import { expect, it } from 'vitest';
 import { KNOWN_FAULTS, knownFault } from './known-faults.js';
 import { describeFailure, drawPlan, runWorld, search, shrink } from './search.js';
 
-const SEEDS = 40;
+/** The first seeds, and then each one that has a feature or a kind of happening for the first time, in a move or outside of one. */
+function fixedSeeds(): number[] {
+  const seen = new Set<string>();
+  return Array.from({ length: 1_000 }, (_, i) => i + 1).filter((seed) => {
+    const { mix, happenings } = drawPlan(seed);
+    const before = seen.size;
+    for (const feature of mix.features ?? []) seen.add(`${feature} ${mix.move === undefined}`);
+    for (const { kind } of happenings) seen.add(kind);
+    return seed <= 24 || seen.size > before;
+  });
+}
 
 /** The events that the fixed seeds must have, so that the judges have something to judge. */
 const EVENTS = [
@@ -17,6 +27,13 @@ const EVENTS = [
   ],
   ...['killProcess', 'killBroker', 'restore', 'recreateTopic', 'processHangsForEver'],
   ...['switch:applied', 'acknowledgedForApplication', 'cutOver:applied', 'verify:equal'],
+  ...[
+    'broker:tokenChallenged',
+    'cutOver:applied with running clients',
+    'cutOver:terminated',
+    'undo:applied after a cut-over',
+  ],
+  ...['check:ready', 'pause:applied', 'skip:applied', 'reset:applied', 'repair:sent', 'end:applied'],
 ];
 
 async function traceOf(seed: number): Promise<string[]> {
@@ -27,9 +44,11 @@ async function traceOf(seed: number): Promise<string[]> {
 
 it('no judge objects to the worlds of the fixed seeds', { timeout: 900_000 }, async () => {
   const events = new Set<string>();
-  for await (const { failure, counts } of search(1, SEEDS)) {
-    if (failure !== undefined) expect.fail(describeFailure(await shrink(failure)));
-    for (const event of counts.keys()) events.add(event);
+  for (const seed of fixedSeeds()) {
+    for await (const { failure, counts } of search(seed, 1)) {
+      if (failure !== undefined) expect.fail(describeFailure(await shrink(failure)));
+      for (const event of counts.keys()) events.add(event);
+    }
   }
   expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
 });

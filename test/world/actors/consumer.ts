@@ -1,28 +1,38 @@
 /** The application that consumes one topic, on one cluster at a time. It is slow, so that it often has a backlog. */
 import type { Broker } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
+import type { Position } from '../broker/position.js';
+import { schemaOf } from '../broker/schemas.js';
 import type { Consumer as Connected, Subscription } from '../broker/subscription.js';
 import type { Record } from '../judges/record.js';
+import type { Violation } from '../judges/violation.js';
 import { Dice } from '../machine/dice.js';
-import { BILLING } from '../plan/mix.js';
+import { uses } from '../plan/features.js';
+import { BILLING, type Mix } from '../plan/mix.js';
 import { type Part, partsIn } from './parts.js';
 
 const POLL_MS = 2_000;
-const APPLICATION = 'Pulsar-Java-v5.0.1';
 
 export class Consumer {
   /** The connections, by the name of the segment. */
   private readonly open = new Map<string, { readonly subscription: Subscription; readonly connected: Connected }>();
   private readonly dice: Dice;
+  /** What a client keeps across its connections: the schemas by version, and for each partition the id up to which it discards. */
+  private readonly memory = { schemas: new Map<number, string | undefined>(), ids: new Map<string, Position>() };
+  private readonly type: Mix['consumer'];
+  private readonly version: string;
   private isStopped = false;
   private pausedUntilMs = 0;
 
   constructor(
     public broker: Broker,
     private readonly topic: string,
-    private readonly type: 'stream' | 'queue',
+    private readonly mix: Mix,
     private readonly record: Record,
+    private readonly report: (violation: Violation) => void,
   ) {
+    this.type = mix.consumer;
+    this.version = uses(mix, 'seeks') ? 'Pulsar Go v0.18.0' : 'Pulsar-Java-v5.0.1';
     this.dice = new Dice(broker.loop.seed, `consumer ${topic}`);
     broker.loop.every(POLL_MS, () => this.poll());
   }
@@ -32,8 +42,9 @@ export class Consumer {
     this.pausedUntilMs = this.broker.loop.nowMs + ms;
   }
 
-  /** Returns false if it was stopped already. */
-  stop(): boolean {
+  /** Returns false if it was stopped already. A client that `keepsRunning` only loses its connections. */
+  stop(keepsRunning = false): boolean {
+    if (!keepsRunning) for (const known of Object.values(this.memory)) known.clear();
     if (this.isStopped) return false;
     this.isStopped = true;
     for (const name of [...this.open.keys()]) this.disconnect(name);
@@ -72,14 +83,15 @@ export class Consumer {
     const subscription = this.broker.topic(name)?.subscribe(BILLING, 'earliest');
     if (typeof subscription !== 'object' || subscription.consumers.size > 0) return undefined;
     const connected: Connected = {
-      clientVersion: APPLICATION,
+      clientVersion: this.version,
       address: `application ${this.broker.loop.nowMs}`,
       permits: 0,
-      onEntry: (entry, open) => this.process(subscription, entry, open),
+      onEntry: (entry, open) => this.process(name, subscription, entry, open),
       onEndOfTopic: () => undefined,
       onClosed: () => this.open.delete(name),
     };
     subscription.add(connected, type);
+    subscription.flowAtMs = this.broker.loop.nowMs;
     return this.open.set(name, { subscription, connected }).get(name);
   }
 
@@ -89,14 +101,32 @@ export class Consumer {
     this.open.delete(name);
   }
 
-  private process(subscription: Subscription, { position, payloads }: Entry, open = -1n): void {
+  private process(name: string, subscription: Subscription, entry: Entry, open = -1n): void {
+    const { position, payloads } = entry;
+    const isDiscarded = uses(this.mix, 'keepsClients') && this.discards(name, entry);
     let left = 0n;
     for (const [i, payload] of payloads.entries()) {
-      if (((open >> BigInt(i)) & 1n) === 0n) continue;
+      if (isDiscarded || ((open >> BigInt(i)) & 1n) === 0n) continue;
       if (this.type === 'queue' && this.dice.chance(0.2)) left |= 1n << BigInt(i);
       else this.record.processed.add(payload);
     }
-    if (this.type === 'stream') subscription.acknowledgeUpTo(position, APPLICATION);
-    else subscription.acknowledge(position, APPLICATION, left);
+    if (this.type === 'stream') subscription.acknowledgeUpTo(position, this.version);
+    else subscription.acknowledge(position, this.version, left);
+  }
+
+  /** Java's client discards the ids up to its last cumulative acknowledgement, and Go's those before the one that it has sought. */
+  private discards(name: string, { position, payloads: [payload = ''], schemaVersion }: Entry): boolean {
+    const { schemas, ids } = this.memory;
+    if (schemaVersion !== undefined) {
+      const schema = schemas.get(schemaVersion) ?? schemaOf(this.broker.disk, this.topic, schemaVersion)?.definition;
+      schemas.set(schemaVersion, schema);
+      if (schema !== this.record.messages.get(payload)?.schema) {
+        this.report({ rule: 'messages: schema', text: `the running consumer reads ${payload} with ${schema}` });
+      }
+    }
+    const upTo = ids.get(name);
+    if (this.type === 'stream') ids.set(name, Math.max(upTo ?? 0, position));
+    else if (uses(this.mix, 'seeks')) ids.set(name, upTo ?? position - 1);
+    return position <= (upTo ?? 0);
   }
 }

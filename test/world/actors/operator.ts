@@ -1,14 +1,19 @@
-/** The operator, who runs commands. Each command is a process of its own. The operator never helps replication. */
+/** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
+import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
-import { judgeCutover } from '../judges/cutover.js';
 import { Process } from '../machine/loop.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
-import { CODECS, clustersOf, cutOverTopic, supervisorOf } from './product.js';
+import { CODECS } from './product.js';
 import { show } from './program.js';
 
 /** The operator ends a command that takes longer. */
 const PATIENCE_MS = 120_000;
+const REPEAT_MS = 15_000;
+/** After the last fault, a command that is repeated must succeed within this time. */
+const INSIST_MS = 300_000;
+
+export const KILLED = 'a kill';
 
 type ClusterOf = (name: string) => SubscriptionCluster | undefined;
 
@@ -37,30 +42,11 @@ export class Operator {
     });
   }
 
-  /** Stops the consumer until a cut-over has succeeded. Then all applications continue on the destination. */
-  cutOver(topic: string, patienceMs = PATIENCE_MS): void {
-    const { world } = this;
-    const [startedAtMs, { cutovers }] = [world.loop.nowMs, world.record];
-    if (cutovers.get(topic)?.isRunning || cutovers.get(topic)?.isDone) return;
-    const cutover = { firstAtMs: cutovers.get(topic)?.firstAtMs ?? startedAtMs, isRunning: true, isDone: false };
-    cutovers.set(topic, cutover);
-    world.consumers.get(topic)?.stop();
-    const onEnd = (result: unknown) => {
-      Object.assign(cutover, { isRunning: false, isDone: result !== undefined });
-      if (result === undefined) return;
-      world.record.count('cutOver:applied');
-      world.report(judgeCutover(world, { topic, from: 'a', to: 'b' }, startedAtMs));
-      world.producer('a').successors.set(topic, world.producer('b'));
-      world.consumers.get(topic)?.start(world.broker('b'));
-    };
-    this.run('cutOver', (process) => cutOverTopic(topic, process), onEnd, patienceMs);
-  }
-
   verify(topic: string): void {
-    const { mix, record } = this.world;
+    const { product, record } = this.world;
     this.run(
       'verify',
-      (process) => supervisorOf(mix, process).verify(topic),
+      (process) => product.supervisor(process).verify(topic),
       (results = []) => {
         for (const { from, to, result } of results) {
           record.count(`verify:${result}`);
@@ -85,7 +71,8 @@ export class Operator {
     this.run(
       command,
       (process) => {
-        const clusters = new Map(clustersOf(world.mix, process).map((one) => [one.name, one.subscriptions?.(topic)]));
+        const all = Array.from(world.product.connect(process).values(), (one) => supervisedCluster(one));
+        const clusters = new Map(all.map((one) => [one.name, one.subscriptions?.(topic)]));
         return move((name) => clusters.get(name), from, to);
       },
       (isMoved) => {
@@ -95,29 +82,59 @@ export class Operator {
     );
   }
 
-  /** `onEnd` gets undefined if the command has failed or has taken too long. */
-  private run<T>(
+  /** `onEnd` gets undefined if the command has failed or has taken too long, and then the error or `KILLED`. */
+  run<T>(
     command: string,
     work: (process: string) => Promise<T>,
-    onEnd: (result: T | undefined) => void,
+    onEnd: (result: T | undefined, error: unknown) => void,
     patienceMs = PATIENCE_MS,
   ): void {
     const { loop } = this.world;
     const process = new Process(loop, `${command}${++this.started}`);
-    const end = (result: T | undefined, text: unknown) => {
+    const end = (result: T | undefined, error?: unknown) => {
       if (process.state === 'dead') return;
-      loop.trace(() => `${process.name} ends with ${show(text)}`);
+      loop.trace(() => `${process.name} ends with ${show(error ?? result)}`);
       process.kill();
       this.running--;
-      onEnd(result);
+      onEnd(result, error);
     };
     this.running++;
     process.after(0, () => {
       work(process.name).then(
-        (result) => loop.after(0, () => end(result, result)),
+        (result) => loop.after(0, () => end(result)),
         (error) => loop.after(0, () => end(undefined, error)),
       );
     });
-    loop.after(patienceMs, () => end(undefined, 'a kill'));
+    loop.after(patienceMs, () => end(undefined, KILLED));
+  }
+
+  /** Repeats a command until it succeeds. It is given up if a part is broken for ever, and has to succeed once all is calm. */
+  insist<T extends object>(
+    command: string,
+    work: (process: string) => Promise<T>,
+    onEnd: (result: T | undefined) => void,
+  ): void {
+    const { world } = this;
+    const firstAtMs = world.loop.nowMs;
+    const attempt = () =>
+      this.run(command, work, (result, error) => {
+        if (result !== undefined) world.record.count(`${command}:applied`);
+        if (result !== undefined || world.broken.size > 0) return onEnd(result);
+        if (world.loop.nowMs > Math.max(firstAtMs, world.calmAtMs) + INSIST_MS) {
+          world.report([{ rule: 'progress: command', text: `${command} keeps failing: ${show(error)}` }]);
+          return onEnd(undefined);
+        }
+        this.later(REPEAT_MS, attempt);
+      });
+    attempt();
+  }
+
+  /** The world waits for the action as for a command. */
+  later(ms: number, act: () => void): void {
+    this.running++;
+    this.world.loop.after(ms, () => {
+      this.running--;
+      act();
+    });
   }
 }

@@ -1,15 +1,11 @@
 /** Builds the product's objects for a world, as a program of a user does, with the default timings. */
-import { movePorts, PulsarConnection } from '../../../src/adapters/pulsar/cluster/index.js';
-import { pulsarCluster } from '../../../src/adapters/pulsar/index.js';
-import {
-  createSupervisor,
-  cutOver,
-  defaultCodecs,
-  type SupervisedCluster,
-  type Supervisor,
-} from '../../../src/index.js';
+import { type MoveEnds, PulsarConnection, supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import { createSupervisor, defaultCodecs, type Supervisor, type SupervisorSettings } from '../../../src/index.js';
+import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';
+import type { Loop } from '../machine/loop.js';
 import { hostOf } from '../machine/network.js';
+import { uses } from '../plan/features.js';
 import { BILLING, type Mix, NAMESPACE } from '../plan/mix.js';
 
 /** They are loaded before any world runs, because that needs the real disk. With them, the supervisor starts no threads. */
@@ -17,54 +13,84 @@ export const CODECS = await defaultCodecs();
 
 export const adminUrlOf = (cluster: string): string => `http://${hostOf(cluster)}:8080`;
 
+/** The role with which isthmus produces and consumes on clusters with tokens, and its rights. */
+export const ROLE = 'replication';
+export const ACTIONS = ['produce', 'consume'] as const;
+
+const TOKEN_MS = 90_000;
 const ROUTE = { from: 'a', to: 'b' } as const;
 
-function connectionOf(name: string, process: string) {
-  return { name, process, serviceUrls: [serviceUrlOf(name)], adminUrls: [adminUrlOf(name)] };
-}
+export type Connections = ReadonlyMap<string, PulsarConnection>;
 
-export function clustersOf({ clusters }: Mix, process: string): SupervisedCluster[] {
-  return clusters.map((name) => pulsarCluster(connectionOf(name, process)));
-}
+export class Product {
+  /** If true, the operator has removed all topics from the configuration. */
+  isEmptied = false;
+  /** While the issuer is down, each token is the one from its last moment. */
+  private outage = { fromMs: 0, untilMs: 0 };
 
-/** Builds the ports as `isthmus cutover` does, in a process that replicates nothing. */
-export async function cutOverTopic(topic: string, process: string): Promise<unknown> {
-  const [from, to] = [
-    new PulsarConnection(connectionOf('a', process)),
-    new PulsarConnection(connectionOf('b', process)),
-  ];
-  const { cutover } = await movePorts({
-    move: { ...ROUTE, topic, as: topic },
-    from,
-    to,
-    subscriptionPrefix: 'isthmus',
-  });
-  return cutOver(cutover, { codecs: CODECS });
-}
+  constructor(
+    private readonly loop: Loop,
+    private readonly mix: Mix,
+  ) {}
 
-export function supervisorOf(mix: Mix, process: string): Supervisor {
-  const { clusters, directions, convergeLayouts, audit, sleepAfterMs, move } = mix;
-  const hash = move && 'partitions' in move.destination ? ({ hash: 'java' } as const) : {};
-  const entries = mix.selectsByPattern ? [`${NAMESPACE}/*`] : mix.topics;
-  return createSupervisor(
-    { clusters: clustersOf(mix, process) },
-    {
-      codecs: CODECS,
-      sleepAfterMs,
-      nearCluster: mix.hasNearClusters ? clusters[mix.processes.indexOf(process) % clusters.length] : undefined,
+  stopIssuing(ms: number): void {
+    this.outage = { fromMs: this.loop.nowMs, untilMs: this.loop.nowMs + ms };
+  }
+
+  connect(process: string): Connections {
+    const { loop, mix } = this;
+    const issuing = (role: string) => () => {
+      const issuedAtMs = loop.nowMs < this.outage.untilMs ? this.outage.fromMs : loop.nowMs;
+      return tokenOf({ role, expiresAtMs: issuedAtMs + TOKEN_MS });
+    };
+    const tokens = uses(mix, 'tokens') && { token: issuing(ROLE), layoutToken: issuing(ADMIN) };
+    const optionsOf = (name: string) => ({
+      name,
+      process,
+      serviceUrls: [serviceUrlOf(name)],
+      adminUrls: [adminUrlOf(name)],
+    });
+    return new Map(mix.clusters.map((name) => [name, new PulsarConnection({ ...optionsOf(name), ...tokens })]));
+  }
+
+  supervisor(process: string, connections = this.connect(process)): Supervisor {
+    const { clusters, processes, hasNearClusters, sleepAfterMs } = this.mix;
+    const nearCluster = hasNearClusters ? clusters[processes.indexOf(process) % clusters.length] : undefined;
+    return createSupervisor(
+      { clusters: Array.from(connections.values(), (one) => supervisedCluster(one)) },
+      { codecs: CODECS, sleepAfterMs, nearCluster, ...this.settings() },
+    );
+  }
+
+  /** As `isthmus cutover` builds them, in a process that replicates nothing. */
+  endsOf(topic: string, connections: Connections): MoveEnds {
+    const [from, to] = [...connections.values()] as [PulsarConnection, PulsarConnection];
+    const move = { ...ROUTE, topic, as: topic, copyAttributes: uses(this.mix, 'copyAttributes') };
+    return { move, from, to, subscriptionPrefix: 'isthmus' };
+  }
+
+  settings(): SupervisorSettings {
+    const { mix } = this;
+    const { directions, convergeLayouts, audit, move } = mix;
+    const copyAttributes = uses(mix, 'copyAttributes');
+    const hash = move && 'partitions' in move.destination ? ({ hash: 'java' } as const) : {};
+    const selected = uses(mix, 'byPolicy') ? ['sh*/*/*'] : mix.selectsByPattern ? [`${NAMESPACE}/*`] : mix.topics;
+    const entries = this.isEmptied ? [] : selected;
+    const createTopics = !move && Object.values(mix.segments).includes(0);
+    return {
       topics: Object.fromEntries(move ? [] : entries.map((entry) => [entry, {}])),
       moves: Object.fromEntries(
-        move ? entries.map((entry) => [entry, { ...ROUTE, ...move.destination, ...hash }]) : [],
+        move ? entries.map((entry) => [entry, { ...ROUTE, ...move.destination, ...hash, copyAttributes }]) : [],
       ),
       defaults: {
-        directions,
-        convergeLayouts,
-        audit,
-        createTopics: !move && Object.values(mix.segments).includes(0),
+        ...{ convergeLayouts, audit, createTopics, copyAttributes: copyAttributes && createTopics },
+        ...{ mergeColdSegments: uses(mix, 'scaling'), keepLowestCap: uses(mix, 'scaling') },
+        directions: uses(mix, 'byPolicy') ? 'policy' : directions,
+        startAt: uses(mix, 'startsAtEnd') ? 'latest' : 'earliest',
         subscriptions: mix.follows ? [BILLING] : [],
         // Otherwise, messages that are older than the source's time to live would be skipped by design.
         messageTtlSeconds: 0,
       },
-    },
-  );
+    };
+  }
 }

@@ -1,8 +1,8 @@
 /** One instance of `isthmus run`, under a service manager that starts it again. */
+import { answerOperators } from '../../../src/cli/operator-requests.js';
 import type { Supervisor, SupervisorStatus } from '../../../src/index.js';
 import { type Loop, Process } from '../machine/loop.js';
-import type { Mix } from '../plan/mix.js';
-import { supervisorOf } from './product.js';
+import type { Connections, Product } from './product.js';
 
 /** The service manager kills a process that has not stopped after this time. */
 const STOP_MS = 30_000;
@@ -16,7 +16,7 @@ export class Program {
 
   constructor(
     private readonly loop: Loop,
-    private readonly mix: Mix,
+    private readonly product: Product,
     readonly name: string,
   ) {}
 
@@ -27,8 +27,9 @@ export class Program {
     this.lives.push({ fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY });
     this.process = new Process(loop, name);
     this.process.after(0, () => {
-      this.supervisor = supervisorOf(this.mix, name);
-      void this.log(this.supervisor);
+      const connections = this.product.connect(name);
+      this.supervisor = this.product.supervisor(name, connections);
+      void this.follow(this.supervisor, connections);
       this.supervisor.start();
     });
   }
@@ -65,8 +66,23 @@ export class Program {
     if (process?.state === 'running' && supervisor !== undefined) process.after(0, () => onStatus(supervisor.status()));
   }
 
-  private async log(supervisor: Supervisor): Promise<void> {
-    for await (const event of supervisor) this.loop.trace(() => `${this.name} logs ${show(event)}`);
+  /** Applies the present configuration. */
+  reload(): void {
+    const { process, supervisor } = this;
+    process?.after(0, () => supervisor?.change(this.product.settings()));
+  }
+
+  /** Logs the events, and answers the commands of operators as the program does. */
+  private async follow(supervisor: Supervisor, connections: Connections): Promise<void> {
+    const topics = { get: (name: string) => supervisor.topic(name), wake: (name: string) => supervisor.wake(name) };
+    const status = () => {
+      throw new Error('no command of a world asks for the status');
+    };
+    for await (const event of supervisor) {
+      this.loop.trace(() => `${this.name} logs ${show(event)}`);
+      const cluster = event.type === 'clusterReady' ? connections.get(event.cluster) : undefined;
+      if (cluster !== undefined) answerOperators(cluster, topics, status);
+    }
   }
 }
 
@@ -77,5 +93,5 @@ export function show(value: unknown): string {
       : member instanceof Map
         ? [...member]
         : member;
-  return JSON.stringify(value, plain).replaceAll('"', '');
+  return String(JSON.stringify(value, plain)).replaceAll('"', '');
 }

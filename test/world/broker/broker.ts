@@ -15,8 +15,14 @@ export interface BrokerSettings {
   readonly checkMs: number;
   /** The longest time that a write, a read or an answer takes inside the broker. */
   readonly workMs: number;
+  /** The share of these tasks that take up to seconds instead, as on a busy disk. So one request can be overtaken by many. */
+  readonly stallShare?: number;
   /** If false, the broker's own settings cannot be read. */
   readonly hasSuperUser: boolean;
+  /** If true, each client needs a token, and its role needs rights. */
+  readonly hasTokens?: boolean;
+  readonly hasTopicPolicies?: boolean;
+  readonly maxMessageBytes?: number;
 }
 
 /** The moments at which a fault can be set off. */
@@ -41,6 +47,8 @@ export interface Observer {
   onAcknowledged?(acknowledged: Acknowledged): void;
   /** Called with entries that the broker has deleted, with their ledger or their topic. */
   onDeleted?(entries: readonly Entry[]): void;
+  /** Called when a policy has deleted a subscription. */
+  onExpired?(topic: string, subscription: string): void;
   /** Called for the events that a run of many worlds should have, such as `pruned`. */
   onNote?(kind: string): void;
 }
@@ -52,6 +60,8 @@ export class Broker implements Server {
   readonly connections = new Set<Connection>();
   readonly dice: Dice;
   isUp = true;
+  /** Until this time, the broker refuses half of the requests that a client may repeat. */
+  overloadedUntilMs = 0;
   /** Rises with each kill, which ends all work in progress. */
   life = 0;
   private readonly unanswered = new Set<(answer: undefined) => void>();
@@ -126,6 +136,17 @@ export class Broker implements Server {
     this.isUp = true;
   }
 
+  refusesForLoad(): boolean {
+    return this.loop.nowMs < this.overloadedUntilMs && this.dice.chance(0.5);
+  }
+
+  /** Replaces the actions of a role on a namespace or a classic topic. Clients that lose their right are closed. */
+  setRights(name: string, role: string, actions: readonly string[] | undefined): void {
+    const { [role]: _, ...others } = this.disk.rights.get(name) ?? {};
+    this.disk.rights.set(name, { ...others, ...(actions && { [role]: actions }) });
+    for (const connection of this.connections) connection.closeForbidden();
+  }
+
   accept(client: Peer, process: Process): Peer {
     return new Connection(this, client, process);
   }
@@ -148,7 +169,9 @@ export class Broker implements Server {
   }
 
   soon(run: () => void): void {
-    this.later(this.dice.int(1, this.settings.workMs), run);
+    const { dice, settings } = this;
+    const stalls = settings.stallShare !== undefined && dice.chance(settings.stallShare);
+    this.later(stalls ? dice.span(200, 4_000) : dice.int(1, settings.workMs), run);
   }
 
   trace(text: () => string): void {

@@ -1,4 +1,4 @@
-/** The broker's end of a connection of the binary protocol: frames, the handshake, pings and look-ups. */
+/** The broker's end of a connection of the binary protocol: frames, the handshake, tokens, pings and look-ups. */
 import {
   type BaseCommand,
   type Command,
@@ -7,10 +7,12 @@ import {
 } from '../../../src/adapters/pulsar/protocol/commands.js';
 import type { Process } from '../machine/loop.js';
 import { hostOf, type Peer } from '../machine/network.js';
+import { ADMIN, type Credentials, credentialsOf, mayUse } from './access.js';
 import type { Broker, Step } from './broker.js';
 import { ConsumerCommands } from './consumer-commands.js';
 import { ProducerCommands } from './producer-commands.js';
 import { CODE, NotModelled, Refusal } from './refusal.js';
+import { addSchema, tellSchema } from './schemas.js';
 import { WatchCommands } from './watch-commands.js';
 
 export type Body<Name extends keyof BaseCommand> = NonNullable<BaseCommand[Name]>;
@@ -30,6 +32,8 @@ export class Connection implements Peer {
   private readonly watches = new WatchCommands(this);
   private unread: Buffer = Buffer.alloc(0);
   private wasHeard = true;
+  private credentials: Credentials = { role: ADMIN, expiresAtMs: Number.POSITIVE_INFINITY };
+  private isChallenged = false;
 
   constructor(
     readonly broker: Broker,
@@ -81,6 +85,33 @@ export class Connection implements Peer {
     this.write({ error: { requestId, error: code, message } });
   }
 
+  /** Returns why the broker does not serve a request about a topic now. */
+  whyRefused(topic: string, action?: 'produce' | 'consume'): Refusal | undefined {
+    if (!this.may(topic, action)) return new Refusal(CODE.authorization, 'Client is not authorized');
+    return this.broker.refusesForLoad()
+      ? new Refusal(CODE.serviceNotReady, 'Topic is temporarily unavailable')
+      : undefined;
+  }
+
+  may(topic: string, action?: 'produce' | 'consume'): boolean {
+    return mayUse(this.broker, this.credentials.role, topic, action);
+  }
+
+  /** The watches stay open. */
+  closeForbidden(): void {
+    this.producers.closeForbidden();
+    this.consumers.closeForbidden();
+  }
+
+  /** Asks for a new token when the last one has expired, and closes the connection if none has come by the next check. */
+  checkToken(): void {
+    if (this.credentials.expiresAtMs > this.broker.loop.nowMs) return;
+    if (this.isChallenged) return this.close();
+    this.isChallenged = true;
+    this.broker.note('tokenChallenged', () => `asks ${this.process.name} for a new token`);
+    this.write({ authChallenge: {} });
+  }
+
   trace(text: () => string): void {
     this.broker.trace(() => `${this.process.name} ${text()}`);
   }
@@ -106,21 +137,40 @@ export class Connection implements Peer {
     else if (command.layoutClose) watches.close(command.layoutClose.sessionId);
     else if (command.watchTopics) watches.watchTopics(command.watchTopics);
     else if (command.watchTopicsClose) watches.close(command.watchTopicsClose.watchId);
-    else if (command.getSchema) {
-      const { requestId } = command.getSchema;
-      this.write({ getSchemaResponse: { requestId, errorCode: CODE.topicNotFound, errorMessage: 'No schema' } });
-    } else if (command.findCoordinator) {
+    else if (command.getSchema) tellSchema(this, command.getSchema);
+    else if (command.getOrCreateSchema) addSchema(this, command.getOrCreateSchema);
+    else if (command.authResponse) this.authenticate(command.authResponse.response?.authData);
+    else if (command.findCoordinator) {
       this.refuse(command.findCoordinator.requestId, new Refusal(CODE.notAllowed, 'Transactions are not enabled.'));
     } else if (!command.pong) throw new NotModelled(`the command ${command.type}`);
   }
 
-  private connect({ clientVersion }: Body<'connect'>): void {
-    this.clientVersion = clientVersion;
-    const featureFlags = { supportsScalableTopics: true };
-    this.write({ connected: { serverVersion: 'Pulsar Server5.0.1', protocolVersion: 21, featureFlags } });
+  private authenticate(token: Uint8Array | undefined): void {
+    const credentials = credentialsOf(this.broker, token && Buffer.from(token).toString());
+    this.isChallenged = false;
+    if (credentials !== undefined) this.credentials = credentials;
+    else {
+      this.refuse(NO_REQUEST, new Refusal(CODE.authentication, 'Failed to authenticate'));
+      this.close();
+    }
   }
 
-  private lookUp({ requestId }: Body<'lookup'>): void {
+  private connect({ clientVersion, authData }: Body<'connect'>): void {
+    this.authenticate(authData);
+    const { maxMessageBytes: maxMessageSize } = this.broker.settings;
+    this.clientVersion = clientVersion;
+    const featureFlags = { supportsScalableTopics: true };
+    this.write({
+      connected: { serverVersion: 'Pulsar Server5.0.1', protocolVersion: 21, featureFlags, maxMessageSize },
+    });
+  }
+
+  private lookUp({ requestId, topic }: Body<'lookup'>): void {
+    const { code, message } = this.whyRefused(topic) ?? {};
+    if (code !== undefined) {
+      const error = code === CODE.serviceNotReady ? CODE.tooManyRequests : code;
+      return this.write({ lookupResponse: { requestId, response: 2, error, message } });
+    }
     const brokerServiceUrl = serviceUrlOf(this.broker.name);
     this.write({ lookupResponse: { requestId, response: 1, brokerServiceUrl, proxyThroughServiceUrl: true } });
   }

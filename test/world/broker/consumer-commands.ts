@@ -26,6 +26,8 @@ export class ConsumerCommands {
     const refuse = (code: number, message: string) => connection.refuse(requestId, new Refusal(code, message));
     connection.trace(() => `subscribes ${command.subscription} on ${command.topic}`);
     connection.step('subscribe', command.topic);
+    const refusal = connection.whyRefused(command.topic, 'consume');
+    if (refusal !== undefined) return connection.refuse(requestId, refusal);
     const topic = broker.topic(command.topic);
     if (topic === undefined) return refuse(CODE.topicNotFound, `Topic ${command.topic} does not exist`);
     const subscription = subscriptionOf(topic, command);
@@ -64,6 +66,7 @@ export class ConsumerCommands {
     const open = this.consumers.get(consumerId);
     if (open === undefined) return;
     open.consumer.permits += messagePermits;
+    open.subscription.flowAtMs = this.connection.broker.loop.nowMs;
     open.subscription.deliverSoon();
   }
 
@@ -95,7 +98,9 @@ export class ConsumerCommands {
     const { topic, subscription } = open;
     connection.step('getLastMessageId', topic.name);
     const { ledgers } = topic;
-    const last = ledgers.has(ledgers.last) ? ledgers.entries.findLast(({ isMarker }) => !isMarker) : undefined;
+    const { horizon = 0, entries = [] } = (subscription.readsCompacted && topic.stored.compacted) || {};
+    const inLog = ledgers.has(ledgers.last) ? ledgers.entries.findLast(({ isMarker }) => !isMarker) : undefined;
+    const last = inLog !== undefined && inLog.position > horizon ? inLog : entries.at(-1);
     const lastMessageId = last === undefined ? NONE : toMessageId(last.position);
     const consumerMarkDeletePosition = toMessageId(subscription.cursor.markDelete);
     connection.write({ lastMessageId: { requestId, lastMessageId, consumerMarkDeletePosition } });
@@ -104,6 +109,14 @@ export class ConsumerCommands {
   close({ consumerId, requestId }: Body<'closeConsumer'>): void {
     this.remove(consumerId);
     this.connection.write({ success: { requestId } });
+  }
+
+  closeForbidden(): void {
+    for (const [consumerId, { topic, consumer }] of [...this.consumers]) {
+      if (this.connection.may(topic.name, 'consume')) continue;
+      this.remove(consumerId);
+      consumer.onClosed();
+    }
   }
 
   closeAll(): void {

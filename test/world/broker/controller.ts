@@ -36,6 +36,7 @@ export class Controller {
     const { broker } = this;
     for (const segment of this.segmentsOf(topic)) if (force || !segment.hasClients) broker.deleteTopic(segment.name);
     broker.disk.scalables.delete(topic);
+    broker.disk.schemas.delete(topic);
     broker.disk.history = broker.disk.history.filter((written) => written.topic !== topic);
     this.publish(topic);
   }

@@ -30,6 +30,8 @@ export interface StoredTopic {
   terminatedAt?: Position;
   /** The number of the last producer with exclusive access. */
   epoch?: number;
+  /** For the judges: how many chunks of each incomplete message a consumer has got in their order. */
+  chunks?: Map<string, number>;
   /** The last entry of each key, up to a position. */
   compacted?: { readonly horizon: Position; readonly entries: readonly Entry[] };
 }
@@ -60,13 +62,23 @@ export interface Scalable {
   autoScalePolicy?: object | undefined;
 }
 
-/** The policies of a namespace, by their names in the paths of the admin REST API. */
+/** The policies of a namespace or a topic, by their names in the paths of the admin REST API. Any other one is only stored. */
 export interface Policies {
   messageTTL?: number;
   subscriptionExpirationTime?: number;
   compactionThreshold?: number;
   deduplication?: boolean;
   retention?: { readonly retentionTimeInMinutes: number; readonly retentionSizeInMB: number };
+  backlogQuota?: { readonly limitSize: number; readonly limitTime: number; readonly policy: string } | undefined;
+  schemaValidationEnforced?: boolean;
+  replication?: readonly string[];
+  [name: string]: unknown;
+}
+
+/** A deletion is stored as a version with the type 0. */
+export interface Schema {
+  readonly type: number;
+  readonly definition: string;
 }
 
 /** An entry of an application's topic, in the order in which the cluster stored it. */
@@ -81,6 +93,16 @@ export interface Written {
 export interface Disk {
   nextLedgerId: number;
   readonly namespaces: Map<string, Policies>;
+  /** The policies that classic topics have themselves, by `tenant/namespace/name`. */
+  readonly topicPolicies: Map<string, Policies>;
+  /** The admin roles of each tenant that was created. A tenant that has a namespace exists too. */
+  readonly tenants: Map<string, readonly string[]>;
+  /** By `tenant/namespace`, or by `tenant/namespace/name` for a classic topic. */
+  readonly properties: Map<string, Readonly<Record<string, string>>>;
+  /** The actions of each role, with the same keys. */
+  readonly rights: Map<string, Readonly<Record<string, readonly string[]>>>;
+  /** The versions of each schema from 0 on, by `tenant/namespace/name`. */
+  readonly schemas: Map<string, Schema[]>;
   /** By full name, with `persistent://` or `segment://`. */
   readonly topics: Map<string, StoredTopic>;
   /** By `tenant/namespace/name`. */
@@ -93,7 +115,10 @@ export interface Disk {
 
 export function emptyDisk(): Disk {
   const namespaces = new Map([['public/default', {}]]);
-  return { nextLedgerId: 1, namespaces, topics: new Map(), scalables: new Map(), partitions: new Map(), history: [] };
+  return {
+    ...{ nextLedgerId: 1, namespaces, topics: new Map(), scalables: new Map(), partitions: new Map(), history: [] },
+    ...{ topicPolicies: new Map(), tenants: new Map(), properties: new Map(), rights: new Map(), schemas: new Map() },
+  };
 }
 
 export function segmentName(topic: string, { hashRange, segmentId }: Segment): string {

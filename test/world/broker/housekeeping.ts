@@ -8,10 +8,12 @@ export function keepHouse(broker: Broker): void {
     if (messageTTL > 0) topic.expire(broker.loop.nowMs - messageTTL * 1_000);
     // The state topic of a world stays below the threshold, so it is compacted by chance.
     if (compactionThreshold > 0 && broker.dice.chance(0.3)) topic.compact();
+    topic.applyQuota();
     expireSubscriptions(topic);
     topic.storeCursors();
     topic.trim();
   }
+  for (const connection of [...broker.connections]) connection.checkToken();
   for (const [name, layout] of broker.disk.scalables) broker.controller.prune(name, layout);
 }
 
@@ -21,6 +23,7 @@ function expireSubscriptions(topic: Topic): void {
   if (minutes === 0) return;
   for (const [name, atMs] of stored.activeAtMs) {
     if (broker.loop.nowMs - atMs <= minutes * 60_000 || !topic.unsubscribe(name)) continue;
+    broker.observer.onExpired?.(topic.name, name);
     broker.note('subscriptionExpired', () => `deletes the idle subscription ${name} of ${topic.name}`);
   }
 }

@@ -4,6 +4,7 @@ import { readEntry } from './entries.js';
 import { toMessageId } from './position.js';
 import { ACCESS, type Producer } from './producers.js';
 import { CODE, Refusal } from './refusal.js';
+import { schemaOf } from './schemas.js';
 import type { Topic } from './topic.js';
 
 const DUPLICATE = { ledgerId: -1n, entryId: -1n };
@@ -20,14 +21,23 @@ export class ProducerCommands {
     const name = command.producerName ?? `${broker.name}-0-${broker.dice.int(0, 1e9)}`;
     connection.trace(() => `opens the producer ${name} on ${command.topic}`);
     connection.step('producer', command.topic);
+    const early = connection.whyRefused(command.topic, 'produce');
+    if (early !== undefined) return connection.refuse(requestId, early);
     const topic = broker.topic(command.topic);
     if (topic === undefined) return connection.refuse(requestId, new Refusal(CODE.topicNotFound, 'Topic not found'));
+    if (topic.policies.schemaValidationEnforced && command.schema === undefined && schemaOf(broker.disk, topic.name)) {
+      return connection.refuse(
+        requestId,
+        new Refusal(CODE.incompatibleSchema, 'Producers cannot connect without a schema'),
+      );
+    }
     const succeed = (more: Partial<Body<'producerSuccess'>>) => {
       const lastSequenceId = topic.producers.lastSequenceId(name);
       connection.write({ producerSuccess: { requestId, producerName: name, lastSequenceId, ...more } });
     };
     const producer: Producer = {
       name,
+      clientVersion: connection.clientVersion,
       access: command.producerAccessMode ?? ACCESS.shared,
       epoch: topicEpoch === undefined ? undefined : Number(topicEpoch),
       onWaiting: () => succeed({ producerReady: false }),
@@ -60,6 +70,14 @@ export class ProducerCommands {
   close({ producerId, requestId }: Body<'closeProducer'>): void {
     this.remove(producerId);
     this.connection.write({ success: { requestId } });
+  }
+
+  closeForbidden(): void {
+    for (const [producerId, { topic, producer }] of [...this.producers]) {
+      if (this.connection.may(topic.name, 'produce')) continue;
+      this.remove(producerId);
+      producer.onClosed();
+    }
   }
 
   closeAll(): void {

@@ -8,6 +8,7 @@ export const ACCESS = { shared: 0, exclusive: 1, waitForExclusive: 2, exclusiveW
 
 export interface Producer {
   readonly name: string;
+  readonly clientVersion?: string;
   readonly access: number;
   /** The epoch that a returning holder of exclusive access had. */
   readonly epoch: number | undefined;
@@ -58,6 +59,13 @@ export class Producers {
     const { name, access, epoch } = producer;
     const { stored, isTerminated } = this.topic;
     if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
+    if (this.topic.isOverQuota) {
+      const holds = this.topic.policies.backlogQuota?.policy === 'producer_request_hold';
+      return new Refusal(
+        holds ? CODE.quotaHold : CODE.quotaException,
+        'Cannot create producer on topic with backlog quota exceeded',
+      );
+    }
     // The fenced producers get no notification.
     if (access === ACCESS.exclusiveWithFencing) this.connected.clear();
     if (access === ACCESS.waitForExclusive && this.size > 0) {

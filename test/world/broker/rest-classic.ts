@@ -14,6 +14,15 @@ function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): H
   });
 }
 
+/** Acts on a topic, or on each of its partitions. */
+function ofPartitions(act: (topic: Topic) => void, answer = DONE): Handler {
+  return ofNamespace(({ broker, name }) => {
+    const names = partitionNames(broker.disk, name);
+    for (const one of names) act(broker.createTopic(one));
+    return names.length > 0 ? answer : missing(name);
+  });
+}
+
 function creating(partitionsOf: (body: unknown) => number): Handler {
   return ofNamespace(({ broker, name, body }) => {
     if (partitionNames(broker.disk, name).length > 0) return failure(409, 'This topic already exists');
@@ -79,15 +88,16 @@ export const CLASSIC_ROUTES: readonly Route[] = [
     ),
   ),
   route(
-    'GET persistent/TOPIC/properties',
-    ofNamespace(() => ok({})),
+    'PUT persistent/TOPIC/unload',
+    ofPartitions((topic) => topic.broker.unload(topic.name)),
+  ),
+  route(
+    'POST persistent/TOPIC/terminate(?:/partitions)?',
+    ofPartitions((topic) => topic.terminate(), ok({})),
   ),
   route(
     'PUT persistent/TOPIC/compaction',
-    ofClassic((_, topic) => {
-      topic.compact();
-      return DONE;
-    }),
+    ofPartitions((topic) => topic.compact()),
   ),
   route(
     'GET persistent/TOPIC/compaction',
@@ -109,8 +119,5 @@ export const CLASSIC_ROUTES: readonly Route[] = [
       if (query.get('force') === 'true') subscription.closeConsumers();
       return topic.unsubscribe(name) ? DONE : failure(412, 'Subscription has active connected consumers');
     }),
-  ),
-  route('GET persistent/TOPIC/(?:retention|messageTTL|backlogQuotaMap|subscriptionExpirationTime)', () =>
-    failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.'),
   ),
 ];

@@ -1,9 +1,8 @@
 /** The routes of namespaces, and of the broker itself. */
-import { type Policies, partsOf } from './disk.js';
+import type { Broker } from './broker.js';
+import { partsOf } from './disk.js';
 import { DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
 import { topicStatistics } from './statistics.js';
-
-const POLICY = '(messageTTL|subscriptionExpirationTime|compactionThreshold|deduplication|retention)';
 
 const SETTINGS = {
   ...{ ttlDurationDefaultInSeconds: '0', subscriptionExpirationTimeMinutes: '0' },
@@ -11,9 +10,18 @@ const SETTINGS = {
   ...{ maxProducersPerTopic: '0', maxConsumersPerTopic: '0', transactionCoordinatorEnabled: 'false' },
 };
 
+interface NewNamespace {
+  readonly properties?: Record<string, string>;
+  readonly auth_policies?: { readonly namespace_auth?: Record<string, string[]> };
+}
+
 function ofSuperUser(handle: Handler): Handler {
   return (call) =>
     call.broker.settings.hasSuperUser ? handle(call) : failure(401, 'This operation requires super-user access');
+}
+
+function tenantsOf({ disk }: Broker): ReadonlySet<string> {
+  return new Set([...disk.tenants.keys(), ...disk.namespaces.keys()].map((name) => name.replace(/\/.*/, '')));
 }
 
 export const NAMESPACE_ROUTES: readonly Route[] = [
@@ -23,24 +31,14 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
       ok([...broker.disk.scalables.keys()].flatMap((one) => (partsOf(one).namespace === name ? `topic://${one}` : []))),
     ),
   ),
-  route('PUT namespaces/NAMESPACE', ({ broker, name }) => {
+  route('PUT namespaces/NAMESPACE', ({ broker, name, body }) => {
     if (broker.disk.namespaces.has(name)) return failure(409, 'Namespace already exists');
     broker.disk.namespaces.set(name, {});
+    const { properties = {}, auth_policies } = (body ?? {}) as NewNamespace;
+    broker.disk.properties.set(name, properties);
+    if (auth_policies?.namespace_auth) broker.disk.rights.set(name, auth_policies.namespace_auth);
     return DONE;
   }),
-  route(
-    'GET namespaces/NAMESPACE',
-    ofNamespace(({ broker }, policies) =>
-      ok({
-        replication_clusters: [broker.name],
-        message_ttl_in_seconds: policies.messageTTL,
-        subscription_expiration_time_minutes: policies.subscriptionExpirationTime,
-        compaction_threshold: policies.compactionThreshold,
-        deduplicationEnabled: policies.deduplication,
-        retention_policies: policies.retention,
-      }),
-    ),
-  ),
   route(
     'GET namespaces/NAMESPACE/topics',
     ofNamespace(({ broker, name }) =>
@@ -49,22 +47,11 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
   ),
   route(
     'GET namespaces/NAMESPACE/replication',
-    ofNamespace(({ broker }) => ok([broker.name])),
+    ofNamespace(({ broker }, { replication }) => ok(replication ?? [broker.name])),
   ),
   route(
     'GET namespaces/NAMESPACE/scalableTopicAutoScalePolicy',
     ofNamespace(() => ok(undefined)),
-  ),
-  route(
-    `GET namespaces/NAMESPACE/${POLICY}`,
-    ofNamespace(({ more: [policy] }, policies) => ok(policies[policy as keyof Policies])),
-  ),
-  route(
-    `(?:PUT|POST) namespaces/NAMESPACE/${POLICY}`,
-    ofNamespace(({ more: [policy = ''], body }, policies) => {
-      Object.assign(policies, { [policy]: body });
-      return DONE;
-    }),
   ),
   route(
     'PUT namespaces/NAMESPACE/unload',
@@ -73,7 +60,28 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
       return DONE;
     }),
   ),
-  route('GET tenants/*', () => ok({ adminRoles: [], allowedClusters: [] })),
+  route('GET namespaces/*', ({ broker, name }) =>
+    tenantsOf(broker).has(name)
+      ? ok([...broker.disk.namespaces.keys()].filter((one) => one.startsWith(`${name}/`)))
+      : failure(404, 'Tenant does not exist'),
+  ),
+  route(
+    'GET (tenants)',
+    ofSuperUser(({ broker }) => ok([...tenantsOf(broker)])),
+  ),
+  route('GET tenants/*', ({ broker, name }) =>
+    tenantsOf(broker).has(name)
+      ? ok({ adminRoles: broker.disk.tenants.get(name) ?? [], allowedClusters: [broker.name] })
+      : failure(404, 'Tenant does not exist'),
+  ),
+  route(
+    'PUT tenants/*',
+    ofSuperUser(({ broker, name, body }) => {
+      if (tenantsOf(broker).has(name)) return failure(409, 'Tenant already exist');
+      broker.disk.tenants.set(name, (body as { adminRoles: string[] }).adminRoles);
+      return DONE;
+    }),
+  ),
   route('GET (brokers)/version', () => ({ status: 200, text: '5.0.1' })),
   route('GET topic/TOPIC/*', () => ({ status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' })),
   route('GET v3/transactions/pendingAckStats/TOPIC/*', () =>
@@ -81,7 +89,9 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
   ),
   route(
     'GET (brokers)/configuration/runtime',
-    ofSuperUser(() => ok(SETTINGS)),
+    ofSuperUser(({ broker: { name: clusterName, settings } }) =>
+      ok({ ...SETTINGS, clusterName, topicLevelPoliciesEnabled: String(settings.hasTopicPolicies === true) }),
+    ),
   ),
   route(
     'GET (broker-stats)/topics',

@@ -1,17 +1,27 @@
-/** The admin REST API: finds the route of a request. */
+/** The admin REST API: checks the token of a request, and finds its route. */
 import type { HttpAnswer, HttpRequest } from '../machine/network.js';
+import { credentialsOf, mayUse } from './access.js';
 import type { Broker } from './broker.js';
 import { NotModelled } from './refusal.js';
+import { ATTRIBUTE_ROUTES } from './rest-attributes.js';
 import { CLASSIC_ROUTES } from './rest-classic.js';
 import { NAMESPACE_ROUTES } from './rest-namespaces.js';
+import { failure } from './rest-route.js';
 import { TOPIC_ROUTES } from './rest-topics.js';
 
+const ROUTES = [...TOPIC_ROUTES, ...CLASSIC_ROUTES, ...NAMESPACE_ROUTES, ...ATTRIBUTE_ROUTES];
+
 export function answerRest(broker: Broker, request: HttpRequest, answer: (answer: HttpAnswer) => void): void {
-  const { method, url, body } = request;
+  const { method, url, body, token } = request;
+  const role = credentialsOf(broker, token)?.role;
+  if (role === undefined)
+    return answer({ status: 401, text: '<html><h2>HTTP ERROR 401 Authentication required</h2></html>' });
+  if (broker.refusesForLoad()) return answer(failure(503, 'The broker is too busy'));
   const line = `${method} ${url.pathname.replace(/^\/admin\/(v2\/)?/, '')}`;
-  for (const [pattern, handle] of [...TOPIC_ROUTES, ...CLASSIC_ROUTES, ...NAMESPACE_ROUTES]) {
+  for (const [pattern, handle] of ROUTES) {
     const [, name = '', ...more] = pattern.exec(line) ?? [];
     if (name === '') continue;
+    if (name.includes('/') && !mayUse(broker, role, name)) return answer(failure(401, 'Unauthorized'));
     const call = { broker, name, more: more.map(decodeURIComponent), query: url.searchParams, answer };
     const result = handle({ ...call, body: body === undefined ? undefined : JSON.parse(body) });
     return result && answer(result);

@@ -67,16 +67,21 @@ export function topicStatistics(topic: Topic): object {
       durable: one.isDurable,
       isDurable: one.isDurable,
       msgBacklog: one.backlog,
+      lastConsumedFlowTimestamp: one.flowAtMs,
       consumers: consumersOf(one),
     },
   ]);
   return {
     ownerBroker: topic.broker.name,
-    publishers: topic.producers.all.map(({ name, access }) => ({
+    publishers: topic.producers.all.map(({ name, access, clientVersion }) => ({
       producerName: name,
+      clientVersion,
       accessMode: ACCESS_NAMES[access],
     })),
     terminated: topic.isTerminated,
+    ...(topic.name.startsWith('persistent:') && {
+      backlogQuotaLimitSize: topic.policies.backlogQuota?.limitSize ?? -1,
+    }),
     msgInCount: topic.messagesIn,
     storageSize: topic.ledgers.entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
     subscriptions: Object.fromEntries(subscriptions),

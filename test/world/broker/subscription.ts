@@ -15,8 +15,9 @@ export interface Consumer {
   onClosed(): void;
 }
 
-/** The origin of an acknowledgement: the `clientVersion` of a consumer, or the broker for a time to live. */
+/** The origin of an acknowledgement: the `clientVersion` of a consumer, or the broker for a time to live or a quota. */
 export const BY_EXPIRY = 'expiry';
+export const BY_OPERATOR = 'operator';
 
 /** A broker stores a cursor at most once in this time. It stores a later change at the next flush. */
 const STORE_MS = 1_000;
@@ -25,6 +26,8 @@ export class Subscription {
   readonly consumers = new Set<Consumer>();
   type: 'Exclusive' | 'Shared' | undefined;
   readsCompacted = false;
+  /** When a consumer last asked for entries; 0 if none has since the load. */
+  flowAtMs = 0;
   /** The position of the last entry that was read for the consumers. */
   private read: Position;
   private storedAtMs = 0;

@@ -10,6 +10,7 @@ import { BY_EXPIRY, Subscription } from './subscription.js';
 /** The records of isthmus are left out of the trace and the history. */
 const STATE_NAMESPACE = 'public/isthmus';
 const COMPACTION = '__compaction';
+export const EVICTION = 'consumer_backlog_eviction';
 
 export class Topic {
   readonly ledgers: Ledgers;
@@ -40,7 +41,20 @@ export class Topic {
   }
 
   get policies(): Policies {
-    return this.broker.disk.namespaces.get(this.parts.namespace) ?? {};
+    const { namespaces, topicPolicies } = this.broker.disk;
+    const [inherited = {}, own] = [namespaces.get(this.parts.namespace), topicPolicies.get(this.parts.topic)];
+    return own === undefined ? inherited : { ...inherited, ...own };
+  }
+
+  /** True if the quota refuses producers now. */
+  get isOverQuota(): boolean {
+    const { backlogQuota: quota } = this.policies;
+    if (quota === undefined || quota.policy === EVICTION) return false;
+    return this.durable.some(({ cursor }) => this.bytesAfter(cursor.markDelete) >= quota.limitSize);
+  }
+
+  private get durable(): Subscription[] {
+    return [...this.subscriptions.values()].filter(({ isDurable }) => isDurable);
   }
 
   get hasClients(): boolean {
@@ -83,7 +97,8 @@ export class Topic {
     if (namespace !== STATE_NAMESPACE) {
       const what = () => (entry.isMarker ? 'a marker' : entry.payloads.join(' '));
       broker.trace(() => `stores ${what()} at ${showPosition(entry.position)} of ${this.name}`);
-      if (!entry.isMarker) broker.disk.history.push({ topic, segmentId, entry, atMs: broker.loop.nowMs });
+      if (!entry.isMarker && this.isComplete(entry))
+        broker.disk.history.push({ topic, segmentId, entry, atMs: broker.loop.nowMs });
     }
     for (const subscription of this.subscriptions.values()) subscription.deliverSoon();
     if (ledgers.current.entries.length >= broker.settings.entriesPerLedger) this.roll();
@@ -131,6 +146,20 @@ export class Topic {
     }
   }
 
+  /** Closes the producers, or takes the oldest entries out of the backlogs that exceed the quota. */
+  applyQuota(): void {
+    const { backlogQuota: quota } = this.policies;
+    if (this.isOverQuota) this.producers.closeAll('stored');
+    if (quota?.policy !== EVICTION) return;
+    for (const subscription of this.durable) {
+      while (this.bytesAfter(subscription.cursor.markDelete) >= quota.limitSize) {
+        const position = this.ledgers.after(subscription.cursor.markDelete)?.position ?? this.ledgers.last;
+        this.broker.note('evicted', () => `evicts ${showPosition(position)} from ${subscription.name} of ${this.name}`);
+        subscription.acknowledgeUpTo(position, BY_EXPIRY);
+      }
+    }
+  }
+
   compact(): void {
     const { stored, ledgers } = this;
     const horizon = stored.compacted?.horizon ?? 0;
@@ -149,6 +178,20 @@ export class Topic {
   closeClients(): void {
     this.producers.closeAll('uncertain');
     for (const subscription of [...this.subscriptions.values()]) subscription.closeConsumers();
+  }
+
+  private bytesAfter(position: Position): number {
+    return this.ledgers.entries.reduce((sum, entry) => (entry.position > position ? sum + entry.bytes.length : sum), 0);
+  }
+
+  /** A consumer gets a chunked message with its last chunk, if all chunks have come in their order. */
+  private isComplete({ chunk }: Entry): boolean {
+    if (chunk === undefined) return true;
+    this.stored.chunks ??= new Map();
+    const { chunks } = this.stored;
+    if (chunk.id > 0 && chunk.id !== chunks.get(chunk.uuid)) return false;
+    chunks.set(chunk.uuid, chunk.id + 1);
+    return chunk.id + 1 === chunk.count && chunks.delete(chunk.uuid);
   }
 
   private add(name: string, markDelete: Position, isDurable: boolean): Subscription {

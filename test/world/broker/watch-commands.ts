@@ -19,6 +19,11 @@ export class WatchCommands {
       const dag = { epoch: BigInt(layout.epoch), segments: [...layout.segments.values()].map(onWire) };
       connection.write({ layoutUpdate: { sessionId, dag } });
     };
+    if (!connection.may(name)) {
+      return connection.write({
+        layoutUpdate: { sessionId, error: CODE.authorization, message: 'Client is not authorized' },
+      });
+    }
     if (!connection.broker.disk.scalables.has(topic)) {
       const message = `Scalable topic not found: ${name}`;
       return connection.write({ layoutUpdate: { sessionId, error: CODE.topicNotFound, message } });

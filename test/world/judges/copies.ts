@@ -1,8 +1,9 @@
 /** Compares the history of a source with that of its destination. */
 import type { Disk } from '../broker/disk.js';
+import { uses } from '../plan/features.js';
 import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
-import type { Direction, Message } from './record.js';
+import { type Direction, isAt, type Message } from './record.js';
 
 export interface Missing extends Message {
   /** The segment of the source. */
@@ -13,23 +14,29 @@ export interface Missing extends Message {
 
 /**
  * Returns the messages that the destination lacks, of those that were published on the source and belong to its present history.
- * Two kinds are left out: messages from before the destination's topic was last deleted, and deleted messages from before isthmus
- * first subscribed.
+ * It leaves out messages from before the destination's topic was last deleted, deleted messages from before isthmus first
+ * subscribed, and those that the operator has given up: with `skip`, with a reset to the end, or with a start at the end.
  */
 export function missingOf(world: World, direction: Direction): Missing[] {
   const { topic, from, to } = direction;
   const [source, destination] = [world.broker(from).disk, world.broker(to).disk];
   const copied = new Set(destination.history.flatMap(({ entry }) => entry.payloads));
   const deletion = world.record.causesOf(direction).findLast((one) => one.kind === 'recreation' && one.cluster === to);
+  const resets = world.record.resets.filter((one) => isAt(one, direction) && one.startAt === 'latest');
+  const givenUpMs = Math.max(deletion?.atMs ?? 0, ...resets.map(({ untilMs }) => untilMs));
+  const sendsOld = !uses(world.mix, 'startsAtEnd');
   const missing = source.history.flatMap(({ topic: name, segmentId, entry }) => {
-    if (name !== topic || entry.origin !== undefined || entry.publishedAtMs <= (deletion?.atMs ?? 0)) return [];
+    if (name !== topic || entry.origin !== undefined || entry.publishedAtMs <= givenUpMs) return [];
     const messages = entry.payloads.flatMap((one) => (copied.has(one) ? [] : (world.record.messages.get(one) ?? [])));
     return messages.map((message) => ({ ...message, segmentId }));
   });
   const retained = missing.length === 0 ? new Set() : retainedOn(source);
   return missing
+    .filter(({ isLarge }) => !(isLarge && to === 'b'))
     .map((message) => ({ ...message, isRetained: retained.has(message.payload) }))
-    .filter(({ isRetained, subscriptions }) => isRetained || [...subscriptions].some((name) => isOf(to, name)));
+    .filter(
+      ({ isRetained, subscriptions }) => (isRetained && sendsOld) || [...subscriptions].some((name) => isOf(to, name)),
+    );
 }
 
 /** True for the subscription with which isthmus replicates or moves a topic to a cluster. */
@@ -37,9 +44,15 @@ function isOf(to: string, subscription: string): boolean {
   return subscription === `isthmus.${to}` || subscription.startsWith('isthmus.move-');
 }
 
+/** A chunked message counts if its first chunk is there. So does a message in a compacted view. */
 function retainedOn({ topics }: Disk): ReadonlySet<string> {
-  const ledgers = [...topics].flatMap(([name, topic]) => (name.includes(`//${NAMESPACE}/`) ? topic.ledgers : []));
-  return new Set(ledgers.flatMap(({ entries }) => entries.flatMap(({ payloads }) => payloads)));
+  const stored = [...topics].flatMap(([name, topic]) => (name.includes(`//${NAMESPACE}/`) ? topic : []));
+  const entries = stored.flatMap(({ ledgers, compacted }) =>
+    [...ledgers, compacted].flatMap((one) => one?.entries ?? []),
+  );
+  return new Set(
+    entries.flatMap(({ chunk, payloads }) => (chunk === undefined ? payloads : chunk.id === 0 ? chunk.uuid : [])),
+  );
 }
 
 export function showMessages(messages: readonly Message[]): string {

@@ -17,3 +17,24 @@ export function* leftovers({ brokers, broken }: World): Iterable<Violation> {
     }
   }
 }
+
+/** After `end`, the topics have no subscription of isthmus, and scale as they did before. */
+export function* leftAfterEnd({ brokers, broken }: World): Iterable<Violation> {
+  for (const { name, disk } of brokers.filter((one) => !broken.has(one.name))) {
+    const cursors = [...disk.topics].flatMap(([topic, one]) => Array.from(one.cursors.keys(), (key) => [topic, key]));
+    const registered = [...disk.scalables].flatMap(([topic, one]) =>
+      Array.from(one.subscriptions.keys(), (key) => [topic, key]),
+    );
+    for (const [topic, key] of [...cursors, ...registered]) {
+      if (key?.startsWith('isthmus'))
+        yield { rule: 'leftovers: after the end', text: `${topic} on ${name} has ${key}` };
+    }
+    for (const [topic, { autoScalePolicy }] of disk.scalables) {
+      if (autoScalePolicy === undefined) continue;
+      yield {
+        rule: 'leftovers: after the end',
+        text: `${topic} on ${name} scales by ${JSON.stringify(autoScalePolicy)}`,
+      };
+    }
+  }
+}

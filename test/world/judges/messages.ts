@@ -1,7 +1,8 @@
-/** The judge of messages: each cluster has a message at most once, in its own topic, and in the order of its key. */
+/** The judge of messages: each cluster has a message at most once, in its own topic, with its schema, and in the order of its key. */
+import { schemaOf } from '../broker/schemas.js';
 import type { World } from '../world.js';
 import { missingOf, showMessages } from './copies.js';
-import { type Message, showDirection } from './record.js';
+import { type Direction, isAt, type Message, showDirection } from './record.js';
 import type { Violation } from './violation.js';
 
 export function* judgeMessages(world: World): Iterable<Violation> {
@@ -15,18 +16,24 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           yield { rule: 'messages: unknown', text: `${topic} on ${name} has ${payload} from ${entry.origin}` };
           continue;
         }
+        const schema =
+          entry.schemaVersion === undefined ? undefined : schemaOf(disk, topic, entry.schemaVersion)?.definition;
+        if (schema !== message.schema) {
+          yield { rule: 'messages: schema', text: `${payload} has ${message.schema}, but on ${name} it has ${schema}` };
+        }
         const line = `${topic} ${message.origin} ${message.key}`;
         const before = latest.get(line);
         if (seen.has(payload)) {
           const wasDeleted = (message.deletedAtMs.get(name) ?? atMs) < atMs;
           const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
-          if (!world.record.duplicates.has(`${name} ${payload} ${atMs}`)) {
+          const isExcused = wasDeleted && mayBeSentAgain(world, { topic, from: message.origin, to: name });
+          if (!isExcused && !world.record.duplicates.has(`${name} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
           world.record.duplicates.add(`${name} ${payload} ${atMs}`);
           continue;
         }
-        if (before !== undefined && before.number > message.number) {
+        if (before !== undefined && before.number > message.number && atMs < world.record.repairsFromMs) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
         seen.add(payload);
@@ -35,10 +42,18 @@ export function* judgeMessages(world: World): Iterable<Violation> {
     }
   }
   for (const direction of world.directions) {
-    if (world.record.causesOf(direction).length > 0) continue;
+    if (world.record.effectsOf(direction).length > 0) continue;
     const lost = missingOf(world, direction).filter(({ isRetained }) => !isRetained);
     if (lost.length === 0) continue;
     const text = `${showDirection(direction)}: the source has deleted ${showMessages(lost)} without a cause`;
     yield { rule: 'messages: lost', text };
   }
+}
+
+/** The manual: after a reset or a restore of the source, messages whose copies the destination has deleted can come again. */
+function mayBeSentAgain({ record }: World, direction: Direction): boolean {
+  return (
+    record.resets.some((one) => isAt(one, direction)) ||
+    record.causesOf(direction).some(({ kind, cluster }) => kind === 'restore' && cluster === direction.from)
+  );
 }

@@ -11,7 +11,7 @@ import { LOSS_CODES } from './truth.js';
 import type { Violation } from './violation.js';
 
 /** These reports stand until an operator accepts them. The judge of truth decides whether they are right. */
-const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer'];
+export const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer'];
 /** These describe the configuration: what a move cannot carry, and a source without a process beside it. */
 const ADVICE = ['leftBehind', 'farFromSource'];
 

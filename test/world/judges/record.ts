@@ -1,4 +1,7 @@
 /** The events of a world that the judges cannot read from the disks of the brokers. */
+import type { Acknowledged } from '../broker/broker.js';
+import { partsOf } from '../broker/disk.js';
+import { BY_EXPIRY, BY_OPERATOR } from '../broker/subscription.js';
 import type { Loop } from '../machine/loop.js';
 
 export interface Message {
@@ -13,6 +16,12 @@ export interface Message {
   readonly subscriptions: ReadonlySet<string>;
   /** When each cluster last deleted it, or a copy of it. */
   readonly deletedAtMs: Map<string, number>;
+  /** Who has taken it out of the backlog of a subscription of isthmus, by the name of that. */
+  readonly drops: Map<string, string>;
+  /** The definition of its schema. */
+  readonly schema: string | undefined;
+  /** True if a small destination refuses it. */
+  readonly isLarge: boolean;
 }
 
 export interface Direction {
@@ -21,9 +30,10 @@ export interface Direction {
   readonly to: string;
 }
 
-/** Something that can delete messages. Without `topic`, it concerns all topics of the cluster. */
+/**
+ * Something that can delete messages. A `policy` is only set, and a `drop` has moved or deleted a subscription of isthmus. Without `topic`, it concerns all topics of the cluster. */
 export interface Cause {
-  readonly kind: 'policy' | 'restore' | 'recreation';
+  readonly kind: 'policy' | 'drop' | 'restore' | 'recreation';
   readonly cluster: string;
   readonly topic?: string;
   readonly backupAtMs?: number;
@@ -39,7 +49,14 @@ export class Record {
   readonly duplicates = new Set<string>();
   readonly verdicts: (Direction & { readonly result: string })[] = [];
   /** By topic. `firstAtMs` is the start of the first attempt. */
-  readonly cutovers = new Map<string, { readonly firstAtMs: number; isRunning: boolean; isDone: boolean }>();
+  readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
+  readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];
+  readonly resets: (Direction & { readonly startAt: string | undefined; untilMs: number })[] = [];
+  /** The losses that the operator has accepted, each as its destination and its payload. */
+  readonly accepted = new Set<string>();
+  repairsFromMs = Number.POSITIVE_INFINITY;
+  /** By `showDirection`: when a process last called it up to date, and was right. */
+  readonly soundAtMs = new Map<string, number>();
   /** How often each notable event has occurred. */
   readonly counts = new Map<string, number>();
   private readonly causes: Cause[] = [];
@@ -54,6 +71,17 @@ export class Record {
     this.causes.push({ ...cause, atMs: this.loop.nowMs });
   }
 
+  noteDrop(cluster: string, { topic, subscription, payloads, by }: Acknowledged): void {
+    if (!subscription.startsWith('isthmus.') || (by !== BY_EXPIRY && by !== BY_OPERATOR)) return;
+    this.addCause({ kind: 'drop', cluster, topic: partsOf(topic).topic });
+    for (const payload of payloads) this.messages.get(payload)?.drops.set(subscription, by);
+  }
+
+  /** The causes that have had an effect. */
+  effectsOf(direction: Direction): readonly Cause[] {
+    return this.causesOf(direction).filter(({ kind }) => kind !== 'policy');
+  }
+
   /** The causes so far on the two clusters of a direction, the oldest first. */
   causesOf({ topic, from, to }: Direction): readonly Cause[] {
     return this.causes.filter((cause) => [from, to].includes(cause.cluster) && (cause.topic ?? topic) === topic);
@@ -61,3 +89,6 @@ export class Record {
 }
 
 export const showDirection = ({ topic, from, to }: Direction): string => `${topic} from ${from} to ${to}`;
+
+export const isAt = (place: Partial<Direction>, { topic, from, to }: Direction): boolean =>
+  place.topic === topic && place.from === from && place.to === to;

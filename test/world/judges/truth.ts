@@ -1,36 +1,45 @@
 /** The judge of truth: nothing is green while a message is overdue or lost, and no loss is reported without a cause. */
 import type { SupervisorStatus } from '../../../src/index.js';
+import { BY_OPERATOR } from '../broker/subscription.js';
+import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { type Missing, missingOf, showMessages } from './copies.js';
-import { type Direction, showDirection } from './record.js';
-import type { Violation } from './violation.js';
+import { type Direction, isAt, showDirection } from './record.js';
+import type { Rule, Violation } from './violation.js';
 
 /** The manual gives a sleeping topic up to three minutes to confirm its state. */
 const OVERDUE_MS = 200_000;
 /** The manual: no report for messages that vanish with their ledger during a disconnect of less than this time. */
 const BRIEF_DISCONNECT_MS = 120_000;
 
-export const LOSS_CODES: readonly string[] = ['messagesLost', 'messagesMaybeLost'];
+const LIMIT = /time to live|quota|deletes subscriptions/;
 
-const isAt = (place: Partial<Direction>, { topic, from, to }: Direction) =>
-  place.topic === topic && place.from === from && place.to === to;
+const FALSE_REPORTS: Readonly<Record<string, Rule>> = {
+  messagesMaybeLost: 'truth: false alarm',
+  messagesLost: 'truth: false loss',
+  clusterWentBack: 'truth: false loss',
+  copiesDiffer: 'truth: false difference',
+};
+
+export const LOSS_CODES: readonly string[] = ['messagesLost', 'messagesMaybeLost'];
 
 /** Judges the status that one process shows at this moment. */
 export function* judgeStatus(world: World, process: string, { lags, problems }: SupervisorStatus): Iterable<Violation> {
   for (const direction of world.directions) {
     const causes = world.record.causesOf(direction);
     const where = `${process} on ${showDirection(direction)}`;
-    for (const { code, cause, place } of causes.length === 0 ? problems : []) {
-      if (!isAt(place, direction)) continue;
-      const text = `${where}: ${code} without a cause: ${cause}`;
-      if (code === 'messagesMaybeLost') yield { rule: 'truth: false alarm', text };
-      if (code === 'messagesLost' || code === 'clusterWentBack') yield { rule: 'truth: false loss', text };
-      if (code === 'copiesDiffer') yield { rule: 'truth: false difference', text };
+    for (const { code, cause, place } of problems) {
+      const rule = FALSE_REPORTS[code];
+      if (rule === undefined || !isAt(place, direction) || hasCause(world, direction, code, cause)) continue;
+      yield { rule, text: `${where}: ${code} without a cause: ${cause}` };
     }
     const lag = lags.find((one) => isAt(one, direction));
     const sinceMs = world.loop.nowMs - OVERDUE_MS;
     if (lag?.state !== 'upToDate' || problems.length > 0 || causes.some(({ atMs }) => atMs > sinceMs)) continue;
-    const overdue = missingOf(world, direction).filter(
+    const missing = missingOf(world, direction);
+    if (missing.length === 0 && lag.elsewhere.length === 0)
+      world.record.soundAtMs.set(showDirection(direction), world.loop.nowMs);
+    const overdue = missing.filter(
       ({ isRetained, publishedAtMs, segmentId }) =>
         isRetained && publishedAtMs < sinceMs && !lag.elsewhere.includes(segmentId),
     );
@@ -39,10 +48,24 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
   }
 }
 
+/**
+ * A report needs a fault that has moved or deleted a subscription of isthmus in this topic, or has set one of its clusters back.
+ * That fault must not be from before the direction was last sound. A possible loss may also name a limit that is set, or unreadable.
+ */
+function hasCause(world: World, direction: Direction, code: string, text: string): boolean {
+  const { record, mix } = world;
+  const sinceMs = (record.soundAtMs.get(showDirection(direction)) ?? 0) - OVERDUE_MS;
+  // The audit compares each message once, and can come to it late.
+  if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
+  if (code !== 'messagesMaybeLost') return false;
+  const hasLimit = record.causesOf(direction).some(({ kind }) => kind === 'policy');
+  return (hasLimit && LIMIT.test(text)) || (!mix.broker.hasSuperUser && text.includes('its limits cannot be read'));
+}
+
 /** `verify` may find a difference only after a fault that can delete messages. */
 export function* judgeVerdicts({ record }: World): Iterable<Violation> {
   for (const verdict of record.verdicts) {
-    if (verdict.result !== 'different' || record.causesOf(verdict).length > 0) continue;
+    if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }
 }
@@ -55,7 +78,10 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
     );
     if (codes.some((code) => LOSS_CODES.includes(code))) continue;
     const lost = missingOf(world, direction).filter(
-      (one) => !one.isRetained && !mayBeSilent(world, direction, one, codes),
+      (one) =>
+        !one.isRetained &&
+        !world.record.accepted.has(`${direction.to} ${one.payload}`) &&
+        !mayBeSilent(world, direction, one, codes),
     );
     if (lost.length === 0) continue;
     const rule = codes.includes('clusterWentBack') ? 'truth: loss shown as a mere restore' : 'truth: silent loss';
@@ -73,7 +99,8 @@ function mayBeSilent(world: World, direction: Direction, message: Missing, codes
     lives.some(({ fromMs, untilMs }) => fromMs <= publishedAtMs && deletedAtMs <= untilMs),
   );
   const isBrief =
-    causes.some(({ kind }) => kind === 'policy') &&
+    !world.mix.broker.hasSuperUser &&
+    causes.some(({ kind }) => kind === 'drop') &&
     wasOnlyDisconnected &&
     deletedAtMs - publishedAtMs < BRIEF_DISCONNECT_MS;
   const hasBackupFromBeforeRestore = restores.some(
@@ -81,5 +108,8 @@ function mayBeSilent(world: World, direction: Direction, message: Missing, codes
       cluster === direction.from &&
       restores.some((later) => later.cluster === direction.to && later.atMs > atMs && (later.backupAtMs ?? 0) < atMs),
   );
-  return isBrief || (hasBackupFromBeforeRestore && codes.includes('clusterWentBack'));
+  const droppedBy = message.drops.get(`isthmus.${direction.to}`);
+  const { messageTTL, backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
+  const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && !messageTTL && !backlogQuota);
+  return isBrief || hasNoTrace || (hasBackupFromBeforeRestore && codes.includes('clusterWentBack'));
 }

@@ -5,6 +5,11 @@ export type Rule =
   | 'messages: order'
   | 'messages: unknown'
   | 'messages: lost'
+  | 'messages: schema'
+  | 'commands: check changes'
+  | 'commands: pause'
+  | 'commands: undo'
+  | 'commands: attributes'
   | 'consumers: unprocessed'
   | 'truth: green'
   | 'truth: silent loss'
@@ -12,7 +17,10 @@ export type Rule =
   | 'truth: false alarm'
   | 'truth: false loss'
   | 'truth: false difference'
+  | 'truth: false fault'
   | 'progress: stuck'
+  | 'progress: command'
+  | 'progress: address'
   | 'progress: no subscription'
   | 'progress: terminated segment'
   | 'progress: layouts'
@@ -20,6 +28,7 @@ export type Rule =
   | 'progress: unnamed'
   | 'progress: problem stays'
   | 'leftovers: backlog'
+  | 'leftovers: after the end'
   | 'crash';
 
 export interface Violation {

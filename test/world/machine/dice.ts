@@ -29,6 +29,11 @@ export class Dice {
     return this.next() < share;
   }
 
+  shuffled<T>(all: readonly T[]): T[] {
+    const lots = all.map((one) => ({ one, lot: this.next() }));
+    return lots.sort((a, b) => a.lot - b.lot).map(({ one }) => one);
+  }
+
   pick<T>(choices: readonly T[]): T {
     if (choices.length === 0) throw new Error('there is nothing to pick from');
     return choices[this.int(0, choices.length - 1)] as T;

@@ -6,6 +6,7 @@ export interface HttpRequest {
   readonly method: string;
   readonly url: URL;
   readonly body: string | undefined;
+  readonly token?: string | undefined;
 }
 
 export interface HttpAnswer {

@@ -55,8 +55,13 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
   replace(
     http,
     'request',
-    (process, url: URL, { method }: { method: string }, onResponse) =>
-      new SimulatedRequest(network, process, { url, method }, onResponse),
+    (process, url: URL, { method, headers }: { method: string; headers?: { authorization?: string } }, onResponse) =>
+      new SimulatedRequest(
+        network,
+        process,
+        { url, method, token: headers?.authorization?.replace('Bearer ', '') },
+        onResponse,
+      ),
   );
   syncBuiltinESMExports();
   try {

@@ -1,7 +1,7 @@
 /** Stands in for an HTTP request of Node, with the members that the adapter uses. Each request has its own connection. */
 import { EventEmitter } from 'node:events';
 import type { Process } from './loop.js';
-import { type HttpAnswer, type Network, Pipe, type Route, type Server } from './network.js';
+import { type HttpAnswer, type HttpRequest, type Network, Pipe, type Route, type Server } from './network.js';
 
 export class SimulatedRequest extends EventEmitter {
   readonly reusedSocket = false;
@@ -13,7 +13,7 @@ export class SimulatedRequest extends EventEmitter {
   constructor(
     network: Network,
     private readonly process: Process,
-    private readonly target: { readonly url: URL; readonly method: string },
+    private readonly target: Omit<HttpRequest, 'body'>,
     private readonly onResponse: (response: object) => void,
   ) {
     super();

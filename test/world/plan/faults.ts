@@ -1,12 +1,18 @@
 /** The faults that delete no message: of brokers, of processes and of the network. */
 import { partsIn } from '../actors/parts.js';
+import { ACTIONS, ROLE } from '../actors/product.js';
+import type { Broker } from '../broker/broker.js';
 import { activeOf, segmentName } from '../broker/disk.js';
+import { EVICTION } from '../broker/topic.js';
+import { uses } from './features.js';
 import { chosen, type Kind } from './happening.js';
+import { NAMESPACE } from './mix.js';
 
 function endOfBroker(share: number, how: 'killed' | 'stopped'): Kind {
   return {
     share,
     ms: [2_000, 150_000],
+    asFrame: 2 * share,
     isSudden: true,
     apply: (world, { ms }, broker) => world.interrupt(broker, how, ms),
   };
@@ -16,9 +22,17 @@ function endOfProcess(share: number, how: 'killed' | 'hostLost' | 'stopped'): Ki
   return {
     share,
     ms: [200, 150_000],
+    asFrame: share,
     isSudden: true,
     apply: (world, { process, ms }) => world.program(process).restart(how, ms),
   };
+}
+
+/** Removes a quota that blocks, and gives isthmus its rights. A restore needs that too, because its backup can be from a fault. */
+export function liftBlocks(broker: Broker): void {
+  const policies = broker.disk.namespaces.get(NAMESPACE) ?? {};
+  if (policies.backlogQuota?.policy !== EVICTION) policies.backlogQuota = undefined;
+  if (broker.settings.hasTokens) broker.setRights(NAMESPACE, ROLE, ACTIONS);
 }
 
 export const FAULTS = {
@@ -65,6 +79,7 @@ export const FAULTS = {
   stopAllProcesses: {
     share: 0.3,
     ms: [5_000, 200_000],
+    asFrame: 3,
     apply(world, { ms }) {
       for (const program of world.programs) program.restart('stopped', ms);
     },
@@ -72,6 +87,7 @@ export const FAULTS = {
   suspendProcess: {
     share: 0.15,
     ms: [500, 100_000],
+    asFrame: 0.5,
     isSudden: true,
     apply: (world, { process, ms }) => world.program(process).suspend(ms),
   },
@@ -83,8 +99,54 @@ export const FAULTS = {
   blockRoute: {
     share: 0.2,
     ms: [500, 100_000],
+    asFrame: 1,
     isSudden: true,
     apply: ({ network, loop }, { process, cluster, ms }) => loop.after(ms, network.route(process, cluster).block()),
+  },
+  overload: {
+    share: 0.7,
+    ms: [200, 60_000],
+    asFrame: 2,
+    isSudden: true,
+    fits: (mix) => uses(mix, 'limits'),
+    apply({ loop }, { ms }, broker) {
+      broker.overloadedUntilMs = Math.max(broker.overloadedUntilMs, loop.nowMs + ms);
+    },
+  },
+  blockingQuota: {
+    share: 0.6,
+    ms: [5_000, 150_000],
+    asFrame: 2,
+    fits: (mix) => uses(mix, 'limits'),
+    apply({ loop }, { ms, choice }, broker) {
+      const policies = broker.disk.namespaces.get(NAMESPACE);
+      if (policies === undefined || policies.backlogQuota !== undefined) return;
+      const policy = choice % 2 === 0 ? 'producer_exception' : 'producer_request_hold';
+      policies.backlogQuota = { limitSize: 1 + (choice % 300), limitTime: -1, policy };
+      loop.after(ms, () => liftBlocks(broker));
+    },
+  },
+  revokeRights: {
+    share: 0.6,
+    ms: [500, 100_000],
+    asFrame: 2,
+    isSudden: true,
+    fits: (mix) => uses(mix, 'tokens'),
+    apply({ loop }, { ms, choice }, broker) {
+      broker.setRights(
+        NAMESPACE,
+        ROLE,
+        ACTIONS.filter((_, i) => i === choice % 3),
+      );
+      loop.after(ms, () => liftBlocks(broker));
+    },
+  },
+  staleTokens: {
+    share: 0.5,
+    ms: [10_000, 200_000],
+    asFrame: 1,
+    fits: (mix) => uses(mix, 'tokens'),
+    apply: ({ product }, { ms }) => product.stopIssuing(ms),
   },
 } satisfies Record<string, Kind>;
 

@@ -24,6 +24,10 @@ export interface Kind {
   readonly share: number;
   /** The shortest and the longest value of `Happening.ms`. */
   readonly ms?: readonly [number, number];
+  /** Its weight among the kinds that can be the frame of a story. */
+  readonly asFrame?: number;
+  /** Its weight among the kinds that can be a step of a story. Default: `share`. */
+  readonly asStep?: number;
   /** True if it can wait for a step of a broker. */
   readonly isSudden?: boolean;
   /** True if it can make messages vanish. Its worlds first replicate one message of each segment. */

@@ -1,46 +1,59 @@
 /** The faults that can delete messages. Each one tells the judges that a loss has a cause. */
+import { BY_OPERATOR } from '../broker/subscription.js';
+import { EVICTION } from '../broker/topic.js';
+import { liftBlocks } from './faults.js';
+import { uses } from './features.js';
 import type { Kind } from './happening.js';
 import { type Mix, NAMESPACE } from './mix.js';
 import { sourcesOf } from './work.js';
+
+/** A cut-over needs all messages. A reset and a start at the end leave messages out by design, and remove the evidence of losses. */
+export const mayLose = (mix: Mix): boolean => !(mix.move || uses(mix, 'resets') || uses(mix, 'startsAtEnd'));
 
 /** A time to live on a destination can make isthmus store copies again, as the manual says. So it is set only on pure sources. */
 const pureSources = (mix: Mix) => sourcesOf(mix).filter((name) => mix.directions.every(([, to]) => to !== name));
 const ON_PURE_SOURCES = { destroys: true, clusters: pureSources, fits: (mix: Mix) => pureSources(mix).length > 0 };
 
-function policyForAWhile(share: number, policy: 'messageTTL' | 'subscriptionExpirationTime', values: number[]): Kind {
+/** Sets a policy, and removes it when the time of the happening has passed. Without a time, it stays. */
+function policy(share: number, name: string, values: readonly unknown[]): Kind {
   return {
     ...ON_PURE_SOURCES,
     share,
-    ms: [30_000, 300_000],
     apply(world, { ms, choice, cluster }, broker) {
-      const set = (value: number) => Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, { [policy]: value });
+      const set = (value: unknown) => Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, { [name]: value });
       world.record.addCause({ kind: 'policy', cluster });
-      set(values[choice % values.length] ?? 0);
-      world.loop.after(ms, () => set(0));
+      set(values[choice % values.length]);
+      if (ms > 0) world.loop.after(ms, () => set(undefined));
     },
   };
 }
 
+const FOR_A_WHILE = { ms: [30_000, 300_000], asFrame: 0.2 } as const;
+
 export const LOSSES = {
-  timeToLive: policyForAWhile(0.3, 'messageTTL', [2, 10]),
-  expireSubscriptions: policyForAWhile(0.1, 'subscriptionExpirationTime', [1]),
+  timeToLive: { ...policy(0.3, 'messageTTL', [2, 10]), ...FOR_A_WHILE },
+  expireSubscriptions: { ...policy(0.1, 'subscriptionExpirationTime', [1]), ...FOR_A_WHILE },
+  lastingTimeToLive: policy(0.1, 'messageTTL', [1, 2]),
+  evictingQuota: {
+    ...policy(0.3, 'backlogQuota', [{ limitSize: 1, limitTime: -1, policy: EVICTION }]),
+    fits: (mix) => uses(mix, 'limits') && ON_PURE_SOURCES.fits(mix),
+  },
   deleteSubscription: {
     ...ON_PURE_SOURCES,
     share: 0.15,
     apply(world, { cluster, topic }, broker) {
       if (!broker.isUp) return;
-      world.record.addCause({ kind: 'policy', cluster, topic });
+      world.record.addCause({ kind: 'drop', cluster, topic });
       for (const to of world.mix.clusters) broker.controller.unsubscribe(topic, `isthmus.${to}`);
     },
   },
   clearBacklog: {
     ...ON_PURE_SOURCES,
     share: 0.25,
-    apply(world, { cluster, topic }, broker) {
-      world.record.addCause({ kind: 'policy', cluster, topic });
+    apply(world, { topic }, broker) {
       for (const { subscriptions, ledgers } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
         for (const to of world.mix.clusters)
-          subscriptions.get(`isthmus.${to}`)?.acknowledgeUpTo(ledgers.last, 'operator');
+          subscriptions.get(`isthmus.${to}`)?.acknowledgeUpTo(ledgers.last, BY_OPERATOR);
       }
     },
   },
@@ -48,6 +61,7 @@ export const LOSSES = {
   restore: {
     share: 0.2,
     ms: [2_000, 200_000],
+    asFrame: 4,
     destroys: true,
     apply(world, { cluster, ms, choice }, broker) {
       const [backup, backupAtMs] = [structuredClone(broker.disk), world.loop.nowMs];
@@ -57,6 +71,7 @@ export const LOSSES = {
         world.interrupt(broker, 'killed', 2_000 + (choice % 20_000));
         world.record.addCause({ kind: 'restore', cluster, backupAtMs });
         broker.disk = backup;
+        liftBlocks(broker);
       });
     },
   },

@@ -2,6 +2,7 @@
 import type { BrokerSettings } from '../broker/broker.js';
 import type { Policies } from '../broker/disk.js';
 import type { Dice } from '../machine/dice.js';
+import type { Feature } from './features.js';
 
 export const NAMESPACE = 'shop/eu';
 /** The subscription of the applications. */
@@ -29,6 +30,9 @@ export interface Mix {
   readonly latencyMs: number;
   /** If true, the topics have a past when isthmus first starts. It is ignored in a world that can lose messages. */
   readonly startsLate: boolean;
+  /** If true, a producer repeats an entry until the broker takes it. Otherwise, it gives the entry up. */
+  readonly producersWait?: boolean;
+  readonly features?: readonly Feature[];
   /** If set, the topics are moved from `a` to `b` instead of replicated. */
   readonly move?: {
     /** The number of partitions of a classic source. Undefined for a scalable one. */
@@ -82,5 +86,22 @@ export function withMove(mix: Mix, dice: Dice): Mix {
     consumer: dice.pick([undefined, 'stream', 'queue'] as const),
     policies: { ...mix.policies, deduplication: false },
     move: { partitions: dice.pick([undefined, 0, 2, 3]), destination },
+  };
+}
+
+/** Turns a mix into one for a story: it has fewer parts, so that the few happenings hit those that matter. */
+export function forStory(mix: Mix, dice: Dice): Mix {
+  const clusters = dice.chance(0.7) ? ['a', 'b'] : mix.clusters;
+  const sources = dice.chance(0.5) ? ['a'] : clusters;
+  return {
+    ...mix,
+    clusters,
+    directions: mix.directions.filter(([from, to]) => sources.includes(from) && clusters.includes(to)),
+    segments: Object.fromEntries(clusters.map((name) => [name, mix.segments[name] ?? 1])),
+    topics: mix.topics.slice(0, 1),
+    processes: mix.processes.slice(0, dice.pick([1, 3])),
+    producersWait: dice.chance(0.6),
+    sleepAfterMs: mix.sleepAfterMs ?? (dice.chance(0.3) ? 5_000 : undefined),
+    broker: { ...mix.broker, checkMs: dice.pick([5_000, mix.broker.checkMs]) },
   };
 }

@@ -2,9 +2,11 @@
 import { STEPS, type Step } from '../broker/broker.js';
 import { Dice } from '../machine/dice.js';
 import { FAULTS, LASTING_FAULTS } from './faults.js';
+import { uses, withFeatures } from './features.js';
 import type { Happening, Kind } from './happening.js';
-import { LOSSES } from './losses.js';
-import { drawMix, type Mix, withMove } from './mix.js';
+import { LOSSES, mayLose } from './losses.js';
+import { drawMix, forStory, type Mix, withMove } from './mix.js';
+import { drawStory } from './story.js';
 import { WORK } from './work.js';
 
 export interface Plan {
@@ -21,15 +23,14 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
 const MOVE_EVERY = 5;
 
 export function drawPlan(seed: number): Plan {
-  const usual = drawMix(new Dice(seed, 'mix'));
-  const mix = seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual;
+  const whole = drawMix(new Dice(seed, 'mix'));
+  const usual = isStory(seed) ? forStory(whole, new Dice(seed, 'small')) : whole;
+  const mix = withFeatures(seed, seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual);
+  if (isStory(seed)) return { seed, mix, happenings: drawStory(seed, mix) };
   const dice = new Dice(seed, 'manner');
   const manner = { lengthMs: dice.span(30_000, 240_000), triggers: [dice.pick(STEPS), dice.pick(STEPS)] };
   const bursts = dice.pick([4, 30]);
-  // A later fault often heals an earlier one. So one seed in three has each kind only once.
-  const isQuiet = seed % 3 === 1;
   const happenings = Object.keys({ ...WORK, ...FAULTS, ...LOSSES }).flatMap((name) => {
-    if (isQuiet) return draw(seed, mix, name, manner, 1);
     const most = name === 'produce' ? bursts : name in LOSSES ? 4 : 6;
     return draw(seed, mix, name, manner, most);
   });
@@ -47,8 +48,9 @@ interface Manner {
 function draw(seed: number, mix: Mix, name: string, { lengthMs, triggers }: Manner, most: number): Happening[] {
   const dice = new Dice(seed, name);
   const { share, ms, isSudden, fits, clusters } = KINDS.get(name) as Kind;
-  // A move ends with a cut-over that must succeed, which needs both clusters and all messages.
-  if (mix.move !== undefined && (name in LOSSES || name in LASTING_FAULTS)) return [];
+  if (!mayLose(mix) && (name in LOSSES || name in LASTING_FAULTS)) return [];
+  // The command `skip` needs an answer from each process.
+  if (uses(mix, 'smallDestination') && name in LASTING_FAULTS) return [];
   if (!dice.chance(share) || fits?.(mix) === false) return [];
   return Array.from({ length: dice.int(Math.ceil(most / 6), most) }, () => ({
     atMs: dice.int(0, lengthMs),
@@ -62,9 +64,14 @@ function draw(seed: number, mix: Mix, name: string, { lengthMs, triggers }: Mann
   }));
 }
 
-/** A last message shows a direction that cannot send, but it also wakes one that has stopped. So only half of the seeds send one. */
+/** A last message shows a direction that cannot send, but it also wakes one that has stopped. So at most half of the seeds send one. */
 export function sendsAtEnd(seed: number): boolean {
-  return seed % 2 === 0;
+  return seed % (isStory(seed) ? 4 : 2) === 0;
+}
+
+/** A later fault often heals an earlier one. So one seed in three has only a few kinds. */
+export function isStory(seed: number): boolean {
+  return seed % 3 === 1;
 }
 
 export function has({ happenings }: Plan, ...kinds: readonly string[]): boolean {

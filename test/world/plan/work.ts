@@ -1,6 +1,7 @@
 /** The actions of applications and operators on an ordinary day. */
 import { activeOf, type Segment } from '../broker/disk.js';
 import { bucketsOf, type Change } from '../broker/layouts.js';
+import { uses } from './features.js';
 import { chosen, type Happening, type Kind } from './happening.js';
 import type { Mix } from './mix.js';
 
@@ -8,6 +9,7 @@ const MAX_SEGMENTS = 5;
 
 export const sourcesOf = ({ directions }: Mix): string[] => [...new Set(directions.map(([from]) => from))];
 const hasConsumer = ({ consumer }: Mix) => consumer !== undefined;
+const hasCommands = (mix: Mix) => uses(mix, 'commands');
 
 function changeOfLayout(share: number, changes: (active: Segment[], happening: Happening) => Change[]): Kind {
   return {
@@ -57,6 +59,7 @@ export const WORK = {
   pauseConsumer: {
     share: 0.6,
     ms: [1_000, 200_000],
+    asFrame: 1,
     fits: hasConsumer,
     apply: (world, { topic, ms }) => world.consumers.get(topic)?.pause(ms),
   },
@@ -75,7 +78,33 @@ export const WORK = {
     share: 0.7,
     ms: [300, 100_000],
     fits: ({ move }) => move !== undefined,
-    apply: (world, { topic, ms }) => world.operator.cutOver(topic, ms),
+    apply: (world, { topic, ms }) => world.cutovers.cutOver(topic, ms),
+  },
+  undo: {
+    share: 0.7,
+    fits: (mix) => uses(mix, 'undo'),
+    apply: (world, { topic }) => world.cutovers.undo(topic),
+  },
+  newSchema: {
+    share: 0.6,
+    clusters: sourcesOf,
+    fits: (mix) => uses(mix, 'schemas'),
+    apply: (world, { cluster }) => world.producer(cluster).nextSchema(),
+  },
+  check: { share: 0.4, fits: hasCommands, apply: (world) => world.maintenance.check() },
+  pause: {
+    share: 0.4,
+    ms: [1_000, 200_000],
+    asFrame: 2,
+    fits: hasCommands,
+    apply: (world, happening) => world.maintenance.pause(happening),
+  },
+  acceptLoss: { share: 0.5, fits: hasCommands, apply: (world, { topic }) => world.maintenance.acceptLosses(topic) },
+  reset: {
+    share: 1,
+    asStep: 3,
+    fits: (mix) => uses(mix, 'resets'),
+    apply: (world, happening) => world.maintenance.reset(happening),
   },
   verify: { share: 0.15, apply: (world, { topic }) => world.operator.verify(topic) },
 } satisfies Record<string, Kind>;

@@ -11,9 +11,15 @@ import {
 import { encodeMessage } from '../../../src/core/entry/index.js';
 import { readEntry } from '../broker/entries.js';
 
-export interface Addresses {
+/** A broker as a script uses it. Only the full-featured one has tokens. */
+export interface Site {
   readonly serviceUrl: string;
   readonly adminUrl: string;
+  token?(role: string, validSeconds: number): string;
+  /** Kills the broker, and starts it again. */
+  kill(): Promise<void>;
+  /** Stops the broker, copies its data, and starts it again. Returns the function that restores the copy. */
+  backUp(): Promise<() => Promise<void>>;
 }
 
 export const LATEST = { ledgerId: 2n ** 63n - 1n, entryId: 2n ** 63n - 1n };
@@ -39,11 +45,13 @@ export class Lab {
   private readers = 0;
 
   constructor(
-    { serviceUrl, adminUrl }: Addresses,
+    readonly site: Site,
     readonly namespace: string,
+    token = site.token && (() => site.token?.('admin', 3_600) ?? ''),
   ) {
-    this.client = createPulsarClient({ serviceUrls: [serviceUrl], requestTimeoutMs: REQUEST_MS });
-    this.http = new AdminHttp({ urls: [adminUrl], timeoutMs: 60_000 });
+    const credentials = token && { token };
+    this.client = createPulsarClient({ serviceUrls: [site.serviceUrl], requestTimeoutMs: REQUEST_MS, ...credentials });
+    this.http = new AdminHttp({ urls: [site.adminUrl], timeoutMs: 60_000, ...credentials });
     this.topic = `${namespace}/t`;
     this.path = `scalable/${this.topic}`;
     this.segment = `segment://${this.topic}/0000-ffff-0`;
@@ -89,6 +97,10 @@ export class Lab {
   /** Unloads the topics, loads the first segment again, and lets the broker finish what it does after a load. */
   async reload(): Promise<void> {
     await this.rest('PUT', `namespaces/${this.namespace}/unload`);
+    await this.load();
+  }
+
+  async load(): Promise<void> {
     await this.until('a load', async () => (await this.rest('GET', `${this.path}/segments/0/stats`)).status === 200);
     await this.pause();
   }
@@ -117,7 +129,10 @@ export class Lab {
         onReceipt: ({ at }) => answer(at),
         onSendError: () => answer(undefined),
         onReady: (epoch) => events.push(`ready with epoch ${epoch}`),
-        onClosed: ({ type }) => events.push(type),
+        onClosed: ({ type }) => {
+          events.push(type);
+          answer(undefined);
+        },
       },
     );
     const producer = opened.type === 'opened' ? opened.producer : undefined;
@@ -134,7 +149,7 @@ export class Lab {
         const entry = encodeMessage(Buffer.from(text), { outer: { ...outer, ...(isMarker && { markerType: 1000 }) } });
         producer?.send(sequenceId, 1, entry, isMarker);
       });
-    return { events, send, close: async () => producer?.close() };
+    return { events, send, maxBytes: producer?.maxMessageBytes, close: async () => producer?.close() };
   }
 
   /** Sends entries with a producer of its own, and returns their positions. */
@@ -203,6 +218,6 @@ export class Lab {
   }
 }
 
-function outcomeOf(result: { readonly type: string; readonly code?: number }): string {
+export function outcomeOf(result: { readonly type: string; readonly code?: number }): string {
   return result.type === 'refused' ? `error ${result.code}` : result.type;
 }

@@ -1,21 +1,50 @@
 /**
- * `npm run world:traits`: starts a real broker, runs the script of each trait on it and on the model, and prints where they differ.
- * With `-- --record`, it also stores the observations of the real broker, with which the quick tests compare the model.
+ * `npm run world:traits -- [TEXT...]`: starts real brokers, runs the script of each trait on them and on the model, and prints where
+ * they differ. TEXT chooses the traits whose titles contain it. With `--record`, it also stores the observations of the real
+ * brokers, with which the quick tests compare the model.
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { startNamed } from '../../../scripts/real-brokers/brokers.js';
+import { backUp, restore } from '../../../scripts/chaos/backups.js';
+import { type Broker, type BrokerOptions, startNamed } from '../../../scripts/real-brokers/brokers.js';
 import { ConcurrencyLimit } from '../../../src/platform/index.js';
+import { ATTRIBUTE_TRAITS, MAX_MESSAGE_BYTES } from './attributes.js';
+import { END_TRAITS } from './ends.js';
+import type { Site } from './lab.js';
 import { OBSERVED, observe, observeModel, TRAITS } from './traits.js';
 
-const { values } = parseArgs({ options: { record: { type: 'boolean' } } });
-const brokers = await startNamed(['a'], () => ({ shortChecks: true }));
-const turns = new ConcurrencyLimit(6);
-const observing = brokers.all.flatMap((broker) =>
-  Object.keys(TRAITS).map(async (trait) => [trait, await turns.run(() => observe(trait, broker))] as const),
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { record: { type: 'boolean' } } });
+const chosen = Object.keys(TRAITS).filter(
+  (one) => positionals.length === 0 || positionals.some((part) => one.includes(part)),
 );
-const real = await Promise.all(observing).finally(() => brokers.stop());
-if (values.record) writeFileSync(OBSERVED, `${JSON.stringify(Object.fromEntries(real), undefined, 2)}\n`);
+const real = new Map<string, readonly string[]>();
+
+const policies = { systemTopicEnabled: true, topicLevelPoliciesEnabled: true };
+const full = { secure: true, maxMessageBytes: MAX_MESSAGE_BYTES, settings: policies };
+await Promise.all([
+  observeAll(
+    chosen.filter((one) => !(one in ATTRIBUTE_TRAITS || one in END_TRAITS)),
+    { shortChecks: true },
+    6,
+  ),
+  // One after the other, so that at most two brokers run.
+  observeAll(
+    chosen.filter((one) => one in ATTRIBUTE_TRAITS),
+    full,
+    6,
+  ).then(() =>
+    observeAll(
+      chosen.filter((one) => one in END_TRAITS),
+      {},
+      1,
+    ),
+  ),
+]);
+if (values.record) {
+  const before = JSON.parse(readFileSync(OBSERVED, 'utf8'));
+  const all = Object.keys(TRAITS).map((trait) => [trait, real.get(trait) ?? before[trait]]);
+  writeFileSync(OBSERVED, `${JSON.stringify(Object.fromEntries(all), undefined, 2)}\n`);
+}
 
 let equal = 0;
 for (const [trait, seen] of real) {
@@ -26,5 +55,26 @@ for (const [trait, seen] of real) {
   if (lines.join('') === '') equal++;
   else console.log(`${trait}${lines.join('')}`);
 }
-console.log(`the model and the broker agree on ${equal} of ${real.length} traits`);
-process.exitCode = equal === real.length ? 0 : 1;
+console.log(`the model and the broker agree on ${equal} of ${real.size} traits`);
+process.exitCode = equal > 0 && equal === real.size ? 0 : 1;
+
+async function observeAll(traits: readonly string[], options: BrokerOptions, atOnce: number): Promise<void> {
+  if (traits.length === 0) return;
+  const brokers = await startNamed(['a'], () => options);
+  const turns = new ConcurrencyLimit(atOnce);
+  const observing = brokers.all.flatMap((broker) =>
+    traits.map(async (trait) => real.set(trait, await turns.run(() => observe(trait, siteOf(broker))))),
+  );
+  await Promise.all(observing).finally(() => brokers.stop());
+}
+
+function siteOf(broker: Broker): Site {
+  const { secure, serviceUrl, adminUrl } = broker;
+  return {
+    serviceUrl: secure?.plainServiceUrl ?? serviceUrl,
+    adminUrl: secure?.plainAdminUrl ?? adminUrl,
+    ...(secure && { token: (role: string, seconds: number) => secure.token(role, { expiresInSeconds: seconds }) }),
+    kill: () => broker.kill().then(() => broker.restart()),
+    backUp: () => backUp(broker).then(() => () => restore(broker)),
+  };
+}

@@ -1,22 +1,52 @@
 /** Runs the scripts of all traits on a broker, or on the model. */
+import { tokenOf } from '../broker/access.js';
+import type { Broker } from '../broker/broker.js';
 import { ADDRESSES, onModel } from '../on-model.js';
+import { ATTRIBUTE_TRAITS, MAX_MESSAGE_BYTES } from './attributes.js';
 import { CLIENT_TRAITS } from './clients.js';
-import { type Addresses, Lab } from './lab.js';
+import { END_TRAITS } from './ends.js';
+import { Lab, type Site } from './lab.js';
 import { LAYOUT_TRAITS } from './layouts.js';
 import { LEDGER_TRAITS } from './ledgers.js';
+import { POLICY_TRAITS } from './policies.js';
 
-export const TRAITS = { ...LEDGER_TRAITS, ...CLIENT_TRAITS, ...LAYOUT_TRAITS };
+export const TRAITS = {
+  ...{ ...LEDGER_TRAITS, ...CLIENT_TRAITS, ...LAYOUT_TRAITS },
+  ...{ ...POLICY_TRAITS, ...ATTRIBUTE_TRAITS, ...END_TRAITS },
+};
 
 /** The file with the observations of a real broker, by trait. */
 export const OBSERVED = new URL('./observed.json', import.meta.url);
 
-export async function observe(trait: string, addresses: Addresses): Promise<readonly string[]> {
-  const lab = new Lab(addresses, `public/trait-${Object.keys(TRAITS).indexOf(trait)}`);
+export async function observe(trait: string, site: Site): Promise<readonly string[]> {
+  const lab = new Lab(site, `public/trait-${Object.keys(TRAITS).indexOf(trait)}`);
   await TRAITS[trait]?.(lab).catch((error) => lab.see('failed', String(error)));
   await lab.client.close();
   return lab.observations;
 }
 
 export function observeModel(trait: string): Promise<readonly string[]> {
-  return onModel(() => observe(trait, ADDRESSES));
+  const isFull = trait in ATTRIBUTE_TRAITS;
+  const settings = isFull ? { hasTokens: true, hasTopicPolicies: true, maxMessageBytes: MAX_MESSAGE_BYTES } : {};
+  return onModel((broker) => observe(trait, siteOf(broker)), settings);
+}
+
+function siteOf(broker: Broker): Site {
+  const restart = async (how: 'killed' | 'stopped', meanwhile = () => {}) => {
+    broker.end(how);
+    meanwhile();
+    await new Promise((resolve) => setTimeout(resolve, 5_000));
+    broker.start();
+  };
+  const token = (role: string, seconds: number) => tokenOf({ role, expiresAtMs: Date.now() + 1_000 * seconds });
+  return {
+    ...ADDRESSES,
+    ...(broker.settings.hasTokens && { token }),
+    kill: () => restart('killed'),
+    async backUp() {
+      await restart('stopped');
+      const disk = structuredClone(broker.disk);
+      return () => restart('killed', () => void Object.assign(broker, { disk }));
+    },
+  };
 }

@@ -1,0 +1,149 @@
+/** The commands with which the operator looks after replication: check, pause, skip, accept-loss, reset, repair and end. */
+import { askMembers, type PulsarConnection, storeOf } from '../../../src/adapters/pulsar/cluster/index.js';
+import { missingOf } from '../judges/copies.js';
+import type { Direction } from '../judges/record.js';
+import { uses } from '../plan/features.js';
+import { chosen, type Happening } from '../plan/happening.js';
+import type { World } from '../world.js';
+
+export class Maintenance {
+  /** The commands that may run only once at a time, each with its topic. */
+  private readonly busy = new Set<string>();
+
+  constructor(private readonly world: World) {}
+
+  /** With `mustBeReady`, it may find no fault. */
+  check(mustBeReady = false): void {
+    const { world } = this;
+    world.operator.run(
+      'check',
+      (process) => world.product.supervisor(process).check(),
+      (result, error) => {
+        if (result !== undefined) world.record.count(`check:${result.isReady ? 'ready' : 'faults'}`);
+        if (!mustBeReady || result?.isReady) return;
+        const faults = result?.findings.flatMap(({ severity, what }) => (severity === 'fault' ? what : []));
+        world.report([{ rule: 'truth: false fault', text: `check finds ${faults?.join('; ') ?? error}` }]);
+      },
+    );
+  }
+
+  /** Pauses one direction, and resumes it when the time of the happening has passed. */
+  pause(happening: Happening): void {
+    const { operator, record, loop, directions } = this.world;
+    const direction = chosen(
+      happening,
+      directions.filter(({ topic }) => topic === happening.topic),
+    );
+    if (direction === undefined || !this.take(`pause ${direction.topic}`)) return;
+    const setting = (action: 'pause' | 'resume') => async (process: string) => {
+      const { state, store } = this.recordsOf(direction, process);
+      await state[action](store, undefined);
+      return {};
+    };
+    operator.insist('pause', setting('pause'), (isDone) => {
+      const pause = { ...direction, fromMs: loop.nowMs, untilMs: loop.nowMs + happening.ms };
+      if (isDone) record.pauses.push(pause);
+      operator.later(happening.ms, () => this.resume(direction, setting('resume')));
+    });
+  }
+
+  /** Asks the processes to skip the entries that they hold. */
+  skip(direction: Direction): void {
+    const { topic, from } = direction;
+    const { operator, record } = this.world;
+    if (!this.take(`skip ${topic}`)) return;
+    operator.run(
+      'skip',
+      (process) => {
+        const { state, store } = this.recordsOf(direction, process);
+        return askMembers(state, store, { action: 'skip', topic, from });
+      },
+      (answers) => {
+        this.busy.delete(`skip ${topic}`);
+        if (answers !== undefined) record.count('skip:applied');
+      },
+    );
+  }
+
+  /** A command that fails may have closed the reports too. */
+  acceptLosses(topic: string): void {
+    const { world } = this;
+    world.operator.insist(
+      'acceptLoss',
+      (process) =>
+        world.product
+          .supervisor(process)
+          .acceptLosses(topic)
+          .finally(() => this.forgive(topic)),
+      () => this.forgive(topic),
+    );
+  }
+
+  reset(happening: Happening): void {
+    const { mix, operator, product, record, loop } = this.world;
+    const { topic, choice } = happening;
+    const { from, to } = chosen(happening, this.world.directions) ?? { from: 'a', to: 'b' };
+    if (!this.take(`reset ${topic}`)) return;
+    const startAt = choice % 3 === 0 ? undefined : uses(mix, 'resetsToEnd') ? 'latest' : 'earliest';
+    const reset = { topic, from, to, startAt, untilMs: Number.POSITIVE_INFINITY };
+    record.resets.push(reset);
+    const work = async (process: string) => {
+      const supervisor = product.supervisor(process);
+      await supervisor.reset(topic, { from, to, startAt, isDryRun: true });
+      return supervisor.reset(topic, { from, to, startAt });
+    };
+    operator.insist('reset', work, () => {
+      reset.untilMs = loop.nowMs;
+      this.busy.delete(`reset ${topic}`);
+    });
+  }
+
+  repair(topic: string): void {
+    const { operator, product, record, loop } = this.world;
+    record.repairsFromMs = Math.min(record.repairsFromMs, loop.nowMs);
+    operator.insist(
+      'repair',
+      (process) => product.supervisor(process).verify(topic, { repair: true }),
+      (results) => results?.some(({ repaired }) => repaired > 0) && record.count('repair:sent'),
+    );
+  }
+
+  /** Call it when the configuration no longer has the topic. */
+  end(topic: string, lost: string | undefined): void {
+    const { operator, product } = this.world;
+    const work = async (process: string) => {
+      const supervisor = product.supervisor(process);
+      await supervisor.end(topic, { lost, isDryRun: true });
+      return supervisor.end(topic, { lost });
+    };
+    operator.insist('end', work, () => undefined);
+  }
+
+  /** A direction between two sound clusters must go on, even if another part is broken. */
+  private resume(direction: Direction, work: (process: string) => Promise<object>): void {
+    const { operator, broken } = this.world;
+    operator.insist('resume', work, (isDone) => {
+      if (isDone || broken.size === 0 || broken.has(direction.to)) this.busy.delete(`pause ${direction.topic}`);
+      else operator.later(15_000, () => this.resume(direction, work));
+    });
+  }
+
+  /** No report is demanded any more for the messages that are lost by now. */
+  private forgive(topic: string): void {
+    const { world } = this;
+    for (const direction of world.directions.filter((one) => one.topic === topic)) {
+      for (const { payload, isRetained } of missingOf(world, direction)) {
+        if (!isRetained) world.record.accepted.add(`${direction.to} ${payload}`);
+      }
+    }
+  }
+
+  private recordsOf({ topic, from, to }: Direction, process: string) {
+    const { state } = this.world.product.connect(process).get(to) as PulsarConnection;
+    return { state, store: storeOf(topic, from, to, this.world.mix.move && topic) };
+  }
+
+  private take(command: string): boolean {
+    return !this.busy.has(command) && Boolean(this.busy.add(command));
+  }
+}

@@ -1,0 +1,126 @@
+/** The routes of what namespaces and classic topics have beside their messages: policies, properties, rights and schemas. */
+import type { Broker } from './broker.js';
+import { type Policies, partitionNames, partsOf } from './disk.js';
+import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
+import { deleteSchema } from './schemas.js';
+
+/** The policies that can be set, each with its member in the answer about a namespace, and its path below a topic if that differs. */
+const POLICIES: Readonly<Record<string, readonly [member: string, onTopic?: string]>> = {
+  messageTTL: ['message_ttl_in_seconds'],
+  subscriptionExpirationTime: ['subscription_expiration_time_minutes'],
+  compactionThreshold: ['compaction_threshold'],
+  deduplication: ['deduplicationEnabled', 'deduplicationEnabled'],
+  retention: ['retention_policies'],
+  backlogQuota: ['backlog_quota_map'],
+  schemaValidationEnforced: ['schema_validation_enforced'],
+  schemaCompatibilityStrategy: ['schema_compatibility_strategy'],
+  maxProducersPerTopic: ['max_producers_per_topic', 'maxProducers'],
+  maxConsumersPerTopic: ['max_consumers_per_topic', 'maxConsumers'],
+  maxUnackedMessagesPerConsumer: ['max_unacked_messages_per_consumer', 'maxUnackedMessagesOnConsumer'],
+};
+
+/** No topic of the model has these policies. */
+const UNSET = [
+  ...[
+    'inactiveTopicPolicies',
+    'delayedDelivery',
+    'autoSubscriptionCreation',
+    'subscriptionTypesEnabled',
+    'maxMessageSize',
+  ],
+  ...['maxConsumersPerSubscription', 'maxSubscriptionsPerTopic', 'maxUnackedMessagesOnSubscription', 'entryFilters'],
+  ...['dispatcherPauseOnAckStatePersistent', 'publishRate', '(?:[^/]+/)?dispatchRate', 'subscriptionDispatchRate'],
+  ...['subscribeRate', 'replication', 'shadowTopics', 'persistence', 'offloadPolicies'],
+];
+
+const ON_TOPIC = new Map(Object.entries(POLICIES).map(([name, [, path = name]]) => [path, name]));
+const oneOf = (names: Iterable<string>) => `(${[...names].join('|')})`;
+const quotasOf = ({ backlogQuota }: Policies) => (backlogQuota ? { destination_storage: backlogQuota } : {});
+
+function describe({ disk, name: cluster }: Broker, namespace: string, policies: Policies): object {
+  const ofTopics = [...disk.rights].filter(([name]) => name.startsWith(`${namespace}/`));
+  return {
+    ...Object.fromEntries(Object.entries(POLICIES).map(([name, [member]]) => [member, policies[name]])),
+    backlog_quota_map: quotasOf(policies),
+    replication_clusters: policies.replication ?? [cluster],
+    properties: disk.properties.get(namespace) ?? {},
+    auth_policies: {
+      namespace_auth: disk.rights.get(namespace) ?? {},
+      destination_auth: Object.fromEntries(ofTopics.map(([name, roles]) => [`persistent://${name}`, roles])),
+    },
+  };
+}
+
+function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>): Handler {
+  return (call) => {
+    const { settings, disk } = call.broker;
+    if (!settings.hasTopicPolicies) {
+      return failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.');
+    }
+    if (partitionNames(disk, call.name).length === 0) return failure(404, `Topic persistent://${call.name} not found`);
+    return handle(call, (!call.query.has('isGlobal') && disk.topicPolicies.get(call.name)) || {});
+  };
+}
+
+/** A namespace or a classic topic. */
+const OWNER = '(?:namespaces|persistent)/([^/]+/[^/]+(?:/[^/]+)??)';
+
+export const ATTRIBUTE_ROUTES: readonly Route[] = [
+  route(
+    'GET namespaces/NAMESPACE',
+    ofNamespace(({ broker, name }, policies) => ok(describe(broker, name, policies))),
+  ),
+  route(
+    `GET namespaces/NAMESPACE/${oneOf(Object.keys(POLICIES))}`,
+    ofNamespace(({ more: [policy = ''] }, policies) => ok(policies[policy])),
+  ),
+  route(
+    `(?:PUT|POST|DELETE) namespaces/NAMESPACE/${oneOf(Object.keys(POLICIES))}`,
+    ofNamespace(({ more: [policy = ''], body }, policies) => {
+      policies[policy] = body;
+      return DONE;
+    }),
+  ),
+  route(
+    'GET persistent/TOPIC/backlogQuotaMap',
+    ofTopicPolicies((_, own) => ok(quotasOf(own))),
+  ),
+  route(
+    `GET persistent/TOPIC/${oneOf([...ON_TOPIC.keys(), ...UNSET])}`,
+    ofTopicPolicies(({ more: [path = ''] }, own) => ok(own[ON_TOPIC.get(path) ?? path])),
+  ),
+  route(
+    `(?:PUT|POST|DELETE) persistent/TOPIC/${oneOf(ON_TOPIC.keys())}`,
+    ofTopicPolicies(({ broker, name, more: [path = ''], body }, own) => {
+      const policy = ON_TOPIC.get(path) ?? path;
+      const { [policy]: _, ...others } = own;
+      broker.disk.topicPolicies.set(name, { ...others, ...(body !== undefined && { [policy]: body }) });
+      return DONE;
+    }),
+  ),
+  route(
+    `GET ${OWNER}/properties`,
+    ofNamespace(({ broker, name }) => ok(broker.disk.properties.get(name) ?? {})),
+  ),
+  route(
+    `PUT ${OWNER}/properties`,
+    ofNamespace(({ broker: { disk }, name, body }) => {
+      disk.properties.set(name, { ...disk.properties.get(name), ...(body as Record<string, string>) });
+      return DONE;
+    }),
+  ),
+  route(
+    `(?:POST|DELETE) ${OWNER}/permissions/*`,
+    ofNamespace(({ broker, name, more: [role = ''], body }) => {
+      broker.setRights(name, role, body as string[] | undefined);
+      return DONE;
+    }),
+  ),
+  route(
+    'DELETE schemas/TOPIC/schema',
+    ofNamespace(({ broker: { disk }, name }) => {
+      deleteSchema(disk, name);
+      return ok({ version: (disk.schemas.get(partsOf(name).topic)?.length ?? 0) - 1 });
+    }),
+  ),
+];
