@@ -85,8 +85,6 @@ export function withFeatures(seed: number, mix: Mix): Mix {
       ...(has('stalls') && { stallShare: 0.03 }),
       // Only a super-user may list the tenants, or create one.
       ...((has('byPolicy') || has('newNamespace')) && { hasSuperUser: true }),
-      // Any other role learns only after the cut-over that the destination takes no policies of topics.
-      ...(moves(mix) && has('attributes') && !has('topicPolicies') && { hasSuperUser: true }),
     },
     ...(has('compaction') && { startsLate: true }),
     ...(has('keepsClients') && {
