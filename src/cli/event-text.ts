@@ -81,6 +81,11 @@ function replicatorLine(event: ReplicatorEvent, direction: DirectionPlace): LogL
         ? line('warning', `${deleted}, and keeps no record of its contents: cannot tell whether entries are lost`)
         : line('warning', `${deleted}, so entries may be lost: ${event.cause}`);
     }
+    case 'gapPassed':
+      return line(
+        'info',
+        'the source has deleted a ledger. It had no unread entry, unless an operator has skipped one',
+      );
     case 'wentBack':
       return line('warning', stepBackText(direction, event));
     case 'keyOutsideRange':

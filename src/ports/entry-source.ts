@@ -1,6 +1,13 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
+import type {
+  CursorRecord,
+  DiscardRule,
+  Evidence,
+  SourceGap,
+  SourceNotes,
+  StoredEntry,
+} from '../core/replication/index.js';
 import type { SegmentHash } from '../core/ring/index.js';
 
 /** The result of a read: entries in position order. */
@@ -98,6 +105,12 @@ export interface EntrySource {
   ): Promise<boolean>;
   /** The reasons for which the source may have deleted unacknowledged entries. If one applies, a possible loss is an alarm. */
   discardRules?(): Promise<readonly DiscardRule[]>;
+  /** @internal The last time at which a segment is known to have had no entry after a position, in milliseconds since the epoch. */
+  emptyAtMs?(segmentId: number, after: SourcePosition | undefined): number | undefined;
+  /** @internal The notes are stored on the source, and go back in time with it. */
+  readonly notes?:
+    | { load(): Promise<SourceNotes>; write(segmentId: number, record: CursorRecord): Promise<void> }
+    | undefined;
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */
   backlog(segmentId: number): Promise<number>;
   /**

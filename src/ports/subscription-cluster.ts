@@ -1,7 +1,7 @@
 import type { SegmentIdentity } from '../core/dedup/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type { CursorRecord, Evidence, StoredEntry } from '../core/replication/index.js';
+import type { CursorRecord, Evidence, Fact, SourceNotes, StoredEntry } from '../core/replication/index.js';
 import type { ObservedSegments } from '../core/subscriptions/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
 import type { WatermarkResult } from './remote-topic.js';
@@ -22,8 +22,10 @@ export interface SubscriptionCluster {
     after: SourcePosition | undefined,
     visit: (entry: StoredEntry) => void,
   ): Promise<SegmentReader>;
-  /** @internal See `EntrySource.holds`. A restored Pulsar topic continues in a new ledger, so its end can be after forgotten entries. */
-  holds?(segmentId: number, evidence: Evidence): Promise<boolean>;
+  /** @internal A restored Pulsar topic continues in a new ledger, so its end can be after forgotten entries. */
+  entry?(segmentId: number, evidence: Evidence): Promise<Fact<'entry'>>;
+  /** @internal See `EntrySource.notes`. */
+  notesTo?(destination: string): Promise<SourceNotes>;
   /** The number of connected consumers of applications. Rejects if the topic has no such subscription. */
   consumers(subscription: string): Promise<number>;
   /**

@@ -10,8 +10,8 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, formatCursor, parseCursor, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type SourceLoss, sessionRecord, TOPIC_ID, withLoss } from '../../src/core/replication/index.js';
-import { systemClock } from '../../src/platform/index.js';
-import { closeVanished } from '../../src/runtime/replicator/losses.js';
+import { systemClock, systemRandom } from '../../src/platform/index.js';
+import { closeVanished } from '../../src/runtime/replicator/deleted-segments.js';
 import { until } from '../support/until.js';
 
 function stage() {
@@ -79,9 +79,16 @@ it.each([
   await cursors.write(new Map([[otherId, sessionRecord(session)]]));
   const record = { ...sessionRecord(5), drained: false };
   const own = { record, lastStored: wasStored ? record : undefined, lastRead: undefined, wasIdle: false };
-  const { loss } = await closeVanished({ source: a.source('b'), cursors, clock: systemClock }, 0, own);
+  const ports = {
+    source: a.source('b'),
+    cursors,
+    clock: systemClock,
+    random: systemRandom,
+    signal: new AbortController().signal,
+  };
+  const { loss } = await closeVanished(ports, { segments: new Map() }, 0, own);
   const stored = (await cursors.load()).get(0)?.losses?.[0];
-  expect([loss?.certainty, stored?.certainty]).toEqual([certainty, certainty]);
+  expect([loss, stored?.certainty]).toEqual([stored, certainty]);
 });
 
 describe('stored losses', () => {

@@ -152,7 +152,7 @@ export class SegmentStage {
   }
 
   get identity(): SegmentIdentity {
-    return { segmentId: this.segment.segmentId, createdAtMs: 0 };
+    return { segmentId: this.segment.segmentId, createdAtMs: this.record?.renamed?.atMs ?? 0 };
   }
 
   get record(): CursorRecord | undefined {
@@ -267,12 +267,12 @@ export class Process {
   }
 
   /** Starts replication of the segment, as if its parent segments had drained. Creates the state machine if needed. */
-  async start(isRebuilt = false): Promise<void> {
+  async start(isRebuilt = false, onlyMarkers = false): Promise<void> {
     if (this.replicator === undefined) {
       await this.takeUp();
       await this.tell({ type: 'layout', layout: this.stage.remoteLayout });
     }
-    await this.tell({ type: 'start', acknowledged: this.stage.source.acknowledged, isRebuilt });
+    await this.tell({ type: 'start', acknowledged: this.stage.source.acknowledged, isRebuilt, onlyMarkers });
   }
 
   /** Ends the process without any cleanup, and cuts its connections. */
@@ -391,6 +391,16 @@ export class Process {
     if (reason !== undefined) return this.tell({ type: 'readFailed', readId: read.readId, reason });
     const brought = this.stage.source.read(read.after, read.maxEntries, read.maxBytes) ?? { entries: [], ended: false };
     await this.tell({ type: 'read', readId: read.readId, ...brought });
+  }
+
+  /** Completes the pending read with a gap, which is a `certain` or a `possible` loss, or none. */
+  async endReadInGap(upTo: SourcePosition, certainty: string | undefined): Promise<void> {
+    const { read } = this;
+    if (read === undefined) throw new Error('no read is in progress');
+    this.read = undefined;
+    const range = { atMs: this.stage.nowMs, ...(read.after && { from: read.after }), to: upTo };
+    const loss = certainty === 'certain' || certainty === 'possible' ? ({ certainty, ...range } as const) : undefined;
+    await this.tell({ type: 'read', readId: read.readId, entries: [], ended: false, gap: { upTo, loss } });
   }
 
   /** Returns a function that completes the pending read, so that a test can deliver the response late. */

@@ -1,7 +1,9 @@
 /** The progress that the continuous audit of one direction stores between two comparisons, and its form as JSON. */
+
 import type { SegmentPlace } from '../entry/index.js';
 import { converted, entry, integer, list, optional, or, record, text, tuple, versioned } from '../forms/index.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
+import { continuity, segmentFact } from '../replication/index.js';
 import type { ComparedSpan, CopyMark } from './copy-marks.js';
 import type { DifferenceCounts } from './verdict.js';
 
@@ -40,10 +42,10 @@ export function markOf(segment: Segment): SegmentMark {
 
 /** False if the marks belong to a deleted topic of the same name. */
 export function belongTo(marks: ReadonlyMap<number, SegmentMark>, layout: Layout): boolean {
-  return [...marks].every(([segmentId, { createdAtMs }]) => {
-    const segment = layout.segments.get(segmentId);
-    return segment === undefined ? segmentId < layout.nextSegmentId : markOf(segment).createdAtMs === createdAtMs;
-  });
+  const verdicts = Array.from(marks, ([id, mark]) =>
+    continuity({ segment: segmentFact(layout, id, mark.createdAtMs) }),
+  );
+  return verdicts.every(({ answer }) => answer === 'continues');
 }
 
 const place = or(or(entry, 'end'), undefined, 'start');

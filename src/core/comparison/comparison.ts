@@ -49,6 +49,8 @@ export interface ComparisonOptions {
   readonly nowMs: number;
   /** The entries that operators have skipped, as `ledger:entry`. */
   readonly skipped: ReadonlySet<string>;
+  /** When the source was last found to have gone back in time, in milliseconds since the epoch. @internal */
+  readonly wentBackAtMs?: number | undefined;
 }
 
 /** How many messages a comparison has seen, by its finding for each. */
@@ -177,7 +179,7 @@ export class Comparison {
       count++;
       sum += checksum;
     });
-    ledger.set(ledger.indexOf(position.entryId), count, sum, entry.publishedAtMs);
+    ledger.set(ledger.indexOf(position.entryId), count, sum, entry);
     this.counts.compared += count;
     if (chunk === undefined) return;
     const key = `${segment.segmentId} ${chunk.uuid}`;
@@ -193,6 +195,7 @@ export class Comparison {
     let ledger = this.ledgers.get(ledgerId);
     if (ledger === undefined) {
       ledger = new Ledger(segment, ledgerId, entryId, (this.ledgers.size + 1) * LEDGER_ORDER);
+      if (this.options.wentBackAtMs !== undefined) ledger.times = new Uint32Array(0);
       this.ledgers.set(ledgerId, ledger);
       if (ledgerId > this.newestLedger) this.newestLedger = ledgerId;
     }
@@ -260,14 +263,23 @@ export class Comparison {
     for (const copy of this.reader.read(segment, stored)) this.count(segment, copy);
   }
 
-  private count(segment: Segment, { entry, source, at, isSentAgain }: Copy): void {
+  /** True for a copy whose original a restored source has forgotten. Its position now has an entry of another time. @internal */
+  isForgotten({ entry: { metadata }, source }: Copy): boolean {
+    if (metadata.publishTimeMs >= (this.options.wentBackAtMs ?? 0)) return false;
+    const ledger = this.ledgers.get(source.ledgerId);
+    return ledger?.times?.[ledger.indexOf(source.entryId)] !== metadata.publishTimeMs >>> 0;
+  }
+
+  private count(segment: Segment, copy: Copy): void {
+    const { entry, source, at, isSentAgain } = copy;
     const ledger = this.ledgers.get(source.ledgerId);
     const index = ledger?.indexOf(source.entryId) ?? -1;
     // The source has deleted the original if it has later entries, or if the segment was pruned while it was read.
     const isAfterEnd = ledger?.segment.state === 'sealed' && index >= ledger.length;
-    if (isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger))
+    const isForgotten = ledger?.isCompared(index) === true && this.isForgotten(copy);
+    if (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger))
       this.counts.gone += entry.metadata.numMessagesInBatch ?? 1;
-    if (ledger === undefined || !ledger.isCompared(index)) return;
+    if (isForgotten || ledger === undefined || !ledger.isCompared(index)) return;
     const missing = ledger.missing[index] as number;
     const order = ledger.base + index;
     let left = missing;

@@ -1,4 +1,5 @@
 /** The state of a comparison for one source ledger: 13 bytes for each entry. */
+import type { Entry } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 
 /** The value of `missing` for an entry that is not compared. */
@@ -13,6 +14,8 @@ export class Ledger {
   sums = new Uint32Array(0);
   /** The publish time in seconds since the epoch. */
   seconds = new Uint32Array(0);
+  /** Only after a restore of the source: the low 32 bits of the producer's publish time, which each copy has too. */
+  times: Uint32Array | undefined;
   /** 1 if the destination has a copy of any message of the entry. */
   hasCopy = new Uint8Array(0);
   /** The index after the last entry. */
@@ -42,16 +45,17 @@ export class Ledger {
     return this.isCompared(index) && (this.missing[index] !== 0 || this.sums[index] !== 0);
   }
 
-  set(index: number, messages: number, sum: number, publishedAtMs: number): void {
+  set(index: number, messages: number, sum: number, { publishedAtMs, metadata }: Entry): void {
     if (index >= this.missing.length) this.grow(Math.max(FIRST_ENTRIES, index + 1, 2 * this.missing.length));
     this.missing[index] = messages;
     this.sums[index] = sum;
     this.seconds[index] = Math.min(0xffff_ffff, publishedAtMs / 1_000);
+    if (this.times) this.times[index] = metadata.publishTimeMs;
     this.length = Math.max(this.length, index + 1);
   }
 
   private grow(length: number): void {
-    const { missing, sums, seconds, hasCopy } = this;
+    const { missing, sums, seconds, hasCopy, times } = this;
     this.missing = new Int32Array(length).fill(IGNORED);
     this.missing.set(missing);
     this.sums = new Uint32Array(length);
@@ -60,5 +64,7 @@ export class Ledger {
     this.seconds.set(seconds);
     this.hasCopy = new Uint8Array(length);
     this.hasCopy.set(hasCopy);
+    this.times = times && new Uint32Array(length);
+    this.times?.set(times ?? []);
   }
 }

@@ -49,8 +49,9 @@ export class MessageDifferences {
   addCopy(segment: Segment, stored: StoredEntry): void {
     const { comparison } = this;
     const { options } = comparison;
-    for (const { entry, source, at } of this.reader.read(segment, stored)) {
-      if (!comparison.find(source)?.isDifferent) continue;
+    for (const copy of this.reader.read(segment, stored)) {
+      const { entry, source, at } = copy;
+      if (!comparison.find(source)?.isDifferent || comparison.isForgotten(copy)) continue;
       const key = entryKey(source);
       const found = this.found.get(key) ?? { copies: [], done: [], messages: new Map<number, number>() };
       if (found.copies.length === 0 && this.found.size === MAX_EXAMINED) {

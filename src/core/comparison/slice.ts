@@ -115,7 +115,7 @@ export class Slice {
     const { chunk, numMessagesInBatch = 1 } = entry.metadata;
     // All chunks of a message are sent again if a segment is sealed between them.
     if (seen === undefined || isSentAgain || chunk !== undefined) return;
-    if (entry.publishedAtMs < (comparison.options.sinceMs ?? 0)) return;
+    if (entry.publishedAtMs < (comparison.options.sinceMs ?? 0) || comparison.isForgotten(copy)) return;
     if (hasReached(seen.get(segment.segmentId), at)) comparison.checkEarlierCopy(segment, copy, sourceId);
     // The next slice reads the entries after a held place again, and counts them.
     else if (!held.has(segment.segmentId)) comparison.counts.extra += numMessagesInBatch;

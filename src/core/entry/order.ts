@@ -3,7 +3,7 @@
  * stands for the whole batch, and compares equal to the batch's last part.
  */
 import { RING_END } from '../ring/index.js';
-import { checkPosition, type SourcePosition } from './position.js';
+import { checkPosition, LAST_ID, type SourcePosition } from './position.js';
 
 /** A position in a segment. `end` is after the last entry of a sealed segment, and undefined is before the first entry. */
 export type SegmentPlace = SourcePosition | 'end' | undefined;
@@ -48,4 +48,10 @@ export function isSameEntry(a: SourcePosition, b: SourcePosition): boolean {
 /** The lowest of the given positions. Undefined if one of them is undefined. */
 export function lowestPosition(positions: readonly (SourcePosition | undefined)[]): SourcePosition | undefined {
   return positions.reduce(earliest, positions[0]);
+}
+
+/** The highest position that an entry before this one can have. */
+export function positionBefore({ ledgerId, entryId }: SourcePosition): SourcePosition | undefined {
+  if (entryId > 0n) return { ledgerId, entryId: entryId - 1n };
+  return ledgerId > 0n ? { ledgerId: ledgerId - 1n, entryId: LAST_ID } : undefined;
 }

@@ -1,6 +1,6 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
 import { formatSourcePosition, hasReached, type SourcePosition } from '../entry/index.js';
-import { DELETED_PARENTS, LAST_ENTRY_ID } from '../replication/index.js';
+import { DELETED_PARENTS, LAST_ENTRY_ID, RESTORED_REMOTE } from '../replication/index.js';
 import type { DirectionFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
@@ -55,7 +55,7 @@ export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: reado
   const isCertain = loss.certainty === 'certain';
   if (loss.cause === DELETED_PARENTS)
     return `${to} has gone back in time and may lack entries of the segments before segment ${loss.segmentId}, which ${from} has deleted since`;
-  if (stepBacks.some((step) => explains(step, loss)))
+  if (loss.cause === RESTORED_REMOTE || stepBacks.some((step) => explains(step, loss)))
     return `${to} has gone back in time and ${isCertain ? 'lacks' : 'may lack'} ${entries}, which ${from} has deleted since`;
   if (loss.cause !== undefined) {
     return `${from} ${isCertain ? 'has' : 'may have'} deleted ${entries} before they were replicated: ${loss.cause}`;

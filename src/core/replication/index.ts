@@ -1,4 +1,6 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
+export * from './continuity/decision.js';
+export * from './continuity/facts.js';
 export {
   copyOfCounters,
   type DuplicateCause,
@@ -11,14 +13,10 @@ export {
 export {
   type Checkpoints,
   checkpointOf,
-  createdAtMsOf,
   isDeleted,
-  isRemoteReplaced,
-  isReplaced,
   newRecord,
   recordAfter,
   recordOf,
-  remoteSegmentsOf,
 } from './cursor/cursor.js';
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';

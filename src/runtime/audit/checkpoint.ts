@@ -7,13 +7,12 @@ import {
   type NotCompared,
   type SegmentMark,
 } from '../../core/comparison/index.js';
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { entry, integer, list, map, nullable, oneOf, or, record, text } from '../../core/forms/index.js';
 import type { Segment } from '../../core/layout/index.js';
-import { entryChecksum, lastStepBackMs } from '../../core/replication/index.js';
+import { continuity, entryChecksum, entryFact, lastStepBackMs } from '../../core/replication/index.js';
 import type { AuditedTopic, CursorRecord, StoredEntry, VerifyMarks } from '../../ports/index.js';
-import { positionBefore } from '../segment/rebuilt-source.js';
 import type { ComparedPorts } from './compare.js';
 import { type ReaderOptions, TopicReader } from './reader.js';
 
@@ -124,8 +123,8 @@ async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, 
     const witness = known.get(segment.segmentId);
     if (witness === undefined) return true;
     if (!mayDelete && (await entryAt(segment, witness.first)) === undefined) return false;
-    const last = await entryAt(segment, witness.last);
-    if (last !== undefined) return entryChecksum(last.bytes) === witness.checksum;
-    return mayDelete && hasReached(await reader.deletedUpTo(segment), witness.last);
+    const found = entryFact({ ...witness, position: witness.last }, await entryAt(segment, witness.last));
+    const isDeleted = !found && mayDelete && hasReached(await reader.deletedUpTo(segment), witness.last);
+    return continuity({ entry: found ?? (isDeleted ? 'deleted' : 'gone') }).answer === 'continues';
   });
 }

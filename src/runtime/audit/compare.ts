@@ -14,11 +14,10 @@ import {
   type Slice,
   skippedIn,
 } from '../../core/comparison/index.js';
-import { type Codecs, hasReached, type SegmentPlace } from '../../core/entry/index.js';
+import { type Codecs, hasReached, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
-import { recordOf } from '../../core/replication/index.js';
+import { recordOf, sourceWentBackAtMs } from '../../core/replication/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
-import { positionBefore } from '../segment/rebuilt-source.js';
 import { type ReaderOptions, type Snapshot, TopicReader } from './reader.js';
 
 export type ComparedPorts = Omit<AuditPorts, 'store'>;
@@ -86,6 +85,7 @@ export class Compare {
         ttlMs,
         nowMs: atMs,
         skipped: skippedIn(cursors),
+        wentBackAtMs: sourceWentBackAtMs(cursors),
         isMove: ports.move !== undefined,
         partitionHash: ports.move?.hash,
       },

@@ -3,7 +3,7 @@ import { backoffMs } from '../../core/backoff.js';
 import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
-import { isReplaced } from '../../core/replication/index.js';
+import { layoutVerdict } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
 import { after, allEnded, ConcurrencyLimit, orAborted, withSignals } from '../../platform/index.js';
 import type { AuditedTopic, Clock, StoredEntry } from '../../ports/index.js';
@@ -46,12 +46,13 @@ export class TopicReader {
     private readonly options: ReaderOptions,
   ) {}
 
-  /** Rejects if the topic was deleted and created again since the first call, because positions then mean other entries. */
+  /** Rejects if the topic was created again or restored since the first call, because positions then mean other entries. */
   async layout(): Promise<Layout> {
     const layout = await this.loadLayout();
     this.first ??= layout;
-    if (!isReplaced(this.first, layout)) return layout;
-    throw new Error(`the topic was deleted and created again on ${this.topic.cluster}`);
+    const { answer, reason } = layoutVerdict(layout, this.first);
+    if (answer === 'continues') return layout;
+    throw new Error(`${reason} on ${this.topic.cluster}`);
   }
 
   async snapshot(): Promise<Snapshot> {

@@ -1,9 +1,20 @@
 /** Ends the replication of segments that the source has deleted, and removes their cursors. */
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { hasOmissions, isDeleted, recordOf, restorableIds, type SourceLoss } from '../../core/replication/index.js';
-import type { CursorStore } from '../../ports/index.js';
+import {
+  hasOmissions,
+  isDeleted,
+  readFromOf,
+  recordOf,
+  resetSessionOf,
+  restorableIds,
+  type SourceLoss,
+  type SourceNotes,
+  withLoss,
+} from '../../core/replication/index.js';
+import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { claimIdOf } from '../recovery/fencing.js';
-import { closeVanished } from './losses.js';
+import { type GapPorts, judgeGap } from '../step-backs/gaps.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 export class DeletedSegments {
@@ -11,16 +22,19 @@ export class DeletedSegments {
     private readonly host: OwnershipHost,
     private readonly ownership: Ownership,
     private readonly cursors: CursorStore,
-    private readonly reports: { dontStart(segmentId: number): void; lost(segmentId: number, loss: SourceLoss): void },
+    private readonly reports: {
+      dontStart(segmentId: number): void;
+      deleted(segmentId: number, loss: SourceLoss | 'passed'): void;
+    },
   ) {}
 
   /** Reports the segments that the source has deleted before they were drained, and ends their replication. */
-  async close({ segments, nextSegmentId }: Layout): Promise<void> {
-    const { source, clock, records, drivers } = this.host;
+  async close(layout: Layout): Promise<void> {
+    const { records, drivers } = this.host;
     for (const segmentId of new Set([...records.keys(), ...drivers.keys()])) {
-      if (segments.has(segmentId) || segmentId >= nextSegmentId || records.get(segmentId)?.drained) continue;
       const driver = drivers.get(segmentId);
-      if (driver?.isDrained) continue;
+      const isDone = records.get(segmentId)?.drained || driver?.isDrained;
+      if (layout.segments.has(segmentId) || segmentId >= layout.nextSegmentId || isDone) continue;
       const own = driver && {
         record: driver.latestRecord,
         lastStored: records.get(segmentId),
@@ -29,13 +43,13 @@ export class DeletedSegments {
       };
       driver?.abandon();
       this.reports.dontStart(segmentId);
-      const { record, loss } = await closeVanished({ source, cursors: this.cursors, clock }, segmentId, own);
+      const { record, loss } = await closeVanished({ ...this.host, cursors: this.cursors }, layout, segmentId, own);
       if (record === undefined) {
         records.delete(segmentId);
         this.host.end(segmentId);
         this.ownership.giveUp?.((id) => id === segmentId);
       } else records.set(segmentId, record);
-      if (loss !== undefined) this.reports.lost(segmentId, loss);
+      if (loss !== undefined) this.reports.deleted(segmentId, loss);
     }
   }
 
@@ -69,4 +83,60 @@ export class DeletedSegments {
     }
     this.ownership.giveUp?.((id) => gone.includes(id));
   }
+}
+
+interface OwnSegment {
+  readonly record: CursorRecord;
+  /** The cursor that this process has last loaded or written. */
+  readonly lastStored: CursorRecord | undefined;
+  readonly lastRead: SourcePosition | undefined;
+  readonly wasIdle: boolean;
+}
+
+/**
+ * Closes the cursor of a segment that the source has deleted, and returns it with the loss to report. There is no loss if
+ * another process has drained the segment. `own` is present if this process was replicating the segment.
+ */
+export async function closeVanished(
+  ports: GapPorts & { readonly cursors: CursorStore; readonly signal: AbortSignal },
+  { segments }: Pick<Layout, 'segments'>,
+  segmentId: number,
+  own: OwnSegment | undefined,
+): Promise<{ readonly loss?: SourceLoss | 'passed' | undefined; readonly record: CursorRecord | undefined }> {
+  // The notes are loaded first, because they could otherwise pass the cursors.
+  const notes = await ports.source.notes?.load();
+  const records = await ports.cursors.load();
+  const stored = records.get(segmentId) ?? (own && !isFinishedElsewhere(own, records) ? own.record : undefined);
+  if (stored === undefined || stored.drained) return { record: stored };
+  // The report also stands for the deleted successors of the segment, of which restored cursors know nothing.
+  const isUnknown = ({ segmentId: id, createdAtMs, last }: SourceNotes[number]) =>
+    id >= segmentId &&
+    createdAtMs >= (stored.createdAtMs ?? 0) &&
+    !segments.has(id) &&
+    !hasReached(records.get(id)?.settled, last);
+  const place = { segmentId, record: stored, from: readFromOf(stored), signal: ports.signal };
+  const judged = await judgeGap(ports, place, {
+    gap: async () => (own?.lastRead === undefined ? 'unknown' : 'entries'),
+    cursor: async () => (notes === undefined ? 'unknown' : notes.some(isUnknown) ? 'behind' : 'current'),
+    // A read that was waiting would have returned any further entry.
+    ...(own?.wasIdle && { absence: async () => 'brief' }),
+  });
+  const loss = typeof judged === 'object' ? { ...judged, ...(own?.lastRead && { to: own.lastRead }) } : judged;
+  const record = {
+    ...stored,
+    drained: true,
+    ...(typeof loss === 'object' && { losses: withLoss(stored.losses, loss) }),
+  };
+  const { type } = await ports.cursors.write(new Map([[segmentId, record]]));
+  if (type === 'fenced') throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
+  return { loss, record };
+}
+
+/**
+ * Explains a missing cursor. A process removes one only if its segment was drained without a loss, or at a reset. But the cursor may
+ * also never have been written, or its store may have gone back in time, so there must be a trace of a later session.
+ */
+function isFinishedElsewhere({ record, lastStored }: OwnSegment, records: ReadonlyMap<number, CursorRecord>): boolean {
+  const isReplaced = resetSessionOf(records) > record.session;
+  return isReplaced || [...records.values()].some(({ session }) => lastStored && session > lastStored.session);
 }

@@ -12,9 +12,7 @@ import {
   copyOfCounters,
   countLoss,
   FirstNewSegment,
-  hasRegainedSegment,
-  isEarlierLayout,
-  isReplaced,
+  layoutVerdict,
   recordOf,
   resumedRecord,
 } from '../../core/replication/index.js';
@@ -112,7 +110,8 @@ export class TopicReplicator implements Run {
     );
     this.deleted = new DeletedSegments(this.host, this.ownership, ports.cursors, {
       dontStart: (segmentId) => this.waiting.delete(segmentId),
-      lost: (segmentId, loss) => this.context.notice(segmentId, countLoss(shared.counters, loss)),
+      deleted: (segmentId, loss) =>
+        this.context.notice(segmentId, loss === 'passed' ? { type: 'gapPassed' } : countLoss(shared.counters, loss)),
     });
     this.context = {
       source,
@@ -243,7 +242,7 @@ export class TopicReplicator implements Run {
     const { source } = this.ports;
     // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
     const segments = (layout: Layout) =>
-      this.stopIfRecreated(source.cluster, this.sourceLayout, layout) ? [] : this.status().segments;
+      this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
     const wait = (signal: AbortSignal) => untilReplicated(source, segments, { clock: this.clock, signal });
     await withSignals(signal === undefined ? [stopping] : [stopping, signal], wait).catch((error: unknown) => {
       if (!stopping.aborted) throw error;
@@ -323,8 +322,7 @@ export class TopicReplicator implements Run {
     }
     await this.retry('the remote layout', signal, async () => {
       for await (const layout of this.ports.remote.layouts(signal)) {
-        if (this.stopIfRecreated(this.ports.remote.cluster, this.remoteLayout, layout)) return;
-        if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();
+        if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;
         this.failures.delete('the remote layout');
         if (this.routing === undefined) this.useRemote(layout);
         else if (!this.route(this.routing.see({ remote: layout }))) return;
@@ -352,21 +350,22 @@ export class TopicReplicator implements Run {
   }
 
   /**
-   * Stops the replicator if the topic was deleted and created again on a cluster, because all known positions belong to the
-   * deleted topic. Returns true if it has stopped the replicator.
+   * False if the known positions do not apply to a layout. Then the run starts again after a step back, and the replicator stops
+   * if the topic was deleted and created again.
    */
-  private stopIfRecreated(
+  private continues(
     cluster: string,
     before: Pick<Layout, 'segments'> | undefined,
     layout: Pick<Layout, 'segments'>,
   ): boolean {
-    if (before === undefined || !isReplaced(before, layout)) return false;
-    if (hasRegainedSegment(layout, before)) return false;
+    const { answer } = layoutVerdict(layout, before);
+    if (answer === 'wentBack') this.restart();
+    if (answer !== 'new') return answer === 'continues';
     // Abandon the sends in flight and stop at once, so that nothing from the deleted topic reaches the recreated one.
     for (const driver of this.segments.values()) driver.abandon();
     this.recreatedOn ??= cluster;
     this.refuse(`the topic was deleted and created again on cluster ${show(cluster)}: call createReplicator again`);
-    return true;
+    return false;
   }
 
   private async isSameTopic(): Promise<boolean> {
@@ -380,8 +379,7 @@ export class TopicReplicator implements Run {
     await this.ownership.load(this.options.startAt === 'latest', signal);
     await this.retry('the source layout', signal, async () => {
       for await (const layout of source.layouts(signal)) {
-        if (this.stopIfRecreated(source.cluster, this.sourceLayout, layout)) return;
-        if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();
+        if (!this.continues(source.cluster, this.sourceLayout, layout)) return;
         this.failures.delete('the source layout');
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;

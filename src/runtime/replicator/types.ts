@@ -93,6 +93,8 @@ export type ReplicatorEvent =
   | ({ readonly segmentId: number } & SegmentNotice)
   /** A cluster has gone back in time. The replicator sends the entries after `from` that the remote lacks. */
   | ({ readonly type: 'wentBack'; readonly segmentId: number } & StepBack)
+  /** The source has deleted a ledger or a segment unread. Nothing but an operator can have removed entries from it. */
+  | { readonly type: 'gapPassed'; readonly segmentId: number }
   /**
    * A call to an adapter has failed. If `willRetry` is true, the call is repeated until it succeeds, and its next failures are
    * not reported. Otherwise the segment has stopped, because of a defect of isthmus or of the adapter.

@@ -43,7 +43,10 @@ export interface SegmentContext extends SearchContext, PermitContext, Omit<Guard
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   happened(): void;
-  notice(segmentId: number, notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack)): void;
+  notice(
+    segmentId: number,
+    notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack) | { readonly type: 'gapPassed' },
+  ): void;
   /** Is called when a call to an adapter has failed and will be repeated. */
   failed(segmentId: number | undefined, error: unknown): void;
   /** Is called after a cursor was stored. */
@@ -115,7 +118,13 @@ export class SegmentDriver {
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.isUnchecked = source.holds !== undefined;
-    this.guard = new StepBackGuard(context, segment, () => this.latestRecord, this.ending.signal);
+    this.guard = new StepBackGuard(
+      context,
+      segment,
+      () => this.latestRecord,
+      this.ending.signal,
+      (facts, rewound) => this.trace?.wentBack(facts, rewound),
+    );
     const witnessed = { pin: remote.pin, open: witnessedOpen(remote, this.guard.evidence) } as RemoteTopic;
     this.producers = new SegmentProducers(
       witnessed,
@@ -145,6 +154,7 @@ export class SegmentDriver {
       backlog: this.backlog,
       latestRecord: () => this.latestRecord,
       onOutcome: (failure) => this.noteOutcome('read', failure),
+      onPassed: () => context.notice(segment.segmentId, { type: 'gapPassed' }),
       dispatch: (event) => this.dispatch(event),
     });
     const { maxEntryBytes, entryLimitName } = remote;
@@ -264,10 +274,10 @@ export class SegmentDriver {
       if (this.isUnchecked) await this.guard.checkSource();
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
-      const { event, resendsUpTo, skipsTo, isUnexplained } = await segmentStart(context, segment, record, signal);
+      const { event, resendsUpTo, skipsTo, wentBack } = await segmentStart(context, segment, record, signal);
       if (skipsTo !== undefined) this.guard.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
-      if (isUnexplained && !signal.aborted) {
+      if (wentBack && !signal.aborted) {
         const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);
         this.guard.evidence.stepBack = step;
         context.notice(segment.segmentId, { type: 'wentBack', ...step });
@@ -361,7 +371,7 @@ export class SegmentDriver {
       case 'release':
         return this.permits.release();
       case 'write':
-        void this.write(this.guard.evidence.addTo(effect.record));
+        void this.write(this.withCatchUp(this.guard.evidence.addTo(effect.record)));
         return;
       case 'acknowledge':
         void this.backlog.acknowledge(effect.position);
@@ -411,11 +421,25 @@ export class SegmentDriver {
     }
   }
 
-  private async write(record: CursorRecord): Promise<void> {
+  /** With notes, this time decides whether a gap is reported. An empty window does not prove that no backlog waits. */
+  private withCatchUp(record: CursorRecord): CursorRecord {
+    const { source, clock } = this.context;
+    if (source.notes === undefined) return record;
+    const { rateLimited } = this.reads;
+    const publishedMs =
+      this.machine.report().unsettledSinceMs ?? (rateLimited ? 0 : (record.lastRead?.publishedUpToMs ?? 0));
+    const emptyAtMs = source.emptyAtMs?.(this.segment.segmentId, readFromOf(record)) ?? 0;
+    const atMs = Math.min(timeOfDay(clock), Math.max(publishedMs, emptyAtMs, this.latestRecord.caughtUpAtMs ?? 0));
+    return { ...record, caughtUpAtMs: Math.floor(atMs) };
+  }
+
+  private async write(given: CursorRecord): Promise<void> {
     const { segmentId } = this.segment;
     try {
       // No later check covers a drained segment.
-      if (record.drained) await this.guard.checkBoth();
+      if (given.drained) await this.guard.checkBoth();
+      const record = this.context.source.notes === undefined ? given : await this.guard.noted(given);
+      if (this.ending.signal.aborted) return;
       const later = await this.cursors.write(record);
       if (later !== undefined) return this.dispatch({ type: 'writeFenced', session: later });
       this.failing.delete('write');

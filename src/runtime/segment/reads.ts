@@ -3,8 +3,8 @@ import { countMessages, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { Amount, SegmentEffect, SegmentEvent } from '../../core/replication/index.js';
 import type { CursorRecord, StoredEntry } from '../../ports/index.js';
-import { type LossPorts, lossIn } from '../replicator/losses.js';
 import type { SharedLimit } from '../shared-limit.js';
+import { type GapPorts, lossIn } from '../step-backs/gaps.js';
 import type { StepBackGuard } from '../step-backs/guard.js';
 import type { BacklogWatch } from './backlog.js';
 
@@ -13,6 +13,8 @@ interface ReadOwner {
   readonly backlog: BacklogWatch;
   latestRecord(): CursorRecord;
   onOutcome(failure: { readonly error: unknown } | undefined): void;
+  /** Is called after a gap that is no loss, unless an operator has caused it. */
+  onPassed(): void;
   dispatch(event: SegmentEvent): void;
 }
 
@@ -23,7 +25,7 @@ export class SegmentReads {
   pending: { readonly after: SourcePosition | undefined; readonly cancelling: AbortController } | undefined;
 
   constructor(
-    private readonly context: LossPorts & { readonly rate: SharedLimit | undefined },
+    private readonly context: GapPorts & { readonly rate: SharedLimit | undefined },
     private readonly segmentId: number,
     private readonly owner: ReadOwner,
   ) {}
@@ -50,15 +52,12 @@ export class SegmentReads {
     try {
       const { entries, ended, gap } = await source.read(segmentId, after, limits);
       if (source.holds !== undefined) await owner.guard.checkSource();
-      const loss =
-        gap &&
-        (await lossIn(this.context, gap, after, {
-          segmentId,
-          record: owner.latestRecord(),
-          isResent: owner.backlog.isResent,
-        }));
+      const place = { segmentId, record: owner.latestRecord(), from: after, signal };
+      const judged = gap && (await lossIn(this.context, place, gap, owner.backlog.isResent));
+      const loss = judged === 'passed' ? undefined : judged;
       if (signal.aborted) return;
       owner.onOutcome(undefined);
+      if (judged === 'passed') owner.onPassed();
       owner.backlog.delivered(entries);
       owner.guard.evidence.read(entries);
       const arrived = () => {

@@ -1,12 +1,14 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
+
 import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
-import { causeOf, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
+import { continuity, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined } from '../../platform/index.js';
-import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
-import { rulesOf } from '../replicator/losses.js';
-import { isRebuilt, nextEntry } from './rebuilt-source.js';
+import type { CursorRecord, CursorStore } from '../../ports/index.js';
+import { ask } from '../step-backs/ask.js';
+import { type GapPorts, limitAt } from '../step-backs/gaps.js';
+import { entryAtCursor, nextEntry } from './rebuilt-source.js';
 
 export interface SegmentStart {
   readonly event: Extract<SegmentEvent, { type: 'start' }>;
@@ -15,11 +17,10 @@ export interface SegmentStart {
   /** The cursor moves to this position without a read, because the source has deleted all entries up to it. */
   readonly skipsTo?: SourcePosition;
   /** True if only a cursor store that has gone back, or an operator, explains that. */
-  readonly isUnexplained?: boolean;
+  readonly wentBack?: boolean;
 }
 
-interface StartPorts {
-  readonly source: EntrySource;
+interface StartPorts extends GapPorts {
   readonly cursors: CursorStore;
   sourceLayout(): Layout | undefined;
 }
@@ -33,7 +34,8 @@ export async function segmentStart(
 ): Promise<SegmentStart> {
   const { source, cursors } = ports;
   const acknowledged = await source.acknowledged(segmentId);
-  const isNew = legacy && (await isRebuilt(source, segmentId, record, acknowledged, signal));
+  const entry = legacy ? await entryAtCursor(source, segmentId, record, acknowledged, signal) : 'same';
+  const isNew = continuity({ segment: legacy ? 'untimed' : 'same', entry }).answer === 'new';
   const from = readFromOf(record);
   const event = { type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers: false } as const;
   if (isNew || acknowledged === undefined || hasReached(from, acknowledged)) return { event };
@@ -45,12 +47,16 @@ export async function segmentStart(
   if (from === undefined && (await hasLeftovers(ports, segmentId, acknowledged, signal))) return { event };
   // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
   const lostUpTo = deletedUpTo?.entryId === LAST_ENTRY_ID ? undefined : deletedUpTo;
-  const isExplained =
-    hasReached(record.stepBack?.to, acknowledged) ||
-    causeOf(await rulesOf(source), record.caughtUpAtMs ?? record.createdAtMs ?? 0) !== undefined ||
-    // The previous owner of the segment may have stored a later cursor since this one was loaded.
-    hasReached(await storedPosition(cursors, segmentId, record), acknowledged);
-  return { event: { ...event, acknowledged: lostUpTo }, resendsUpTo: acknowledged, isUnexplained: !isExplained };
+  const { answer } = await ask({
+    gap: async () => 'kept',
+    async cursor() {
+      if (hasReached(record.stepBack?.to, acknowledged)) return 'behind';
+      // The previous owner of the segment may have stored a later cursor since this one was loaded.
+      return hasReached(await storedPosition(cursors, segmentId, record), acknowledged) ? 'outdated' : 'unknown';
+    },
+    limit: async () => (await limitAt(ports, { segmentId, record, from, signal })).fact,
+  });
+  return { event: { ...event, acknowledged: lostUpTo }, resendsUpTo: acknowledged, wentBack: answer === 'wentBack' };
 }
 
 /** Ignores the cursor of another segment with the same id, which a restore of the source has undone. */

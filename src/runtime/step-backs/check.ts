@@ -2,13 +2,17 @@
  * Compares the evidence of one source segment with both clusters. If a cluster has gone back in time, the check returns the cursor
  * records from which replication has to start again.
  */
-import { earliest, hasReached, type SourcePosition } from '../../core/entry/index.js';
+
+import { earliest, hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
+  type ContinuityFacts,
   DELETED_PARENTS,
   type Evidence,
+  type Fact,
+  noteFact,
   readFromOf,
   recordOf,
   stepBack,
@@ -19,6 +23,7 @@ import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
+import { decided } from './ask.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
@@ -33,6 +38,8 @@ export interface CheckPorts extends CopyPorts {
 export type Rewinds = ReadonlyMap<number, CursorRecord>;
 
 export class StepBackCheck {
+  private hasNote = false;
+
   constructor(
     private readonly ports: CheckPorts,
     private readonly segment: SourceSegment,
@@ -40,48 +47,78 @@ export class StepBackCheck {
     /** Returns the cursor record that was stored last. */
     private readonly record: () => CursorRecord,
     private readonly signal: AbortSignal,
+    /** Gets the facts of a step back, and the cursor that follows from them. */
+    private readonly onFound: (facts: ContinuityFacts, rewound: CursorRecord) => void,
   ) {}
 
-  /** False if the source lacks the entry that was read last. */
-  private async sourceHolds(): Promise<boolean> {
-    const readFrom = readFromOf(this.record());
-    const lastRead = this.evidence.lastRead ?? (readFrom && { position: readFrom });
-    const emptyUpTo = hasReached(lastRead?.position, readFrom) ? undefined : readFrom;
-    return (
-      lastRead === undefined || (await this.ports.source.holds?.(this.segment.segmentId, lastRead, emptyUpTo)) !== false
-    );
+  /** What has become of the entry that was read last. Only a note that is missing makes it worth asking whether it is deleted. */
+  private async sourceEntry(note: Fact<'note'>): Promise<Fact<'entry'>> {
+    const [{ source }, { segmentId }, record] = [this.ports, this.segment, this.record()];
+    const holds = async (upTo: SourcePosition | undefined) => {
+      const lastRead = this.evidence.lastRead ?? (upTo && { position: upTo });
+      const emptyUpTo = hasReached(lastRead?.position, upTo) ? undefined : upTo;
+      return lastRead === undefined || (await source.holds?.(segmentId, lastRead, emptyUpTo)) !== false;
+    };
+    const isSame = await holds(readFromOf(record));
+    if (!isSame && !(isAfter(record.emptyUpTo, record.settled) && (await holds(record.settled)))) return 'gone';
+    const position = this.evidence.lastRead?.position;
+    if (note !== 'same' && hasReached(await source.deletedUpTo?.(segmentId), position)) return 'deleted';
+    return isSame ? 'same' : 'shifted';
+  }
+
+  /** A source cannot go back in time while this process has its segment, so only the first check needs the note. */
+  private async note(): Promise<Fact<'note'>> {
+    const [{ notes }, record] = [this.ports.source, this.record()];
+    if (this.hasNote || notes === undefined || record.noted === undefined) return 'same';
+    const loaded = await orUndefined(() => notes.load());
+    return loaded === undefined ? 'unknown' : noteFact(loaded, this.segment.segmentId, record);
   }
 
   /** Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. */
   async rewinds(withRemote: boolean, withSource: boolean): Promise<Rewinds> {
     const { segmentId } = this.segment;
-    const own = (rewound: CursorRecord) => new Map([[segmentId, rewound]]);
+    const own = (rewound: CursorRecord, facts?: ContinuityFacts) => {
+      if (facts !== undefined) this.onFound(facts, rewound);
+      return new Map([[segmentId, rewound]]);
+    };
     const stored = this.record();
-    if (withSource && !(await this.sourceHolds()))
-      return own(await this.fromSubscription(this.evidence.addTo(this.record())));
+    const note = withSource ? await this.note() : 'same';
+    const entry = withSource ? await this.sourceEntry(note) : 'same';
     // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
-    if (stored.drained && !this.signal.aborted && !(await this.hasEnded(stored))) {
+    const mayReopen = entry !== 'gone' && stored.drained && !this.signal.aborted;
+    const facts = { segment: mayReopen && !(await this.hasEnded(stored)) ? 'reopened' : 'same', entry, note } as const;
+    const { answer, when } = decided(facts);
+    this.hasNote ||= withSource;
+    if (answer === 'wentBack') {
+      if (when.entry) return own(await this.fromSubscription(this.evidence.addTo(this.record())), facts);
       const step = stepBack('source', this.nowMs, stored.settled, stored.settled);
-      return own(withStepBack({ ...stored, drained: false }, step));
+      return own(withStepBack({ ...stored, drained: false }, step), facts);
+    }
+    if (entry === 'shifted') {
+      const { emptyUpTo: _, ...rest } = this.record();
+      return own(rest);
     }
     if (!withRemote) return new Map();
     const record = this.evidence.addTo(this.record());
     const copies = new Copies(this.ports, this.segment, record, this.signal);
     const lastCopies = record.lastCopies ?? [];
-    const lost = new Set<number>();
-    const states = lastCopies.map(async (copy) => [copy.segmentId, await copies.stateOf(copy)] as const);
-    for (const [id, state] of await Promise.all(states)) {
-      if (state === 'lost') lost.add(id);
-      if (state === 'deleted') this.evidence.forget(id);
+    const lost = new Map<number, ContinuityFacts>();
+    const all = lastCopies.map(async (copy) => [copy.segmentId, await copies.factsOf(copy)] as const);
+    for (const [id, ofCopy] of await Promise.all(all)) {
+      if (isLost(ofCopy)) lost.set(id, ofCopy);
+      else if (ofCopy.segment !== 'same') this.evidence.forget(id);
     }
-    if (lost.size > 0) {
-      const step = stepBack('remote', this.nowMs, await copies.completeUpTo(lost), record.settled);
-      const rewound = afterRemoteWentBack(record, step, lost);
-      return own(this.withDeletedParents(rewound) ?? rewound);
+    const [ofCopy] = lost.values();
+    if (ofCopy !== undefined) {
+      const ids = new Set(lost.keys());
+      const step = stepBack('remote', this.nowMs, await copies.completeUpTo(ids), record.settled);
+      const rewound = afterRemoteWentBack(record, step, ids);
+      return own(this.withDeletedParents(rewound) ?? rewound, ofCopy);
     }
     const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;
     if (stranger !== undefined) {
-      return own(afterSourceWentBack(record, stepBack('source', this.nowMs, record.settled, stranger), true));
+      const step = stepBack('source', this.nowMs, record.settled, stranger);
+      return own(afterSourceWentBack(record, step, true), { entry: 'gone' });
     }
     if (lastCopies.length > 0) return new Map();
     // The source can delete a parent after the step back was found, and before the parent is sent again.
@@ -185,12 +222,16 @@ export class StepBackCheck {
       seen.add(segmentId);
       if (!record.drained) throw new Error(`the parent segment ${segmentId} is being replicated again`);
       const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
-      const states = await Promise.all((record.lastCopies ?? []).map((copy) => copies.stateOf(copy)));
-      if (states.includes('lost')) rewinds.set(segmentId, { ...record, drained: false });
-      if (states.includes('lost') || !states.includes('kept')) {
+      const all = await Promise.all((record.lastCopies ?? []).map((copy) => copies.factsOf(copy)));
+      if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });
+      if (all.some(isLost) || all.every(({ segment }) => segment !== 'same')) {
         for (const one of await this.ancestorsWithLostCopies(segmentId, seen)) rewinds.set(...one);
       }
     }
     return rewinds;
   }
+}
+
+function isLost(ofCopy: ContinuityFacts): boolean {
+  return decided(ofCopy).answer === 'wentBack';
 }

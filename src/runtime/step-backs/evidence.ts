@@ -6,7 +6,6 @@ import {
   type Evidence,
   entryChecksum,
   type LastCopy,
-  lastReadOf,
   publishTimeOf,
   type StepBack,
   withStepBack,
@@ -26,7 +25,8 @@ export class SegmentEvidence {
     private readonly remote: Pick<RemoteTopic, 'supports' | 'holds'>,
     private readonly layout: () => RemoteTopicLayout | undefined,
   ) {
-    this.lastRead = lastReadOf(record);
+    // A record of an earlier release has only its position.
+    this.lastRead = record.lastRead ?? (record.settled && { position: record.settled });
     this.stepBack = record.stepBack;
     this.copies = new Map(record.lastCopies?.map((copy) => [copy.segmentId, copy]));
     this.hasWindows = remote.supports.dedup === 'window';

@@ -1,5 +1,9 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
+
+import { earliest } from '../../core/entry/index.js';
+import type { ContinuityFacts } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
+import { orUndefined, withSignals } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
@@ -12,6 +16,8 @@ export interface GuardContext extends CheckPorts {
 /** The least time between two polls of the remote, in milliseconds. A question to a remote that is read back opens readers. */
 export const POLL_MS = { window: 10_000, readBack: 60_000 };
 
+const NOTE_MS = 2_000;
+
 export class StepBackGuard {
   readonly evidence: SegmentEvidence;
   private readonly check: StepBackCheck;
@@ -21,11 +27,12 @@ export class StepBackGuard {
   constructor(
     private readonly context: GuardContext,
     private readonly segment: SourceSegment,
-    record: () => CursorRecord,
+    private readonly record: () => CursorRecord,
     private readonly ending: AbortSignal,
+    onFound: (facts: ContinuityFacts, rewound: CursorRecord) => void,
   ) {
     this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout);
-    this.check = new StepBackCheck(context, segment, this.evidence, record, ending);
+    this.check = new StepBackCheck(context, segment, this.evidence, record, ending, onFound);
   }
 
   /** Rejects if the source has gone back in time, or does not answer. */
@@ -54,6 +61,18 @@ export class StepBackGuard {
       .then(() => {
         this.isPolling = false;
       });
+  }
+
+  /** Notes a cursor on the source before it is stored. If the source does not answer in time, the last note has to do. */
+  async noted(record: CursorRecord): Promise<CursorRecord> {
+    const { source, clock } = this.context;
+    if (source.notes === undefined) return record;
+    const written = source.notes.write(this.segment.segmentId, record).then(() => record.settled);
+    const late = (signal: AbortSignal) => clock.sleep(NOTE_MS, signal).then(() => undefined);
+    const noted =
+      (await orUndefined(() => withSignals([this.ending], (signal) => Promise.race([written, late(signal)])))) ??
+      earliest(this.record().noted, record.settled);
+    return noted === undefined ? record : { ...record, noted };
   }
 
   /** Lets the next poll ask the remote. */

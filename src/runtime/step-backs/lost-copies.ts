@@ -1,20 +1,21 @@
 /** Finds out whether the remote has lost copies that it had confirmed, and after which source position they are missing. */
 import { segmentIdentity } from '../../core/dedup/index.js';
-import { earliest, hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { earliest, hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
-  createdAtMsOf,
+  type ContinuityFacts,
   type Decoding,
   type Evidence,
+  type Fact,
   type FoundCopy,
-  fateOf,
   isCopyOf,
+  isRemoteReplaced,
   type LastCopy,
   readCopy,
+  segmentFact,
 } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
 import type { Clock, CursorRecord, EntrySource, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
-import { positionBefore } from '../segment/rebuilt-source.js';
 
 export interface CopyPorts {
   readonly source: EntrySource;
@@ -58,38 +59,33 @@ export class Copies {
     return result.watermark && { position: result.watermark, checksum: result.checksum };
   }
 
-  /** True if a first segment of the remote has another creation time. A restore would bring back the same one. */
-  private get isOfDeletedTopic(): boolean {
-    const segments = this.ports.remoteLayout()?.segments;
-    return (this.record.lastCopies ?? []).some(({ segmentId, createdAtMs }) => {
-      const segment = segments?.get(segmentId);
-      return segment?.createdAtEpoch === 0 && createdAtMsOf(segment) !== createdAtMs;
-    });
+  private segmentFact({ segmentId, createdAtMs }: LastCopy): Fact<'segment'> {
+    const layout = this.ports.remoteLayout() ?? { segments: new Map() };
+    const { lastCopies = [] } = this.record;
+    return isRemoteReplaced(layout, { lastCopies }) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
   }
 
-  /** Says whether a remote segment still has its last copy. `deleted` is as in `fateOf`. */
-  async stateOf(copy: LastCopy): Promise<'kept' | 'lost' | 'deleted'> {
-    const { segmentId } = copy;
-    const { remote, clock, remoteLayout } = this.ports;
-    const fate = () => fateOf(copy, remoteLayout()?.segments ?? new Map());
-    if (this.isOfDeletedTopic) return 'deleted';
-    for (let ms = 0; fate() === 'undone'; ms += LAYOUT_POLL_MS) {
-      if (ms >= LAYOUT_WAIT_MS) return 'lost';
+  /** What has become of the last copy in a remote segment, and of that segment. */
+  async factsOf(copy: LastCopy): Promise<ContinuityFacts> {
+    const { remote, clock } = this.ports;
+    for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
-    }
-    if (fate() === 'deleted') return 'deleted';
+    const segment = this.segmentFact(copy);
+    if (segment !== 'same') return { segment };
     if (remote.supports.dedup === 'readBack')
-      return (await remote.holds?.(segmentId, copy)) === false ? 'lost' : 'kept';
-    const watermark = await this.watermarkIn(segmentId);
+      return { segment, entry: (await remote.holds?.(copy.segmentId, copy)) === false ? 'gone' : 'same' };
+    const watermark = await this.watermarkIn(copy.segmentId);
     // Only the next layout shows whether a segment that is gone was pruned or undone.
-    return watermark === 'pruned' || hasReached(watermark?.position, copy.position) ? 'kept' : 'lost';
+    return {
+      segment,
+      entry: watermark === 'pruned' || hasReached(watermark?.position, copy.position) ? 'same' : 'gone',
+    };
   }
 
   /** Returns the source position up to which the remote still has all copies; undefined if that is none. */
   async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
-    const segments = this.ports.remoteLayout()?.segments ?? new Map();
-    const isUndone = (record.lastCopies ?? []).some((copy) => fateOf(copy, segments) === 'undone');
+    const isUndone = (record.lastCopies ?? []).some((copy) => this.segmentFact(copy) === 'undone');
     let upTo = record.settled;
     for (const { segmentId } of touched.filter(
       (one) => lost.has(one.segmentId) || (isUndone && one.state === 'active'),

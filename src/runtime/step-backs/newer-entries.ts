@@ -1,9 +1,8 @@
 /** Finds out by publish times whether a subscription has passed entries that a restored source got after its restore. */
-import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { publishTimeOf } from '../../core/replication/index.js';
 import { orUndefined, withSignals } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
-import { positionBefore } from '../segment/rebuilt-source.js';
 import { type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
 
 type Ports = Pick<CopyPorts, 'source' | 'clock'>;

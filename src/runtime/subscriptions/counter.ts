@@ -1,17 +1,13 @@
 /** Counts the entries and messages that are appended to a topic, by reading them. A broker's statistics count only entries. */
+
 import { countMessages, hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import {
-  type Evidence,
-  entryChecksum,
-  isEarlierLayout,
-  isReplaced,
-  type StoredEntry,
-} from '../../core/replication/index.js';
+import { type Evidence, entryChecksum, layoutVerdict, type StoredEntry } from '../../core/replication/index.js';
 import type { SegmentTallies, SegmentTally } from '../../core/subscriptions/index.js';
 import type { SegmentReader, SubscriptionCluster } from '../../ports/index.js';
+import { decided } from '../step-backs/ask.js';
 import { layoutOf } from './layout.js';
-import { hasForgotten } from './stale-cursors.js';
+import { entryOn } from './stale-cursors.js';
 
 /** A larger gap between entry ids is not made of markers: `ends` may return a bound instead of the position of an entry. */
 const MAX_GAP = 2n ** 32n;
@@ -114,7 +110,8 @@ export class MessageCounter {
           segment.reached(end);
           const { witness } = segment;
           segment.witness = segment.evidence;
-          if (witness && (await hasForgotten(this.cluster, segmentId, witness, end, signal))) throw wentBack();
+          const entry = witness && (await entryOn(this.cluster, segmentId, witness, end, signal));
+          if (entry && decided({ entry }).answer !== 'continues') throw wentBack();
         }
         segment.isComplete = state === 'sealed';
         if (segment.isComplete) await segment.reader.close();
@@ -131,8 +128,8 @@ export class MessageCounter {
   }
 
   private checkNothingMissed(before: Layout, layout: Layout): void {
-    if (isReplaced(before, layout)) throw new CountLost('the topic was deleted and created again');
-    if (isEarlierLayout(layout, before)) throw wentBack();
+    const { answer, reason } = layoutVerdict(layout, before);
+    if (answer !== 'continues') throw new CountLost(reason);
     const added = Array.from(
       { length: layout.nextSegmentId - before.nextSegmentId },
       (_, i) => before.nextSegmentId + i,

@@ -2,7 +2,13 @@
 import { segmentIdentity } from '../../core/dedup/index.js';
 import { hasReached } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { type CursorRecord, fateOf, type LastCopy } from '../../core/replication/index.js';
+import {
+  type ContinuityFacts,
+  type CursorRecord,
+  continuity,
+  type LastCopy,
+  segmentFact,
+} from '../../core/replication/index.js';
 import {
   beginningOf,
   deletedUnsent,
@@ -57,23 +63,27 @@ async function lostCopies(
   source: string,
   cursors: ReadonlyMap<number, CursorRecord>,
   to: SubscriptionCluster,
-  { segments }: Layout,
+  layout: Layout,
 ): Promise<Omissions> {
-  const isLost = async (sourceId: number, { renamed, createdAtMs = 0 }: CursorRecord, copy: LastCopy) => {
-    const fate = fateOf(copy, segments);
-    if (fate !== 'present') return fate === 'undone';
+  const factsOf = async (
+    sourceId: number,
+    { renamed, createdAtMs = 0 }: CursorRecord,
+    copy: LastCopy,
+  ): Promise<ContinuityFacts> => {
+    const segment = segmentFact(layout, copy.segmentId, copy.createdAtMs);
+    if (segment !== 'same') return { segment };
     const result = await to.watermark?.(
       source,
       segmentIdentity(sourceId, renamed?.atMs ?? createdAtMs),
       copy.segmentId,
     );
-    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported') return false;
+    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported') return {};
     if (result.type !== 'known') throw new Error(`${to.cluster}, segment ${copy.segmentId}: ${result.reason}`);
-    return !hasReached(result.watermark, copy.position);
+    return { entry: hasReached(result.watermark, copy.position) ? 'same' : 'gone' };
   };
   const checks = Array.from(cursors, async ([segmentId, record]) => {
-    const lost = await allEnded((record.lastCopies ?? []).map((copy) => isLost(segmentId, record, copy)));
-    return lost.includes(true) ? settledBy(segmentId, record) : [];
+    const all = await allEnded((record.lastCopies ?? []).map((copy) => factsOf(segmentId, record, copy)));
+    return all.some((facts) => continuity(facts).answer === 'wentBack') ? settledBy(segmentId, record) : [];
   });
   return (await allEnded(checks)).flat();
 }

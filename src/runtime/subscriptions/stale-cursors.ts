@@ -1,9 +1,10 @@
 /** Finds cursors from before a step back of their source. They would say that entries have arrived which were never sent. */
-import { hasReached, isSameEntry, type SourcePosition } from '../../core/entry/index.js';
-import { type Evidence, entryChecksum, recordOf } from '../../core/replication/index.js';
+
+import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
+import { type Evidence, entryFact, type Fact, noteFact, recordOf } from '../../core/replication/index.js';
 import { allEnded, deferred, withSignals } from '../../platform/index.js';
 import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
-import { positionBefore } from '../segment/rebuilt-source.js';
+import { ask } from '../step-backs/ask.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
 export function cursorsOf(
@@ -13,45 +14,51 @@ export function cursorsOf(
   return from.cursorsTo?.(to.cluster) ?? to.cursorsFrom(from.cluster);
 }
 
-/** Returns a segment of `from` that lacks the entry which the replicator has read last, or that is no longer sealed. */
+/** Returns a segment of `from` that has gone back in time since its cursor was stored. */
 export async function staleSegment(
   from: SubscriptionCluster,
   to: SubscriptionCluster,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  // The cursors are loaded first, because they could otherwise pass the ends.
+  // The cursors are loaded first, because they could otherwise pass the ends and the notes.
   const records = await cursorsOf(from, to);
   if ([...records.values()].every(({ lastRead, drained }) => lastRead === undefined && !drained)) return undefined;
-  const [layout, ends] = [await from.layout(), await from.ends()];
+  const isNoted = [...records.values()].some(({ noted }) => noted !== undefined);
+  const [layout, notes] = await Promise.all([from.layout(), isNoted ? from.notesTo?.(to.cluster) : undefined]);
+  const ends = await from.ends();
   const checks = Array.from(layout?.segments.values() ?? [], async (segment) => {
     const { segmentId } = segment;
-    const [{ lastRead, drained = false } = {}, end] = [recordOf(segment, records), ends.get(segmentId)];
-    if (drained && segment.state === 'active') return [segmentId];
-    if (lastRead === undefined || end === undefined) return [];
-    return (await hasForgotten(from, segmentId, lastRead, end, signal)) ? [segmentId] : [];
+    const record = recordOf(segment, records);
+    if (record === undefined) return [];
+    const { answer } = await ask({
+      segment: async () => (record.drained && segment.state === 'active' ? 'reopened' : 'same'),
+      entry: async () => record.lastRead && entryOn(from, segmentId, record.lastRead, ends.get(segmentId), signal),
+      note: async () => notes && noteFact(notes, segmentId, record),
+    });
+    return answer === 'wentBack' ? [segmentId] : [];
   });
   return (await allEnded(checks)).flat()[0];
 }
 
-/** True if a segment ends before an entry that it has had, has another one at its position, or is known to lack it. */
-export async function hasForgotten(
+/** What has become of an entry that a segment has had. `end` is undefined if the segment stores nothing. */
+export async function entryOn(
   from: SubscriptionCluster,
   segmentId: number,
-  { position, checksum }: Evidence,
-  end: SourcePosition,
+  evidence: Evidence,
+  end: SourcePosition | undefined,
   signal: AbortSignal,
-): Promise<boolean> {
-  if (!hasReached(end, position)) return true;
-  if (checksum === undefined) return false;
+): Promise<Fact<'entry'>> {
+  if (end === undefined) return (await from.entry?.(segmentId, evidence)) ?? 'deleted';
+  if (!hasReached(end, evidence.position)) return 'gone';
+  if (evidence.checksum === undefined) return 'same';
   const first = deferred<StoredEntry>();
-  const reader = await from.read(segmentId, positionBefore(position), first.resolve);
+  const reader = await from.read(segmentId, positionBefore(evidence.position), first.resolve);
   try {
     const entry = await withSignals([signal], (reading) =>
       Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
     );
-    if (entry !== undefined && isSameEntry(entry.position, position)) return entryChecksum(entry.bytes) !== checksum;
     // The read leaves out markers, so only the cluster knows whether the entry is hidden, deleted or forgotten.
-    return (await from.holds?.(segmentId, { position, checksum })) === false;
+    return entryFact(evidence, entry) ?? (await from.entry?.(segmentId, evidence)) ?? 'deleted';
   } finally {
     await reader.close();
   }

@@ -1,6 +1,6 @@
 /** Notices that a topic was deleted and created again, on clusters that do not report this. */
 import type { Layout } from '../../core/layout/index.js';
-import { isReplaced } from '../../core/replication/index.js';
+import { layoutVerdict } from '../../core/replication/index.js';
 import type { LayoutHost } from '../../ports/index.js';
 
 /**
@@ -11,7 +11,7 @@ export function noticingRecreation(host: LayoutHost, onRecreated: () => void): L
   const { store } = host;
   let known: Layout | undefined;
   const see = (layout: Layout) => {
-    if (known !== undefined && isReplaced(known, layout)) onRecreated();
+    if (layoutVerdict(layout, known).answer === 'new') onRecreated();
     known = layout;
     return layout;
   };

@@ -4,7 +4,7 @@
  */
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy } from '../../core/layout/index.js';
-import { fateOf } from '../../core/replication/index.js';
+import { segmentFact } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';
@@ -66,7 +66,10 @@ export class ReadBackChecks {
     const { records } = source.toward(remote.cluster);
     // A rebuilt remote whose clock is slow looks like a restored one, and is searched from its start.
     const copies = [...records.values()].flatMap(({ lastCopies = [] }) => lastCopies);
-    if (remote.incarnation > 0 && copies.some((copy) => fateOf(copy, remote.layout.segments) === 'undone'))
+    if (
+      remote.incarnation > 0 &&
+      copies.some((copy) => segmentFact(remote.layout, copy.segmentId, copy.createdAtMs) === 'undone')
+    )
       return undefined;
     const uses = [...(this.firstUse.get(log) ?? [])].filter(([id]) => {
       const segment = source.layout.segments.get(id);

@@ -4,7 +4,6 @@ import { expect, it } from 'vitest';
 import { IdleWatches } from '../../../src/adapters/pulsar/cluster/idle-watch.js';
 import type { PulsarConnection } from '../../../src/adapters/pulsar/connection/index.js';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
-import { IdleTimes } from '../../../src/adapters/pulsar/source/index.js';
 import { sessionRecord } from '../../../src/core/replication/index.js';
 import { ModelBroker } from './model-broker.js';
 
@@ -42,7 +41,7 @@ function source(expiry: number | 'unknown') {
   const cursors = new Map([[0, sessionRecord(1)]]);
   const state = { onPause: () => undefined, knownCursors: () => cursors };
   const client = { subscribe, openLayoutSession };
-  const a = { name: 'a', subscriptionPrefix: 'isthmus', idleTimes: new IdleTimes(), client, admin, state };
+  const a = { name: 'a', subscriptionPrefix: 'isthmus', watched: new Map(), client, admin, state };
   const watches = new IdleWatches(a as unknown as PulsarConnection);
   const watch = async (topic = 'public/default/x', destinations = ['b']) => {
     const others = destinations.map((name) => ({ name, state }) as unknown as PulsarConnection);

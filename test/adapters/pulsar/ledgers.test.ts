@@ -1,4 +1,5 @@
 /** Runs a replicator with Pulsar's source on the model of a broker, which ends and deletes ledgers, on a virtual clock. */
+
 import { type Clock, createLayout, createReplicator, type Replicator, readEntry, type SourcePosition } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
@@ -7,9 +8,15 @@ import { describe, expect, it } from 'vitest';
 import type { PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { readBack } from '../../../src/adapters/pulsar/reading/range.js';
 import { pulsarSource } from '../../../src/adapters/pulsar/source/index.js';
+import { StateTopic } from '../../../src/adapters/pulsar/state/index.js';
 import type { TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
-import { isAlarming, type SourceLoss } from '../../../src/core/replication/index.js';
+import {
+  isAlarming,
+  RESTORED_REMOTE,
+  type SourceLoss,
+  UNREADABLE_LIMITS,
+} from '../../../src/core/replication/index.js';
 import { deferred, Notifier, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { cases } from '../../support/cases.js';
@@ -20,6 +27,7 @@ const TTL = 'a time to live';
 const SUBSCRIPTION = 'isthmus.b';
 /** The first segment. All others stay empty. */
 const SEGMENT = 'segment://public/default/x/0000-ffff-0';
+const STATE = 'persistent://public/isthmus/state';
 
 class World {
   readonly broker = new ModelBroker(queueMicrotask);
@@ -45,7 +53,13 @@ class World {
     },
   };
 
-  constructor() {
+  /** The restores of the last `backUp`. */
+  private backups = { source: (): void => undefined, destination: (): void => undefined };
+  private areLimitsHidden = false;
+
+  /** With `hasNotes`, the source has a state topic, as it has under a supervisor. */
+  constructor(private readonly hasNotes = false) {
+    if (hasNotes) this.broker.create(STATE);
     this.broker.model.disk.nextLedgerId = 5;
     this.broker.create(SEGMENT);
   }
@@ -101,6 +115,21 @@ class World {
       this.readers = { delayMs: 0, areRefused: false };
     },
     retain: () => this.broker.retain(SEGMENT),
+    backUp: () => {
+      const { model } = this.broker;
+      const disk = structuredClone(model.disk);
+      const source = () => {
+        for (const topic of [SEGMENT, STATE]) model.unload(topic);
+        // Other topics have used ledger ids meanwhile, so the segment continues after the forgotten entries.
+        model.disk = { ...disk, nextLedgerId: model.disk.nextLedgerId };
+      };
+      this.backups = { source, destination: this.destination.backUp() };
+    },
+    restoreSource: () => this.backups.source(),
+    restoreDestination: () => this.backups.destination(),
+    hideLimits: () => {
+      this.areLimitsHidden = true;
+    },
     shortTtl: () => {
       this.ttlMs = 1_000;
     },
@@ -111,6 +140,10 @@ class World {
 
   async play(story: string): Promise<void> {
     for (const step of story.split(' ')) {
+      if (/^\d+min$/.test(step)) {
+        await this.timeline.advance(Number.parseInt(step, 10) * 60_000);
+        continue;
+      }
       this.steps[step as keyof World['steps']]();
       for (let turn = 0; turn < 4; turn++) await this.timeline.advance(700);
     }
@@ -131,7 +164,7 @@ class World {
   /** Seals the segment, and returns its state after a minute. */
   async seal(tellsStuckReaders: boolean): Promise<string | undefined> {
     this.broker.seal(SEGMENT, tellsStuckReaders);
-    this.layout = splitSegment(this.layout, 0, { nowMs: 2 });
+    this.layout = splitSegment(this.layout, 0, { nowMs: this.clock.now() });
     this.layoutChanged.wake();
     for (let turn = 0; turn < 60; turn++) await this.timeline.advance(1_000);
     return this.running?.replicator.status().segments[0]?.state;
@@ -181,7 +214,7 @@ class World {
   }
 
   private client(): PulsarClient {
-    const client = this.broker.client();
+    const client = this.broker.client(this.clock.now);
     const subscribe: PulsarClient['subscribe'] = async (options, events) => {
       if (options.connection === 'reading') {
         const { delayMs, areRefused } = this.readers;
@@ -196,7 +229,12 @@ class World {
   }
 
   private entry(id: number, markerType?: number): Uint8Array {
-    const outer = { producerName: 'p', sequenceId: BigInt(id), publishTimeMs: this.publishTimeMs, markerType };
+    const outer = {
+      producerName: 'p',
+      sequenceId: BigInt(id),
+      publishTimeMs: this.hasNotes ? this.clock.now() : this.publishTimeMs,
+      markerType,
+    };
     return joinBuffers(encodeMessage(new Uint8Array(100), { outer }));
   }
 
@@ -221,10 +259,15 @@ class World {
       deleteSubscription: async () => undefined,
       backlog: async () => broker.backlog(SEGMENT, SUBSCRIPTION),
     };
+    const state = this.hasNotes ? new StateTopic({ client: broker.client(), topic: STATE, clock }) : undefined;
     const source = pulsarSource({
+      notes: state?.notes({ topic: 'x', remote: 'a>b' }),
       ...{ client: this.client(), cluster: 'a', topic: 'topic://public/default/x', subscription: SUBSCRIPTION },
       ...{ requests, clock, bufferBytes: 2_000 },
-      discardRules: async () => (this.ttlMs === undefined ? [] : [{ cause: TTL, beforeMs: clock.now() - this.ttlMs }]),
+      discardRules: async () => [
+        ...(this.ttlMs === undefined ? [] : [{ cause: TTL, beforeMs: clock.now() - this.ttlMs }]),
+        ...(this.areLimitsHidden ? [{ cause: UNREADABLE_LIMITS, beforeMs: clock.now() }] : []),
+      ],
       layouts: {
         load: async () => layout(),
         async *watch(signal) {
@@ -240,11 +283,18 @@ class World {
       codecs: {},
       startAt: this.startAt,
       cursorDelayMs: 10,
-      backlogDelayMs: 20,
+      backlogDelayMs: this.hasNotes ? 1_000 : 20,
       maxReadEntries: 4,
     });
     replicator.start();
-    this.running = { replicator, stop: () => replicator.stop().then(() => source.close()) };
+    this.running = {
+      replicator,
+      stop: () =>
+        replicator
+          .stop()
+          .then(() => source.close())
+          .then(() => state?.close()),
+    };
   }
 }
 
@@ -366,9 +416,9 @@ describe('a source that deletes ledgers', () => {
     ['a ledger ends while the replicator waits', 'roll write roll roll write'],
     ['a ledger ends before the replicator stops', 'roll stop write'],
     ['a ledger ends while the replicator is paused', 'pause roll write'],
-    ['the topic is unloaded while the replicator runs', 'unload unload write unload'],
+    ['the topic is unloaded while the replicator runs', 'longTtl unload unload write unload'],
     ['a busy topic is unloaded', 'busyUnload'],
-    ['the topic is unloaded while the replicator is paused', 'pause unload write'],
+    ['the topic is unloaded while the replicator is paused', 'longTtl pause unload write'],
     ['the topic is unloaded while the replicator is stopped', 'stop unload start stop write'],
     ['only a marker expires', 'stop marker expire'],
     ['a marker is the last entry of a ledger', 'marker roll marker unload stop write'],
@@ -446,6 +496,58 @@ describe('a source that deletes ledgers', () => {
       await world.play('stop');
     }
     expect(lossy).toBeGreaterThan(0);
+  });
+});
+
+describe('a source with notes', () => {
+  async function outcomeOf(story: string) {
+    const world = new World(true);
+    world.remote = world.destination.remote('a', { dedup: 'readBack' });
+    await world.play(`start ${story} start resume stop start`);
+    const outcome = { copies: world.copies, reports: world.losses.map(gradeOf), wentBack: world.doubtsSource };
+    await world.play('stop');
+    return outcome;
+  }
+
+  it.each([
+    ['a restart with an unload', 'write stop unload write', 6],
+    ['a restart with two unloads of a topic that never had a message', 'stop unload unload', 0],
+    ['a long stop with a rollover', 'write stop 10min roll write', 6],
+    ['a stop that is shorter than the time to live', 'write longTtl stop 10min unload write', 6],
+    ['an unload after an idle time that is longer than the time to live', 'write longTtl 70min unload write', 6],
+    ['a restart after such an idle time', 'write longTtl 70min stop unload write', 6],
+    ['a brief stop while the limits cannot be read', 'write hideLimits stop unload write', 6],
+    ['a subscription that is deleted after a rollover', 'retain write roll stop unsubscribe', 3],
+  ])('nothing is reported after %s', async (_, story, copies) => {
+    expect(await outcomeOf(story)).toEqual({ copies, reports: [], wentBack: false });
+  });
+
+  it.each([
+    ['a time to live', 'write longTtl stop write 70min expire unload write', TTL],
+    ['limits that cannot be read', 'write hideLimits stop write 10min expire unload write', UNREADABLE_LIMITS],
+    ['a deleted subscription', 'write stop unsubscribe write roll write', 'the subscription isthmus.b was deleted'],
+    [
+      'a deleted subscription that another process has created again',
+      'write stop unsubscribe write roll write refuseReaders start stop serveReaders',
+      'the subscription isthmus.b was deleted',
+    ],
+    [
+      'a destination that is restored with its cursors',
+      'write backUp write stop roll write restoreDestination',
+      RESTORED_REMOTE,
+    ],
+  ])('a loss through %s is reported with that cause', async (_, story, cause) => {
+    expect(await outcomeOf(story)).toEqual({ copies: 6, reports: [cause], wentBack: false });
+  });
+
+  it('a destination that is restored to before the first copy is reported', async () => {
+    const outcome = await outcomeOf('backUp write stop roll write restoreDestination');
+    expect(outcome).toEqual({ copies: 3, reports: [RESTORED_REMOTE], wentBack: false });
+  });
+
+  it.each(['', 'stop '])('a restored source is noticed although it keeps no entry: %srestore', async (before) => {
+    const outcome = await outcomeOf(`write backUp write ${before}restoreSource write`);
+    expect(outcome).toEqual({ copies: 9, reports: [], wentBack: true });
   });
 });
 

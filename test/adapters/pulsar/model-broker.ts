@@ -34,8 +34,8 @@ export class ModelBroker {
     if (!isSilent) for (const task of withheld) this.later(task);
   }
 
-  client(): PulsarClient {
-    const client = modelClient(this.model, (task) => this.withheld?.push(task) ?? this.later(task));
+  client(now?: () => number): PulsarClient {
+    const client = modelClient(this.model, (task) => this.withheld?.push(task) ?? this.later(task), now);
     return {
       ...client,
       subscribe: async (options, events) => this.refusals.shift() ?? client.subscribe(options, events),

@@ -34,6 +34,7 @@ class Link implements Pick<BrokerSocket, keyof BrokerSocket> {
   handler: LinkHandler = { onUp: ignore, onCommand: ignore, onEnd: ignore };
   token: string | undefined;
   readonly lastHeardMs = 0;
+  confirmedAtMs = 0;
   readonly keepAlive = ignore;
   readonly limitFrames = ignore;
   private readonly frames = new FrameWriter();
@@ -84,8 +85,8 @@ class Link implements Pick<BrokerSocket, keyof BrokerSocket> {
 }
 
 /** `close` cuts the connection. The next call opens another one. */
-export function modelClient(broker: Broker, deliver: Later): PulsarClient {
-  const options = { serviceUrls: [serviceUrlOf(broker.name)], clock: STILL };
+export function modelClient(broker: Broker, deliver: Later, now = STILL.now): PulsarClient {
+  const options = { serviceUrls: [serviceUrlOf(broker.name)], clock: { ...STILL, now } };
   const settings = readSettings(options, new AbortController().signal);
   const target = { url: settings.serviceUrls[0] as ServiceUrl };
   const connected = { serverVersion: '', featureFlags: { supportsScalableTopics: true } };

@@ -526,7 +526,7 @@ describe('pulsarSource: claims', () => {
     expect(topic.backlog(0)).toBe(2);
   });
 
-  it('after a brief absence, deleted ledgers count as empty only after the entry that was read last', async () => {
+  it('what a closed lock has seen applies only after the entry that it has read last', async () => {
     const topic = new Topic(1);
     const source = topic.source();
     const reading = { ...PLENTY, reportsGaps: true };
@@ -543,7 +543,8 @@ describe('pulsarSource: claims', () => {
     await claim.release();
     topic.broker.unload(topic.topic(0));
     topic.broker.unload(topic.topic(0));
-    expect([await heldAfter(last), await heldAfter(first)]).toEqual(['nothing', 'unknown']);
+    expect([await heldAfter(last), await heldAfter(first)]).toEqual(['unknown', 'unknown']);
+    expect([source.emptyAtMs?.(0, last), source.emptyAtMs?.(0, first)]).toEqual([expect.any(Number), undefined]);
     await source.close();
   });
 

@@ -8,7 +8,7 @@ import {
 } from '../../../src/adapters/pulsar/index.js';
 import { segmentTopic } from '../../../src/adapters/pulsar/topic/segment-topics.js';
 import { createLayout, joinBuffers, writeEntry } from '../../../src/core/index.js';
-import { hasForgotten } from '../../../src/runtime/subscriptions/stale-cursors.js';
+import { entryOn } from '../../../src/runtime/subscriptions/stale-cursors.js';
 import { until } from '../../support/until.js';
 import { ModelBroker } from './model-broker.js';
 
@@ -140,5 +140,5 @@ it.each([
   const cluster = clusterOf(broker.client());
   const end = broker.append(SEGMENT, ENTRY);
   const evidence = { position: { ledgerId, entryId: 3n }, checksum: 1 };
-  expect(await hasForgotten(cluster, 0, evidence, end, signal)).toBe(retains);
+  expect(await entryOn(cluster, 0, evidence, end, signal)).toBe(retains ? 'gone' : 'deleted');
 });

@@ -21,18 +21,29 @@
  * | `schema v1 w1`, `schema v1 incompatible` | the translation of a schema version |
  * | `skip 7:3`, `pause`, `resume`, `stop`, `advance 100ms` | commands of an operator; time passes |
  * | `end 0 0:40` | reports the present end of a remote segment |
+ * | `check source from=7:1 to=7:4 entry=gone` | these facts show that a cluster has gone back; the run ends, and the next `take up` continues at `from` |
+ * | `read gap 7:9 possible`, `start markers` | a read finds a gap, which is `harmless`, a `possible` or a `certain` loss; the subscription has passed only markers |
  * | `acknowledged 7:4` | the replicator learns where the source's own cursor stands |
  * | `status`, `counters`, `show` | prints the report of the replicator, its counters, and the contents of the remote |
  */
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { parseSourcePosition } from '../../../src/core/entry/index.js';
+import { hasReached, parseSourcePosition } from '../../../src/core/entry/index.js';
 import { applyShape, createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
-import type { SegmentEvent } from '../../../src/core/replication/index.js';
-import { layoutText, positionText as position } from '../../../src/core/replication/trace/transcript.js';
+import {
+  afterRemoteWentBack,
+  afterSourceWentBack,
+  type SegmentEvent,
+  type StepBack,
+  stepBack,
+} from '../../../src/core/replication/index.js';
+import { layoutText, positionText as position, verdictLines } from '../../../src/core/replication/trace/transcript.js';
 import type { CursorRecord, SendResult } from '../../../src/ports/index.js';
 import { createReplicator } from '../../../src/runtime/index.js';
+import { type ProcessHost, Process as SimulatedProcess } from '../../../src/simulator/process.js';
+import { Timeline } from '../../../src/simulator/timeline.js';
 import { codecs } from '../../support/codecs.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { type Kind, type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
@@ -105,6 +116,39 @@ describe('the trace of a live replicator', () => {
   );
 });
 
+it.each([
+  ['window', 'source'],
+  ['window', 'remote'],
+  ['readBack', 'source'],
+  ['readBack', 'remote'],
+] as const)('the trace of a restore is played as a transcript (dedup: %s, restored: the %s)', async (dedup, side) => {
+  const topic = (cluster: string) =>
+    new MemoryTopic({ cluster, layout: createLayout({ segments: 1, buckets: 1, nowMs: START_MS }) });
+  const [a, b, keeper] = [topic('a'), topic('b'), topic('c')];
+  const lines: string[] = [];
+  const run = async (...keys: string[]) => {
+    for (const key of keys) a.append(0, { head: encodeEntry('entry', [key], START_MS), payload: new Uint8Array() });
+    await timeline.advance(3_000);
+  };
+  const timeline = new Timeline(true);
+  const { clock } = new SimulatedProcess(
+    { clock: timeline.clock, nowMs: () => timeline.clock.nowMs } as ProcessHost,
+    1,
+  );
+  const ports = { source: a.source('b'), remote: b.remote('a', { dedup }), cursors: keeper.cursors('b'), clock };
+  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 0, trace: (_, line) => lines.push(line) });
+  replicator.start();
+  await run('2.7');
+  const restore = (side === 'source' ? a : b).backUp();
+  await run('2.8');
+  restore();
+  await run('2.9');
+  await Promise.all([replicator.stop(), timeline.advance(1_000)]);
+  expect(lines).toContain('wentBack: the segment ends before a known entry, or has another one there');
+  expect(lines.filter((line) => line.endsWith('arrives at 0: stored'))).toHaveLength(side === 'source' ? 3 : 4);
+  expect((await play(lines.join('\n'))).split('\n')).toEqual(lines);
+});
+
 /** Replays the commands of a scenario file, and returns the file's text with the replicator's actual output. */
 async function play(transcript: string): Promise<string> {
   const story = new Story();
@@ -132,6 +176,10 @@ class Story {
   private stage: SegmentStage | undefined;
   private name = 'one';
   private kept: (() => Promise<void>) | undefined;
+  /** The cursor after a step back. */
+  private rewound: CursorRecord | undefined;
+  /** Each restores the remote as it was after the copy of a source position. */
+  private readonly backups = new Map<string | undefined, () => void>();
   private remembered: SegmentStage['record'];
 
   async run(command: string): Promise<string[]> {
@@ -157,13 +205,15 @@ class Story {
         this.source = { range: rangeOf(first) };
         return;
       case 'remote':
-        return this.build(words);
+        return this.rewound === undefined ? this.build(words) : undefined;
+      case 'check':
+        return this.check(first as StepBack['side'], optionsIn(words));
       case 'options':
         for (const [name, value] of optionsIn(words)) this.options[name] = value === 'true' ? true : Number(value);
         if (this.stage !== undefined) this.stage.options = this.options;
         return;
       case 'cursor':
-        return this.world.replaceRecord(recordOf(words.join(' ')));
+        return this.world.replaceRecord({ ...this.rewound, ...recordOf(words.join(' ')) });
       case 'search':
         this.world.search = first === 'everywhere' ? {} : { readBack: 'checkpoints' };
         return;
@@ -181,7 +231,7 @@ class Story {
         if (second === 'untold') return;
         return this.process.tell({ type: 'layout', layout: this.world.remoteLayout });
       case 'start':
-        return this.process.start(first === 'rebuilt');
+        return this.process.start(first === 'rebuilt', first === 'markers');
       case 'crash':
         return this.process.crash();
       case 'in':
@@ -218,7 +268,11 @@ class Story {
       case 'let':
         return this.process.letGo(first as Kind);
       case 'arrives':
-        return this.process.arrives(Number(first), second === 'unanswered');
+        await this.process.arrives(Number(first), second === 'unanswered');
+        return void this.backups.set(
+          /(\S+) .*arrives/.exec(this.world.lines.findLast((line) => line.includes(' arrives ')) ?? '')?.[1],
+          this.world.topic.backUp(),
+        );
       case 'result':
         return this.process.result(Number(first), resultOf(second, words[2]));
       case 'opened':
@@ -231,6 +285,7 @@ class Story {
       case 'written':
         return this.process.written(first === '' ? undefined : 'the story says so');
       case 'read':
+        if (first === 'gap') return this.process.endReadInGap(parseSourcePosition(second), words[2]);
         return this.process.endRead(first === '' ? undefined : 'the story says so');
       case 'granted':
         return this.process.granted();
@@ -286,6 +341,23 @@ class Story {
       default:
         throw new Error(`${verb}: no such command`);
     }
+  }
+
+  private async check(side: StepBack['side'], given: ReadonlyMap<string, string>): Promise<void> {
+    const { from, to, ...facts } = Object.fromEntries(given);
+    const at = (text = 'nothing') => (text === 'nothing' ? undefined : parseSourcePosition(text));
+    const { world } = this;
+    const [record, step] = [world.record ?? recordOf('nothing'), stepBack(side, world.nowMs, at(from), at(to))];
+    await this.process.crash();
+    if (side === 'remote') this.backups.get(from)?.();
+    this.rewound =
+      side === 'remote'
+        ? afterRemoteWentBack(record, step, new Set())
+        : afterSourceWentBack(record, step, world.remote.supports.dedup === 'window');
+    world.source.entries = world.source.entries.filter(({ position }) => hasReached(step.from, position));
+    world.source.acknowledged = undefined;
+    world.replaceRecord(this.rewound);
+    for (const line of verdictLines(facts, this.rewound)) world.say(line);
   }
 
   private build(words: readonly string[]): void {

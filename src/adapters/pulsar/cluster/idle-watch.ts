@@ -5,7 +5,7 @@
 
 import { isAfter, later } from '../../../core/entry/index.js';
 import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
-import { allEnded } from '../../../platform/index.js';
+import { allEnded, getOrCreate } from '../../../platform/index.js';
 import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {
@@ -16,7 +16,7 @@ import {
   reasonOf,
   SERVER_ERROR,
 } from '../protocol/index.js';
-import { entryAt, LATEST, newReaderName } from '../reading/index.js';
+import { boundAt, type Emptiness, entryAt, LATEST, newReaderName } from '../reading/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { IdleSubscriptions, type WatchedSegment } from './idle-subscriptions.js';
 
@@ -48,7 +48,7 @@ export class IdleWatches {
       opened = await watch.start();
       return opened;
     } finally {
-      if (opened === undefined) watch.close(false);
+      if (opened === undefined) watch.close();
     }
   }
 }
@@ -58,8 +58,8 @@ class Watch implements IdleWatch, ConsumerEvents {
   private segments: readonly WatchedSegment[] = [];
   /** The ends of the segments and the latest resets, when the watch began. */
   private state = '';
-  /** True if an earlier watch has ended a moment ago on an idle topic, and no entry has come since. */
-  private isContinued = false;
+  /** Where the segments end. Empty from the first event on. */
+  private emptyAfter: readonly (EntryPosition | undefined)[] = [];
 
   constructor(
     private readonly all: IdleWatches,
@@ -71,6 +71,7 @@ class Watch implements IdleWatch, ConsumerEvents {
   ) {}
 
   onEntry(): void {
+    this.noteEmpty();
     this.onChange('work');
   }
 
@@ -83,8 +84,8 @@ class Watch implements IdleWatch, ConsumerEvents {
   }
 
   async start(): ReturnType<WatchIdle> {
-    const { topic, destinations } = this;
-    const { client, idleTimes } = this.all.cluster;
+    const { topic } = this;
+    const { client } = this.all.cluster;
     if (await this.losesSubscription()) return undefined;
     const session = await client.openLayoutSession(`topic://${topic}`, IGNORED);
     if (session.type !== 'opened') return session.type === 'unsupported' ? undefined : unlessTemporary(session);
@@ -97,6 +98,7 @@ class Watch implements IdleWatch, ConsumerEvents {
     this.readers = readers.flatMap((reader) => reader ?? []).slice();
     const ends = await this.ends();
     this.state = this.describe(ends);
+    this.emptyAfter = ends;
     const hasBacklog = this.cursors().some((records) =>
       segments.some((segment) => {
         const record = recordOf(segment, records);
@@ -105,7 +107,6 @@ class Watch implements IdleWatch, ConsumerEvents {
           : !record?.drained;
       }),
     );
-    this.isContinued = !hasBacklog && destinations.every(({ name }) => idleTimes.get(topic, name) !== undefined);
     return { layout: { active }, hasBacklog, watch: this };
   }
 
@@ -118,21 +119,24 @@ class Watch implements IdleWatch, ConsumerEvents {
     return !hasTurn || names.length === 0 || all.subscriptions.keep(topic, segments, names);
   }
 
-  close(wasIdle: boolean): void {
+  close(): void {
     const { topic, all } = this;
     if (all.open.get(topic) === this) all.open.delete(topic);
-    if (wasIdle || this.isContinued) this.noteIdle();
+    this.noteEmpty();
     for (const reader of this.readers) void reader.close();
   }
 
-  /** Call this before the replicators of the topic start. */
-  handOver(): void {
-    if (this.isContinued) this.noteIdle();
-    this.isContinued = false;
-  }
-
-  private noteIdle(): void {
-    for (const { name } of this.destinations) this.all.cluster.idleTimes.set(this.topic, name);
+  /** Tells the next replicators until when no entry has come. What an earlier watch has seen before an unload is worth more. */
+  private noteEmpty(): void {
+    if (this.destinations.length === 0) return;
+    for (const [i, end] of this.emptyAfter.entries()) {
+      const [{ segmentId } = {}, atMs] = [this.segments[i], this.readers[i]?.confirmedAtMs];
+      if (segmentId === undefined || atMs === undefined) continue;
+      const known = getOrCreate(this.all.cluster.watched, this.topic, () => new Map<number, Emptiness>());
+      if (!isAfter(boundAt(end), known.has(segmentId) ? known.get(segmentId)?.after : 'end'))
+        known.set(segmentId, { after: boundAt(end), atMs });
+    }
+    this.emptyAfter = [];
   }
 
   private async losesSubscription(): Promise<boolean> {

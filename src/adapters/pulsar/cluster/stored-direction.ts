@@ -136,6 +136,7 @@ export class DirectionRecords {
     if (destination !== undefined) await this.unsubscribe(destination.admin, topics.destination, this.pin);
     if (source !== undefined)
       for (const name of subscriptions) await this.unsubscribe(source.admin, topics.source, name);
+    await source?.state.notes(store).remove();
     if (destination === undefined) return;
     // The cursors go last: after a failure, the next call needs them to find this direction.
     await destination.state.deleteUnreadable(store);

@@ -70,7 +70,6 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       idle.watch(topic, destinations.flatMap((one) => CONNECTIONS.get(one) ?? []).slice(), onChange),
     meetProcesses: (own) => state.meet(own),
     async openTopic(topic, { onRecreated }) {
-      idle.open.get(topic)?.handOver();
       return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
     },
     async openMove(move, destination, context) {

@@ -1,12 +1,12 @@
 /** Builds the ports of a replicator between two topics. */
+import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { DirectionConnection, LayoutReader, Notify } from '../../../ports/index.js';
 import { plainName } from '../admin/index.js';
 import { pulsarRemote } from '../remote/index.js';
-import { pulsarSource } from '../source/index.js';
+import { discardRulesOf, pulsarSource } from '../source/index.js';
 import type { DirectionNames } from '../topic/index.js';
 import { SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
-import { discardRules } from './retain.js';
 
 const WAITING_MS = 5_000;
 
@@ -37,8 +37,9 @@ export async function connectTopics(
     requests: topicRequests(from.admin, topic),
     layouts,
     members,
-    idleUntilMs: from.idleTimes.take(store.topic, to.name),
-    discardRules: () => discardRules(from, store.topic, subscription),
+    watched: from.watched.get(store.topic),
+    notes: from.state.notes(store),
+    discardRules: () => discardRulesOf(from.admin, store.topic, timeOfDay(systemClock)),
     onRefused: (segmentId, reason) => {
       if (reason === undefined) refusals.delete(segmentId);
       else refusals.set(segmentId, reason);
@@ -75,7 +76,10 @@ export async function connectTopics(
       const [refusal] = refusals;
       return refusal && `segment ${refusal[0]}: ${refusal[1]}`;
     },
-    close: () => Promise.all([source.close(), remote.close()]),
+    close() {
+      from.watched.delete(store.topic);
+      return Promise.all([source.close(), remote.close()]);
+    },
     leave: () => members.leave(),
   };
 }

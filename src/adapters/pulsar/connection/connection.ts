@@ -1,4 +1,5 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
+
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicTopics, TopicAdmin } from '../../../ports/index.js';
 import { classicTopics, type PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
@@ -9,7 +10,7 @@ import {
   type PulsarClientOptions,
   type TokenProvider,
 } from '../protocol/index.js';
-import { IdleTimes } from '../source/index.js';
+import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
 import { askBrokerName } from './names.js';
 import { AdminWithRoles, clientWithRoles } from './roles.js';
@@ -47,10 +48,8 @@ export class PulsarConnection {
   readonly state: StateTopic;
   readonly stateTopic: string;
   readonly lockTopic: string;
-  /** @internal When this process last found a source subscription missing, by `topic subscription`; in Unix milliseconds. */
-  readonly missingAtMs = new Map<string, number>();
-  /** @internal */
-  readonly idleTimes = new IdleTimes();
+  /** @internal By topic and segment id: what the watch of a sleeping topic has seen, until its replicators have run. */
+  readonly watched = new Map<string, Map<number, Emptiness>>();
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {

@@ -1,11 +1,10 @@
-/** Subscribes on a source topic before its replication starts, and explains what may have deleted entries there. */
+/** Subscribes on a source topic before its replication starts. */
 import { isLegacy, type Layout } from '../../../core/layout/index.js';
-import type { DiscardRule } from '../../../core/replication/index.js';
-import { systemClock, timeOfDay } from '../../../platform/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';
-import { discardRulesOf, missingRule, SourceSubscription } from '../source/index.js';
-import { SegmentTopics, subscriptionsOf, topicRequests } from '../topic/index.js';
+import { SourceSubscription } from '../source/index.js';
+import { SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 
 /** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */
@@ -25,9 +24,11 @@ export async function retain(
   if (layout.type === 'ok' && (await lacksSegment(admin, topic, layout.value))) return false;
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
-  const onMissing = () => cluster.missingAtMs.set(`${name} ${subscription}`, timeOfDay(systemClock));
+  const notes = cluster.state.notes(storeOf(name, cluster.name, to));
   try {
-    await new SourceSubscription({ client, requests, topics, subscription, onMissing }).created(startAt);
+    await new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock }).created(
+      startAt,
+    );
     return true;
   } finally {
     await layouts.close();
@@ -39,14 +40,4 @@ async function lacksSegment(admin: PulsarAdmin, topic: string, { active }: Layou
     .filter((segment) => !isLegacy(segment))
     .map(({ segmentId }) => admin.readTopic(topic, `/segments/${segmentId}/stats`, () => undefined));
   return (await Promise.all(asked)).some(({ type }) => type === 'notFound');
-}
-
-/** Returns the rules that apply to the topic, and one more if `retain` had to create the subscription. */
-export async function discardRules(
-  cluster: PulsarConnection,
-  name: string,
-  subscription: string,
-): Promise<readonly DiscardRule[]> {
-  const rules = await discardRulesOf(cluster.admin, name, timeOfDay(systemClock));
-  return [...missingRule(subscription, cluster.missingAtMs.get(`${name} ${subscription}`)), ...rules];
 }

@@ -5,7 +5,7 @@
 
 import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
-import { isEarlierLayout } from '../../../core/replication/index.js';
+import { layoutVerdict } from '../../../core/replication/index.js';
 import {
   Backoff,
   callHost,
@@ -114,7 +114,7 @@ export class PulsarLayouts implements LayoutReader {
     const compared = compareTopics(this.createdAtMs, reported);
     const age = isPresent && compared === 'older' ? 'newer' : compared;
     const segments = new Map(reported.map((segment) => [segment.segmentId, segment]));
-    const wentBack = isPresent && age === 'same' && isEarlierLayout({ segments }, current);
+    const wentBack = isPresent && age === 'same' && layoutVerdict({ segments }, current).answer !== 'continues';
     const isStale = age === 'older' || (age === 'same' && epoch <= (current?.epoch ?? -1) && !wentBack);
     if (current !== undefined && isStale) return current;
     this.current = layoutOf(epoch, reported);

@@ -3,7 +3,7 @@ import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { after, onNextTurn } from '../../../platform/index.js';
+import { after, onNextTurn, timeOfDay } from '../../../platform/index.js';
 import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
 import { EntryCommandReader } from './entry-commands.js';
 import { FrameDecoder, FrameWriter } from './frames.js';
@@ -30,6 +30,9 @@ export interface LinkHandler {
 
 export class BrokerSocket {
   lastHeardMs: number;
+  /** When the last request or ping was sent that the broker has answered, in milliseconds since the epoch. */
+  confirmedAtMs = 0;
+  private lastPingMs = 0;
   /** The token that was last sent on this socket. */
   token: string | undefined;
   private readonly socket: Socket;
@@ -110,6 +113,7 @@ export class BrokerSocket {
       return;
     }
     this.send({ ping: {} });
+    this.lastPingMs = timeOfDay(clock);
     this.pingedAtMs ??= clock.now();
     this.cancelTick = after(clock, Math.min(keepAliveMs, this.patienceMs), () => this.keepAlive());
   }
@@ -159,6 +163,7 @@ export class BrokerSocket {
     if (type === 'message') handler.onMessage?.(endpointId, position, bytes.subarray(commandEnd, end));
     else if (type === 'sendReceipt') handler.onReceipt?.(endpointId, sequenceId, position);
     else if (command?.ping !== undefined) this.send({ pong: {} });
+    else if (command?.pong !== undefined) this.confirmedAtMs = this.lastPingMs;
     else if (command !== undefined) handler.onCommand(command);
   }
 }

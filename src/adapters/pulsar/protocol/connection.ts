@@ -1,6 +1,6 @@
 /** One connection to a broker. When it ends, its requests, producers and consumers get the reason. It is never reopened. */
 import type { EntryBuffers } from '../../../core/entry/index.js';
-import { after } from '../../../platform/index.js';
+import { after, timeOfDay } from '../../../platform/index.js';
 import { type BrokerSocket, DEFAULT_MAX_MESSAGE_BYTES } from './broker-socket.js';
 import {
   type AnswerName,
@@ -71,6 +71,10 @@ export class Connection {
 
   get lastHeardMs(): number {
     return this.socket.lastHeardMs;
+  }
+
+  get confirmedAtMs(): number {
+    return this.socket.confirmedAtMs;
   }
 
   /** The number of producers, consumers and watches. */
@@ -164,7 +168,7 @@ export class Connection {
   ask<Name extends AnswerName>(name: Name, make: MakeRequest, onAnswer: (result: RequestResult<Name>) => void): void {
     if (this.ended !== undefined) return onAnswer(unreachable(this.ended.reason));
     const limitMs = this.settings.requestTimeoutMs;
-    const requestId = this.newId();
+    const [requestId, sentAtMs] = [this.newId(), timeOfDay(this.settings.clock)];
     const cancel = after(this.settings.clock, limitMs, () => {
       this.answers.delete(requestId);
       onAnswer(unreachable(`no answer within ${limitMs} ms`));
@@ -172,6 +176,7 @@ export class Connection {
     this.answers.set(requestId, (result) => {
       cancel();
       if (result.type !== 'command') return onAnswer(result);
+      this.socket.confirmedAtMs = Math.max(this.socket.confirmedAtMs, sentAtMs);
       const answer = result.command[name];
       if (answer !== undefined) return onAnswer({ type: 'answered', answer });
       onAnswer(unreachable(`answered by a command of type ${result.command.type}`));

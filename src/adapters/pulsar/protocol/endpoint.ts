@@ -12,6 +12,7 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
   protected state: 'opening' | 'open' | 'closed' = 'opening';
   protected delivery: 'buffered' | 'direct' | 'dropped' = 'buffered';
   private readonly buffered: (() => void)[] = [];
+  private confirmedBeforeEndMs: number | undefined;
 
   constructor(
     protected readonly connection: Connection,
@@ -19,6 +20,10 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
   ) {
     this.id = connection.newId();
     connection.attach(this.id, this);
+  }
+
+  get confirmedAtMs(): number {
+    return this.confirmedBeforeEndMs ?? this.connection.confirmedAtMs;
   }
 
   abstract receive(command: BaseCommand): void;
@@ -62,6 +67,7 @@ export abstract class Endpoint<Events extends { onClosed(closed: Closed): void }
   }
 
   protected release(): void {
+    this.confirmedBeforeEndMs = this.confirmedAtMs;
     this.state = 'closed';
     this.connection.detach(this.id);
   }

@@ -288,6 +288,8 @@ export type AckType = 'individual' | 'cumulative';
 
 /** A consumer on one Pulsar topic or segment. It receives whole entries. */
 export interface Consumer {
+  /** @internal All that the broker has sent before this time has arrived, in milliseconds since the epoch. */
+  readonly confirmedAtMs?: number;
   /** Allows the broker to send this number of additional messages, 1..2^32-1. A batch of n messages counts as n. */
   flow(permits: number): void;
   /** Acknowledges entries without waiting for an answer. */

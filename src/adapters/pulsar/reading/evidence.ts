@@ -1,6 +1,6 @@
 /** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
-import { isAfter, isSameEntry, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
-import { type Evidence, entryChecksum } from '../../../core/replication/index.js';
+import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
 import { deferred, sleepOrAbort, withSignals } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed, type FeedOptions } from './feed.js';
@@ -42,20 +42,19 @@ export async function deliversEntry(
   return withSignals([], (signal) => Promise.race([delivered, late(signal)])).finally(() => void consumer.close());
 }
 
-/** See `EntrySource.holds`. Returns undefined if the broker has an entry there, and does not deliver it. */
-export async function hasEntry(place: ProbePlace, { position, checksum }: Evidence): Promise<boolean | undefined> {
+/** What has become of an entry that the topic has had. */
+export async function entryIn(place: ProbePlace, evidence: Evidence): Promise<Fact<'entry'>> {
+  const { position, checksum } = evidence;
   const end = await lastPositionOf(place.client, place.topic, place.readerName);
   const isDeleted = async () => !isAfter(position, await deletedUpTo(place));
   // A topic whose ledgers are all deleted reports its last entry as its end, although its empty ledger comes later.
-  if (isAfter(position, end)) return isDeleted();
-  if (checksum === undefined) return true;
-  if (entryAt(end) === undefined && (await isDeleted())) return true;
-  const { ledgerId, entryId } = position;
-  const before = entryId > 0n ? { ledgerId, entryId: entryId - 1n } : { ledgerId: ledgerId - 1n, entryId: LAST_ID };
-  const entry = isAfter(position, await entryUpTo(place, end)) ? 'none' : await firstEntry(place, before, position);
-  if (typeof entry === 'object' && isSameEntry(entry.position, position))
-    return entryChecksum(entry.bytes) === checksum;
-  return (await isDeleted()) || (entry === 'late' ? undefined : false);
+  if (isAfter(position, end)) return (await isDeleted()) ? 'deleted' : 'gone';
+  if (checksum === undefined) return 'same';
+  if (entryAt(end) === undefined && (await isDeleted())) return 'deleted';
+  const isStored = !isAfter(position, await entryUpTo(place, end));
+  const entry = isStored ? await firstEntry(place, positionBefore(position), position) : 'none';
+  const found = typeof entry === 'object' ? entryFact(evidence, entry) : undefined;
+  return found ?? ((await isDeleted()) ? 'deleted' : entry === 'late' ? 'unknown' : 'gone');
 }
 
 /** Returns the first entry after a position, unless the broker delivers none up to `through`. The topic must reach `through`. */

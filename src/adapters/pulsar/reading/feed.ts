@@ -5,13 +5,14 @@
 
 import { backoffMs } from '../../../core/backoff.js';
 import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
-import { firstEntries, type SourceGap } from '../../../core/replication/index.js';
+import { firstEntries, publishTimeOf, type SourceGap } from '../../../core/replication/index.js';
 import {
   Notifier,
   onNextTurn,
   orAborted,
   Sequence,
   sharedAbortController,
+  timeOfDay,
   withSignals,
 } from '../../../platform/index.js';
 import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
@@ -44,12 +45,18 @@ export interface FeedOptions {
   readonly patienceMs?: number;
 }
 
-/** Finds the entries that a reader misses. A time to live or the deletion of a ledger moves a reader without any message. */
+/** Finds the entries that a reader misses. The deletion of a ledger moves a reader without any message. */
 export interface FeedGuard {
   /** Returns the range that a new reader has passed. It should resume after `after`, and the broker has put it at `start`. */
   gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined>;
   /** True if the broker may have moved the reader past entries after `position`. `wasFull`: it had no flow permits there. */
   wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean>;
+}
+
+/** A segment had no entry after a position until a time, in milliseconds since the epoch. */
+export interface Emptiness {
+  readonly after: SourcePosition | undefined;
+  readonly atMs: number;
 }
 
 export type Read = ReadLimits & {
@@ -89,6 +96,9 @@ export class Feed {
   private isMoved = false;
   /** The entries that used up the flow permits. The reader may have waited long after them. */
   private readonly fullAt = new WeakSet<SourcePosition>();
+  /** True from an empty backlog until the next entry, or the next reader. */
+  private isAtEnd = false;
+  private wasEmpty: Emptiness | undefined;
   private readonly changed = new Notifier();
   private readonly reads = new Sequence();
   private readonly closing = sharedAbortController();
@@ -111,6 +121,20 @@ export class Feed {
   /** True if the reader is open, has nothing to report, and has returned no entry or gap after a position. */
   waitsAfter(position: SourcePosition | undefined): boolean {
     return this.isCaughtUp && !this.isUnread && this.gap === undefined && !isAfter(this.at, position);
+  }
+
+  get emptiness(): Emptiness | undefined {
+    const atMs = this.isAtEnd ? this.reader?.confirmedAtMs : undefined;
+    return atMs === undefined ? this.wasEmpty : { after: this.at, atMs };
+  }
+
+  /** Call this when the segment has no backlog. An empty buffer alone does not show that no entries are on their way. */
+  sawNoBacklog(): void {
+    this.isAtEnd ||= this.waitsAfter(this.at);
+  }
+
+  private leaveEnd(): void {
+    if (this.isAtEnd) [this.wasEmpty, this.isAtEnd] = [this.emptiness, false];
   }
 
   /** Lets the next read report that the segment has no entries up to a position. */
@@ -269,6 +293,7 @@ export class Feed {
   }
 
   private async open(after: SourcePosition | undefined): Promise<void> {
+    this.leaveEnd();
     await this.reader?.close();
     const { client, topic, readerName } = this.options;
     this.reader = undefined;
@@ -330,6 +355,7 @@ export class Feed {
   }
 
   private arrived(position: SourcePosition): void {
+    this.leaveEnd();
     this.newest = position;
     this.waitingSinceMs = undefined;
     this.changed.wake();
@@ -376,7 +402,13 @@ export class Feed {
   private take(count: number): EntryRead {
     const entries = this.drop(count);
     this.isNew = false;
-    this.at = entries.at(-1)?.position;
+    const last = entries.at(-1);
+    this.at = last?.position;
+    if (last && this.guard)
+      this.wasEmpty = {
+        after: last.position,
+        atMs: Math.min(publishTimeOf(last.bytes), timeOfDay(this.options.clock)),
+      };
     return { entries, ended: false };
   }
 

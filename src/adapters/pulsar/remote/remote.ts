@@ -4,7 +4,7 @@
  */
 import type { SegmentIdentity } from '../../../core/dedup/index.js';
 import { checkInteger, IsthmusError, show } from '../../../core/errors.js';
-import { type Evidence, isEarlierLayout } from '../../../core/replication/index.js';
+import { type Evidence, layoutVerdict } from '../../../core/replication/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type {
   Clock,
@@ -19,7 +19,7 @@ import type {
   WatermarkResult,
 } from '../../../ports/index.js';
 import { CHUNK_PADDING_BYTES, type PulsarClient } from '../protocol/index.js';
-import { deliversEntry, hasEntry, type ReadBackWait, readBack } from '../reading/index.js';
+import { deliversEntry, entryIn, type ReadBackWait, readBack } from '../reading/index.js';
 import type { TopicRequests } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
 import { TopicPin } from './pin.js';
@@ -139,7 +139,7 @@ class TopicRemote implements PulsarRemote {
   async *layouts(signal: AbortSignal): AsyncGenerator<RemoteTopicLayout, void, undefined> {
     const { cluster } = this;
     for await (const { epoch, active, segments } of this.settings.layouts.watch(signal)) {
-      if (isEarlierLayout({ segments }, this.topics.lastYielded)) this.pin.wentBack();
+      if (layoutVerdict({ segments }, this.topics.lastYielded).answer !== 'continues') this.pin.wentBack();
       this.topics.lastYielded = { segments };
       void this.pin.consumers.closeSealed();
       // Applications need the segments even if nothing is sent. A failure is repeated when a producer is opened.
@@ -205,7 +205,7 @@ class TopicRemote implements PulsarRemote {
     const place = { client, clock, topic, readerName };
     if (evidence.checksum !== undefined && (await deliversEntry(place, evidence))) return true;
     // An open transaction of an application must not block replication, so an entry that is not delivered counts as kept.
-    return (await hasEntry(place, evidence)) !== false;
+    return (await entryIn(place, evidence)) !== 'gone';
   }
 
   close(): Promise<void> {

@@ -1,6 +1,5 @@
 /** Reads the entries of a topic of a Pulsar cluster for replication, and acknowledges them. */
 
-export { discardRulesOf, missingRule } from './discard-rules.js';
-export { IdleTimes } from './idle-times.js';
+export { discardRulesOf } from './discard-rules.js';
 export { type PulsarSource, type PulsarSourceOptions, pulsarSource } from './source.js';
 export { SourceSubscription } from './subscription.js';

@@ -7,20 +7,21 @@
  * the entries that are left, can show the difference.
  */
 import { isAfter, isSameEntry, later, type SourcePosition } from '../../../core/entry/index.js';
-import { type Evidence, entryChecksum, type SourceGap } from '../../../core/replication/index.js';
+import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../core/replication/index.js';
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
 import {
   boundAt,
   deletedUpTo,
+  type Emptiness,
   entryAt,
+  entryIn,
   entryUpTo,
   Feed,
   type FeedGuard,
   type FeedOptions,
   firstEntry,
-  hasEntry,
   lastPositionOf,
   type Read,
 } from '../reading/index.js';
@@ -29,19 +30,10 @@ export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;
   /** If true, a subscription that the segment lacks is created at its end. */
   readonly startsAtEnd?: boolean;
-  /** When this process last knew that the segment had no unread entries, by `Clock.now`; undefined if it does not know. */
-  readonly caughtUpAtMs: number | undefined;
-  /** The last entry that an earlier lock of this process has returned. */
-  readonly readUpTo: SourcePosition | undefined;
-  /** Is called when the lock is closed, with the values of `caughtUpAtMs` and `readUpTo` for the next lock. */
-  readonly onLeft: (caughtUpAtMs: number | undefined, readUpTo: SourcePosition | undefined) => void;
+  /** Is called when the lock is closed, with what its reader has seen last. */
+  readonly onLeft: (emptiness: Emptiness | undefined) => void;
 }
 
-/**
- * A ledger that is deleted within this time after the process had read everything counts as empty, in milliseconds. Otherwise each
- * unload of an idle topic would be reported.
- */
-export const BRIEF_ABSENCE_MS = 120_000;
 /** The replicator asks for the end of its last read, or of the one before. */
 const SEEN_ENTRIES = 4;
 
@@ -53,15 +45,13 @@ export async function lockSegment(options: SegmentLockOptions): Promise<SegmentL
     { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
     { onEntry: () => undefined, onClosed: (closed) => end(reasonOf(closed)) },
   );
-  if (result.type !== 'subscribed') return result;
-  const { clock, caughtUpAtMs = Number.NEGATIVE_INFINITY } = options;
-  const cursor = clock.now() - caughtUpAtMs < BRIEF_ABSENCE_MS ? await result.consumer.lastMessageId() : undefined;
-  const emptyUpTo = cursor?.type === 'answered' ? boundAt(cursor.markDelete) : undefined;
-  return new SegmentLock(result.consumer, lost, options, emptyUpTo);
+  return result.type === 'subscribed' ? new SegmentLock(result.consumer, lost, options) : result;
 }
 
 export class SegmentLock implements FeedGuard {
-  private readonly feed: Feed;
+  readonly feed: Feed;
+  /** The first entry that this lock has returned. */
+  first: SourcePosition | undefined;
   /** The highest entry that the subscription has acknowledged, also if the broker or an operator has moved it there. */
   private acknowledged: SourcePosition | undefined;
   /** The position up to which the replicator needs no entries. */
@@ -75,8 +65,6 @@ export class SegmentLock implements FeedGuard {
     /** Resolves with the reason when this process loses its exclusive consumer on the segment. Not triggered by `close`. */
     readonly lost: Promise<string>,
     private readonly options: SegmentLockOptions,
-    /** The position of the subscription after a brief absence. Deleted ledgers before it count as empty. */
-    private readonly emptyUpTo?: SourcePosition,
   ) {
     this.feed = new Feed(options, this);
   }
@@ -105,6 +93,7 @@ export class SegmentLock implements FeedGuard {
   async read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
     if (this.isSettled) this.settled = later(after, this.settled);
     const result = await this.feed.read(after, options);
+    this.first ??= result.entries[0]?.position;
     const last = result.entries.at(-1);
     if (last !== undefined && !isAfter(this.handedOut, last.position)) {
       this.handedOut = last.position;
@@ -121,27 +110,28 @@ export class SegmentLock implements FeedGuard {
   async holds(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<boolean> {
     const { position, checksum } = evidence;
     if (this.seen.some((one) => one.checksum === checksum && isSameEntry(one.position, position))) return true;
-    const holds = await this.verify(evidence, emptyUpTo);
-    if (holds === undefined) throw new Error(`${this.options.topic} does not deliver the entry that was read last`);
+    const entry = await this.entry(evidence, emptyUpTo);
+    if (entry === 'unknown') throw new Error(`${this.options.topic} does not deliver the entry that was read last`);
+    const holds = entry !== 'gone' && entry !== 'shifted';
     if (holds) this.see(evidence);
     return holds;
   }
 
-  private async verify(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<boolean | undefined> {
+  private async entry(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<Fact<'entry'>> {
     const { options } = this;
     const upTo = emptyUpTo ?? evidence.position;
     const cursor = await this.markDelete();
     // The subscription goes back together with the entries. So it is proof enough if it stands where the replicator has left it.
-    if (cursor !== undefined && isSameEntry(cursor, upTo)) return true;
-    const holds = await hasEntry(options, evidence);
+    if (cursor !== undefined && isSameEntry(cursor, upTo)) return 'same';
+    const entry = await entryIn(options, evidence);
     const from = later(evidence.position, boundAt(cursor));
-    if (holds !== true || !isAfter(upTo, from)) return holds;
+    if (entry === 'gone' || entry === 'unknown' || !isAfter(upTo, from)) return entry;
     const end = await lastPositionOf(options.client, options.topic, options.readerName);
-    if (isAfter(upTo, end)) return !isAfter(upTo, await this.deletedUpTo());
+    if (isAfter(upTo, end)) return isAfter(upTo, await this.deletedUpTo()) ? 'shifted' : entry;
     const last = await entryUpTo(options, end);
-    if (last === undefined || !isAfter(last, from)) return true;
+    if (last === undefined || !isAfter(last, from)) return entry;
     const next = await firstEntry(options, from, isAfter(last, upTo) ? upTo : last);
-    return next === 'late' ? undefined : next === 'none';
+    return next === 'late' ? 'unknown' : next === 'none' ? entry : 'shifted';
   }
 
   deletedUpTo(): Promise<SourcePosition | undefined> {
@@ -149,7 +139,8 @@ export class SegmentLock implements FeedGuard {
   }
 
   /** See `Feed.replaceIfStuck`. In an active segment, only a backlog after the acknowledged entries shows that one is awaited. */
-  replaceStuckReader(isSealed: boolean, backlog: number): void {
+  sawBacklog(isSealed: boolean, backlog: number): void {
+    if (backlog === 0) this.feed.sawNoBacklog();
     if (isSealed || (backlog > 0 && !isAfter(this.handedOut, this.acknowledged))) this.feed.replaceIfStuck();
   }
 
@@ -198,9 +189,6 @@ export class SegmentLock implements FeedGuard {
     if (this.seen.length > 0) await this.markDelete();
     const upTo = boundAt(start);
     if (upTo === undefined || !isAfter(upTo, after)) return undefined;
-    // A brief absence says nothing about the entries before it, which a restored remote needs again.
-    const isBrief = !isAfter(upTo, this.emptyUpTo) && !isAfter(this.options.readUpTo, after);
-    if (entryAt(start) === undefined && isBrief) return { upTo, held: 'nothing' };
     // A loaded topic remembers its last entry, even if the ledger is deleted.
     const { client, topic, readerName } = this.options;
     const last = entryAt(start) ?? entryAt(await lastPositionOf(client, topic, readerName));
@@ -268,9 +256,7 @@ export class SegmentLock implements FeedGuard {
   }
 
   async close(): Promise<void> {
-    const { clock, caughtUpAtMs, readUpTo, onLeft } = this.options;
-    const atMs = this.isCaughtUp ? clock.now() : this.handedOut === undefined ? caughtUpAtMs : undefined;
-    onLeft(atMs, this.handedOut ?? readUpTo);
+    this.options.onLeft(this.feed.emptiness);
     await Promise.all([this.feed.close(), this.consumer.close()]);
   }
 }

@@ -8,15 +8,14 @@ import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
 import type { Layout } from '../../../core/layout/index.js';
 import type { DiscardRule, Evidence } from '../../../core/replication/index.js';
-import { systemClock } from '../../../platform/index.js';
+import { after, systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim } from '../../../ports/index.js';
 import { isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { entryAt } from '../reading/index.js';
-import type { Members } from '../state/index.js';
+import { type Emptiness, entryAt } from '../reading/index.js';
+import type { Members, StateNotes } from '../state/index.js';
 import type { TopicRequests } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
 import { Claims, type SegmentKind } from './claims.js';
-import { missingRule } from './discard-rules.js';
 import { lockSegment, SegmentLock } from './segment-lock.js';
 import { SourceSubscription } from './subscription.js';
 
@@ -47,8 +46,10 @@ export interface PulsarSourceOptions {
   readonly onRefused?: (segmentId: number, reason: string | undefined) => void;
   /** Returns the policies that can delete unacknowledged entries, see `EntrySource.discardRules`. Default: none. */
   readonly discardRules?: () => Promise<readonly DiscardRule[]>;
-  /** @internal Until when the topic is known to have had no unread entry, by `Clock.now`. */
-  readonly idleUntilMs?: number | undefined;
+  /** @internal By segment id: what the watch of the sleeping topic has seen. */
+  readonly watched?: ReadonlyMap<number, Emptiness> | undefined;
+  /** @internal */
+  readonly notes?: StateNotes | undefined;
   readonly clock?: Clock;
 }
 
@@ -78,6 +79,9 @@ export function pulsarSource(given: PulsarSourceOptions | FirstOptions): PulsarS
   return new TopicSource({ clock: systemClock, ...options, bufferBytes });
 }
 
+/** Nothing shows that an operator has deleted a subscription with consumers. So it is registered again this often, in milliseconds. */
+const RENEWAL_MS = 8 * 60_000;
+
 type Resolved = Pick<FirstOptions, 'startAt'> &
   PulsarSourceOptions &
   Required<Pick<PulsarSourceOptions, 'bufferBytes' | 'clock'>>;
@@ -89,31 +93,28 @@ class TopicSource implements PulsarSource {
   private readonly unlisten: (() => void) | undefined;
   private layout: Layout | undefined;
   private readonly subscription: SourceSubscription;
-  /** When the subscription was last found missing, in milliseconds since the epoch. */
-  private missingAtMs: number | undefined;
-  /** By segment id: when this process last knew that the segment had no unread entries, while it is not reading it. */
-  private readonly caughtUpAtMs = new Map<number, number>();
-  /** By segment id: the last entry that a closed lock has returned. */
-  private readonly readUpTo = new Map<number, SourcePosition | undefined>();
+  readonly notes: EntrySource['notes'];
+  /** By segment id: what the last closed lock has seen. */
+  private readonly left = new Map<number, Emptiness>();
   /** The exclusive consumers by segment id. Used only when this process replicates the topic alone. */
   private readonly locks = new Map<number, Promise<SegmentLock>>();
   private readonly markerWatchers = new Map<number, (position: SourcePosition) => void>();
   /** The segments that this process has tried to lock. With `taken`, another process had the subscription at the last attempt. */
   private readonly lastAttempts = new Map<number, 'taken' | 'made'>();
+  private cancelRenewal: (() => void) | undefined;
   private isSharing = false;
   private isReleased = false;
 
   constructor(private readonly options: Resolved) {
-    const { cluster, topic, layouts, clock, members, onRefused = () => undefined } = options;
+    const { cluster, topic, layouts, clock, members, notes, onRefused = () => undefined } = options;
     this.cluster = cluster;
     this.topics = new SegmentTopics(topic, layouts);
-    this.subscription = new SourceSubscription({
-      ...options,
-      topics: this.topics,
-      onMissing: () => {
-        this.missingAtMs = clock.timeOfDay?.() ?? clock.now();
-      },
-    });
+    this.subscription = new SourceSubscription({ ...options, topics: this.topics });
+    this.notes = notes && {
+      load: () => notes.load(),
+      write: (segmentId, { session, createdAtMs = 0, settled: last }) =>
+        notes.write({ segmentId, session, createdAtMs, first: this.claims.lock(segmentId)?.first, last }),
+    };
     this.claims = new Claims({
       clock,
       members,
@@ -123,6 +124,15 @@ class TopicSource implements PulsarSource {
       onRefused,
     });
     this.unlisten = members?.onChange(() => this.claims.rebalance());
+  }
+
+  /** Of the processes that share the topic, the one with its first active segment keeps the subscription registered. */
+  private renewLater(): void {
+    this.cancelRenewal = after(this.options.clock, RENEWAL_MS, () => {
+      const segmentId = this.layout?.active[0]?.segmentId ?? -1;
+      if (this.claims.lock(segmentId) !== undefined || this.locks.has(segmentId)) this.subscription.renew();
+      this.renewLater();
+    });
   }
 
   identity(): Promise<string | undefined> {
@@ -140,21 +150,26 @@ class TopicSource implements PulsarSource {
     }
   }
 
-  private changed(before: Layout | undefined, { segments }: Layout): void {
-    for (const known of [this.caughtUpAtMs, this.readUpTo, this.lastAttempts])
-      for (const id of known.keys()) if (!segments.has(id)) known.delete(id);
-    const { idleUntilMs } = this.options;
-    if (before === undefined && idleUntilMs !== undefined)
-      for (const id of segments.keys()) this.caughtUpAtMs.set(id, idleUntilMs);
-    const added = before === undefined ? [] : [...segments.keys()].filter((id) => !before.segments.has(id));
-    for (const id of added) this.caughtUpAtMs.set(id, this.options.clock.now());
+  private changed(before: Layout | undefined, layout: Layout): void {
+    const { segments } = layout;
+    // A segment that has just been pruned is still to be judged.
+    for (const known of [this.left, this.lastAttempts])
+      for (const id of known.keys()) if (!segments.has(id) && !before?.segments.has(id)) known.delete(id);
+    this.options.notes?.sweep(layout);
     // Segments were sealed. The broker would prune them unread if the subscription had been deleted.
-    if (added.length > 0) this.subscription.renew();
+    if (before !== undefined && [...segments.keys()].some((id) => !before.segments.has(id))) this.subscription.renew();
   }
 
   async discardRules(): Promise<readonly DiscardRule[]> {
-    const { subscription, discardRules } = this.options;
-    return [...missingRule(subscription, this.missingAtMs), ...((await discardRules?.()) ?? [])];
+    const [own, limits = []] = await Promise.all([this.subscription.discardRules(), this.options.discardRules?.()]);
+    return [...own, ...limits];
+  }
+
+  emptyAtMs(segmentId: number, position: SourcePosition | undefined): number | undefined {
+    const lock = this.claims.lock(segmentId);
+    const known = [lock?.feed.emptiness, this.left.get(segmentId), this.options.watched?.get(segmentId)];
+    const times = known.flatMap((one) => (one && !isAfter(one.after, position) ? one.atMs : []));
+    return times.length === 0 ? undefined : Math.max(...times);
   }
 
   async claim(segmentId: number, signal: AbortSignal): Promise<SegmentClaim> {
@@ -200,7 +215,7 @@ class TopicSource implements PulsarSource {
     const lock = this.claims.lock(segmentId) ?? (await this.locks.get(segmentId));
     await lock?.passMarkers(this.markerWatchers.get(segmentId));
     const backlog = await this.options.requests.backlog(this.options.subscription, segmentId);
-    lock?.replaceStuckReader(this.layout?.segments.get(segmentId)?.state === 'sealed', backlog);
+    lock?.sawBacklog(this.layout?.segments.get(segmentId)?.state === 'sealed', backlog);
     return backlog;
   }
 
@@ -242,6 +257,8 @@ class TopicSource implements PulsarSource {
 
   async close(): Promise<void> {
     this.unlisten?.();
+    this.cancelRenewal?.();
+    this.cancelRenewal = () => undefined;
     this.subscription.close();
     const locks = await Promise.allSettled(this.locks.values());
     this.locks.clear();
@@ -286,36 +303,20 @@ class TopicSource implements PulsarSource {
 
   private async lockSegment(segmentId: number): Promise<SegmentLock | Refusal> {
     if (this.isReleased) throw new Error('the subscription was released');
-    const { client, clock, subscription, bufferBytes } = this.options;
+    const { client, clock, subscription, bufferBytes, requests } = this.options;
     try {
       await this.subscribed();
       const topic = await this.topicOf(segmentId);
       const readerName = `${subscription}.read`;
       const isSealed = async () => (await this.topics.load()).segments.get(segmentId)?.state !== 'active';
-      const caughtUpAtMs = this.caughtUpAtMs.get(segmentId);
-      const readUpTo = this.readUpTo.get(segmentId);
-      const onLeft = (atMs: number | undefined, last: SourcePosition | undefined) => {
-        this.readUpTo.set(segmentId, last);
-        if (atMs === undefined) this.caughtUpAtMs.delete(segmentId);
-        else this.caughtUpAtMs.set(segmentId, atMs);
-      };
-      const options = {
-        client,
-        clock,
-        topic,
-        subscription,
-        readerName,
-        bufferBytes,
-        isSealed,
-        caughtUpAtMs,
-        readUpTo,
-        onLeft,
-      };
-      const startsAtEnd =
-        this.mayLackSubscription(segmentId) && (await this.options.requests.isSealedEmpty?.(segmentId, subscription));
+      const onLeft = (emptiness: Emptiness | undefined) => void (emptiness && this.left.set(segmentId, emptiness));
+      const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, onLeft };
+      const [startsAtEnd] = this.mayLackSubscription(segmentId)
+        ? await Promise.all([requests.isSealedEmpty?.(segmentId, subscription), this.subscription.noteIfMissing()])
+        : [];
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
       if (isMissing(taken)) {
-        await this.options.requests.ensureSubscription(subscription);
+        await requests.ensureSubscription(subscription);
         taken = await lockSegment(options);
       }
       if (!(taken instanceof SegmentLock)) {
@@ -325,6 +326,7 @@ class TopicSource implements PulsarSource {
       const reason = await this.topics.whyReplaced();
       // Deleting the subscription can close the consumer, and the next one would subscribe only on the segment.
       void taken.lost.then(() => this.subscription.renew());
+      if (this.cancelRenewal === undefined) this.renewLater();
       if (reason === undefined) return taken;
       await taken.close();
       return { type: 'unreachable', reason };

@@ -2,7 +2,12 @@
  * The replicator's subscription on a source topic. Brokers prune a sealed segment regardless of its consumers, unless the
  * subscription is registered on the topic.
  */
+
+import type { DiscardRule } from '../../../core/replication/index.js';
+import { timeOfDay } from '../../../platform/index.js';
+import type { Clock } from '../../../ports/index.js';
 import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import type { StateNotes } from '../state/index.js';
 import type { SegmentTopics, TopicRequests } from '../topic/index.js';
 
 export interface SourceSubscriptionOptions {
@@ -10,13 +15,14 @@ export interface SourceSubscriptionOptions {
   readonly requests: TopicRequests;
   readonly topics: SegmentTopics;
   readonly subscription: string;
-  /** Called before the subscription is created, if the topic does not have it. */
-  readonly onMissing: () => void;
+  readonly clock: Clock;
+  readonly notes?: StateNotes | undefined;
 }
 
 export class SourceSubscription {
   private creating: Promise<void> | undefined;
   private renewing: Promise<void> | undefined;
+  private missingAtMs: number | undefined;
   private isInDoubt = false;
   private isClosed = false;
 
@@ -34,11 +40,31 @@ export class SourceSubscription {
   private async create(startAt: 'earliest' | 'latest'): Promise<void> {
     const { requests, subscription } = this.options;
     const [exists, isStarting] = await this.lookUp();
-    if (!exists) this.options.onMissing();
+    if (!exists) await this.noteMissing();
     if (startAt === 'latest') await this.startAtEnd();
     await requests.ensureSubscription(subscription);
     // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
     if (isStarting) await this.removeStartMark();
+  }
+
+  /** The rule for a subscription that was found missing. Without the subscription, the broker kept no entries. */
+  async discardRules(): Promise<readonly DiscardRule[]> {
+    const { notes, subscription } = this.options;
+    const beforeMs = notes === undefined ? this.missingAtMs : await notes.missingAtMs();
+    return beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} was deleted`, beforeMs }];
+  }
+
+  /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
+  async noteIfMissing(): Promise<void> {
+    if (!(await this.options.requests.hasSubscription(this.options.subscription))) await this.noteMissing();
+  }
+
+  private async noteMissing(): Promise<void> {
+    const { notes, requests, subscription, clock } = this.options;
+    this.missingAtMs = timeOfDay(clock);
+    // Before its first start, a direction has no notes. Another process may have started it since the subscription was looked up.
+    if (notes === undefined || (await notes.load()).length === 0) return;
+    if (!(await requests.hasSubscription(subscription))) await notes.noteMissing(timeOfDay(clock));
   }
 
   /**
@@ -55,7 +81,8 @@ export class SourceSubscription {
     if (!this.isInDoubt || this.isClosed || this.renewing !== undefined) return;
     const { requests, subscription } = this.options;
     this.isInDoubt = false;
-    this.renewing = requests.ensureSubscription(subscription).then(
+    const renewed = this.noteIfMissing().then(() => requests.ensureSubscription(subscription));
+    this.renewing = renewed.then(
       () => {
         this.renewing = undefined;
         this.retryRenewal();
@@ -77,6 +104,7 @@ export class SourceSubscription {
     this.close();
     await this.renewing;
     await requests.deleteSubscription(subscription, await topics.legacy());
+    await this.options.notes?.remove();
   }
 
   /**

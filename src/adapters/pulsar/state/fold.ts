@@ -147,6 +147,11 @@ export class StateFold implements LogFollower<CursorWrite> {
       store.audit = value;
       return WRITTEN;
     }
+    if (key.type === 'note') {
+      if (value === undefined) store.notes?.delete(key.kind);
+      else store.notes = (store.notes ?? new Map()).set(key.kind, value);
+      return WRITTEN;
+    }
     if (key.type === 'move') {
       store.move = withEntry(store.move, key.kind, value);
       for (const listener of this.moveListeners.get(key.store) ?? []) listener();
@@ -187,7 +192,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     if (key?.type === 'member') this.apply(text, key, { groups: [], intervalMs: LONGEST_HEARTBEAT_MS });
     else if (key?.type === 'pause') this.apply(text, key, {});
     // The move refuses a record without members, and does not take it for a missing one.
-    else if (key?.type === 'move') this.apply(text, key, {});
+    else if (key?.type === 'move' || key?.type === 'note') this.apply(text, key, {});
     else if (key?.type === 'audit') this.apply(text, key, undefined);
     else if (key?.type === 'subscription') this.store(key.store).removeSubscription(key.subscription);
     else if (key?.type === 'cursor') this.store(key.store).putUnreadable(key.segmentId, key.session, error);

@@ -42,6 +42,8 @@ export type RecordKey =
   | { readonly type: 'audit'; readonly store: string }
   /** A record of a move, which the move itself parses. */
   | { readonly type: 'move'; readonly store: string; readonly kind: string }
+  /** A note of a direction from this cluster. */
+  | { readonly type: 'note'; readonly store: string; readonly kind: string }
   /** The changes that isthmus has made to the auto-scale policy of a topic on this cluster. */
   | { readonly type: 'scaling'; readonly topic: string }
   | { readonly type: 'call' };
@@ -137,14 +139,25 @@ export function parseKey(key: string): RecordKey | undefined {
   const parts = key.split('|');
   const [type, first = '', second = '', third = '', fourth = ''] = parts;
   const store = `${first}|${second}`;
-  const counts = { cursor: 5, bundle: 5, member: 2, pause: 4, subscription: 4, audit: 3, move: 4, call: 2, scaling: 2 };
+  const counts = {
+    cursor: 5,
+    bundle: 5,
+    member: 2,
+    pause: 4,
+    subscription: 4,
+    audit: 3,
+    move: 4,
+    note: 4,
+    call: 2,
+    scaling: 2,
+  };
   const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call') return { type };
   if (type === 'scaling') return { type, topic: unquote(first) };
   if (type === 'audit') return { type, store };
-  if (type === 'move') return { type, store, kind: unquote(third) };
+  if (type === 'move' || type === 'note') return { type, store, kind: unquote(third) };
   if (type === 'member') return { type, process: unquote(first) };
   if (type === 'pause') return { type, store, segmentId: third === '' ? undefined : number(third, key) };
   if (type === 'subscription') return { type, store, subscription: unquote(third) };

@@ -53,6 +53,8 @@ export class StoreFold {
   private progress: Map<string, SubscriptionRecord> | undefined;
   /** The progress of the continuous audit, which the audit itself parses. */
   audit: unknown;
+  /** The notes of a direction from this cluster, which `StateNotes` parses. They do not make it a direction to this cluster. */
+  notes: Map<string, unknown> | undefined;
   /** The records of a move, by their kind. */
   move: ReadonlyMap<string, unknown> = NO_ENTRIES;
 

@@ -3,6 +3,7 @@
  * which processes are alive. Losing the state topic loses no messages, but the replicator must then read the remote segments from
  * their start to find duplicates.
  */
+
 import { checkInteger } from '../../../core/errors.js';
 import { getOrCreate, randomId, sharedAbortController, withSignals } from '../../../platform/index.js';
 import type {
@@ -20,6 +21,7 @@ import { StateCursors } from './cursors.js';
 import { StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
 import { isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { StateNotes } from './notes.js';
 import { Presence } from './presence.js';
 import {
   auditKey,
@@ -108,6 +110,11 @@ export class StateTopic {
     return getOrCreate(this.stores, key, () => {
       return new StateCursors(key, this.process, this.log, this.fold, this.clock);
     });
+  }
+
+  /** @internal The notes of a direction from this cluster. */
+  notes(name: StoreName): StateNotes {
+    return new StateNotes(storeKey(name), this.log, this.fold);
   }
 
   /** Returns the store for the progress of the continuous audit of one topic and remote. */

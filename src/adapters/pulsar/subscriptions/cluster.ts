@@ -3,7 +3,7 @@ import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
 import { storedRanges } from '../admin/index.js';
-import { hasEntry, openReader } from '../reading/index.js';
+import { entryIn, openReader } from '../reading/index.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
 import { storeOf } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
@@ -37,13 +37,12 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
       if (segmentTopic === undefined) throw new Error(`${cluster} has no segment ${segmentId}`);
       return openReader(client, { topic: segmentTopic, name, after }, visit);
     },
-    async holds(segmentId, evidence) {
+    async entry(segmentId, evidence) {
       const segmentTopic = (await segmentTopicsOf(options)).get(segmentId);
-      if (segmentTopic === undefined) return true;
-      const holds = await hasEntry({ client, clock: systemClock, topic: segmentTopic, readerName: name }, evidence);
-      if (holds === undefined) throw new Error(`${segmentTopic} does not deliver the entry that was read last`);
-      return holds;
+      if (segmentTopic === undefined) return 'deleted';
+      return entryIn({ client, clock: systemClock, topic: segmentTopic, readerName: name }, evidence);
     },
+    notesTo: (destination) => state.notes(storeOf(topic, cluster, destination)).load(),
     consumers: async (subscription) => (await statisticsOf({ ...options, subscription })).consumers,
     observe: (subscription) => observeSubscription({ ...options, subscription }),
     lock: (subscription) => lockSubscription({ ...options, subscription }),

@@ -1,7 +1,7 @@
 /** Finds the topics that store the segments of a scalable topic. */
 import { IsthmusError, messageOf, show } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
-import { isReplaced } from '../../../core/replication/index.js';
+import { layoutVerdict } from '../../../core/replication/index.js';
 import type { LayoutReader } from '../../../ports/index.js';
 import { segmentSuffix } from '../admin/index.js';
 
@@ -72,14 +72,15 @@ export class SegmentTopics {
   }
 
   /**
-   * Returns an error message if the topic was deleted and recreated since the replicator read its layout. Call this after opening
+   * Returns an error message if the topic was created again or restored since the replicator read its layout. Call this after opening
    * a consumer, so that positions of the deleted topic are never acknowledged on the new one.
    */
   async whyReplaced(): Promise<string | undefined> {
     const { lastYielded } = this;
     if (lastYielded === undefined) return undefined;
     try {
-      return isReplaced(lastYielded, await this.reload()) ? 'the topic was deleted and created again' : undefined;
+      const { answer, reason } = layoutVerdict(await this.reload(), lastYielded);
+      return answer === 'continues' ? undefined : reason;
     } catch (error) {
       return messageOf(error);
     }

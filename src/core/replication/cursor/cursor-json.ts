@@ -58,6 +58,7 @@ const CURSOR = versioned(
     readBack: plain((json) => (json === 'checkpoints' || json === 'nothing' ? json : undefined)),
     firstNewSegmentId: optional(integer),
     lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
+    noted: optional(position),
     lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence }))),
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),

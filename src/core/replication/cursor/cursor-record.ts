@@ -105,6 +105,8 @@ export interface CursorRecord {
    * field out, a source that goes back in time may go unnoticed.
    */
   readonly lastRead?: Evidence & { readonly publishedUpToMs?: number | undefined };
+  /** The position that the note on the source has at least. A store may leave the field out. @internal */
+  readonly noted?: SourcePosition;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
   /**

@@ -3,9 +3,11 @@
  * a stored cursor has passed them. If an operator skips an entry, this is stored before later entries are sent. Otherwise, a
  * crash could undo the skip, and the entry could be sent after the later ones.
  */
+
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { show } from '../../errors.js';
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
+import { createdAtMsOf } from '../continuity/facts.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
 import type { CursorRecord } from './cursor-record.js';
 import { isAlarming, type SourceLoss, withLoss } from './losses.js';
@@ -45,37 +47,6 @@ export function checkpointOf(remote: Segment, record: Checkpoints | undefined): 
   return createdAtMs === createdAtMsOf(remote) ? record?.checkpoints.get(remote.segmentId) : undefined;
 }
 
-type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies'>;
-
-/** The remote segments that a cursor record names. */
-export function remoteSegmentsOf(
-  record: RemoteEvidence,
-): readonly (readonly [segmentId: number, createdAtMs: number])[] {
-  return [
-    ...Object.entries(record.remoteCreatedAtMs ?? {}).map(([id, createdAtMs]) => [Number(id), createdAtMs] as const),
-    ...(record.lastCopies ?? []).map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs] as const),
-  ];
-}
-
-/** True if a cursor record shows that the remote topic was deleted and created again since. */
-export function isRemoteReplaced({ segments }: Pick<Layout, 'segments'>, record: RemoteEvidence): boolean {
-  return remoteSegmentsOf(record).some(([segmentId, knownMs]) => {
-    const segment = segments.get(segmentId);
-    // Pruning never removes the segment with the highest id.
-    const isOther = segment ? createdAtMsOf(segment) !== knownMs : [...segments.keys()].every((id) => id < segmentId);
-    return isOther && !hasOlderSegment(segments, segmentId, knownMs);
-  });
-}
-
-/** True if a layout has a segment from before the given one. A restored topic keeps those, and a new topic has none. */
-export function hasOlderSegment(
-  segments: ReadonlyMap<number, Segment>,
-  segmentId: number,
-  createdAtMs: number,
-): boolean {
-  return [...segments.values()].some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
-}
-
 /** The cursor record of a segment of which nothing is replicated yet. */
 export function newRecord(segment: Segment, session: number): CursorRecord {
   return { session, createdAtMs: createdAtMsOf(segment), drained: false, skipped: [], checkpoints: new Map() };
@@ -84,20 +55,6 @@ export function newRecord(segment: Segment, session: number): CursorRecord {
 /** The first cursor record of a segment whose replication begins after the position `settled`. */
 export function recordAfter(segment: Segment, settled: SourcePosition | undefined): CursorRecord {
   return { ...newRecord(segment, 0), ...(settled === undefined ? {} : { settled, incompleteUpTo: settled }) };
-}
-
-/** True if the topic was recreated between the two layouts, for example if the same segment ids have new creation times. */
-export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout, 'segments'>): boolean {
-  const ids = [...later.segments.keys()];
-  const timeIn = ({ segments }: Pick<Layout, 'segments'>, id: number) => createdAtMsOf(segments.get(id) as Segment);
-  const known = ids.filter((id) => before.segments.has(id));
-  if (known.length > 0) return known.every((id) => timeIn(before, id) !== timeIn(later, id));
-  return Math.min(...ids) < Math.max(...before.segments.keys());
-}
-
-/** The creation time of a segment. 0 for a legacy segment, because the broker does not report its real creation time. */
-export function createdAtMsOf(segment: Segment): number {
-  return isLegacy(segment) ? 0 : segment.createdAtMs;
 }
 
 /** How many operator-skipped positions a cursor record retains after the cursor has passed them. */

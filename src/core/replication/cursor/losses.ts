@@ -51,12 +51,18 @@ export type LossNotice =
 export const DELETED_PARENTS =
   'the remote has gone back in time, and the source has deleted the parents of the segment';
 
+/** The cause of a possible loss of entries that were replicated once. */
+export const RESTORED_REMOTE = 'the remote has gone back in time';
+
+/** The beginning of a cause that only says that nothing rules a loss out. */
+export const UNREADABLE_LIMITS = 'its limits cannot be read';
+
 /** How many losses a cursor record keeps. */
 const KEPT_LOSSES = 10;
 
 /** True if a loss is certain, or if a limit of the source explains it. */
 export function isAlarming({ certainty, cause }: SourceLoss): boolean {
-  return certainty === 'certain' || cause !== undefined;
+  return certainty === 'certain' || cause?.startsWith(UNREADABLE_LIMITS) === false;
 }
 
 /** Adds a loss to a list. If the list is full, the oldest of the least severe earlier losses is dropped. */
@@ -75,9 +81,4 @@ export function countLoss(counters: ReplicatorCounters, { certainty, atMs: _, ..
   }
   counters.possiblyLostAtSource = (counters.possiblyLostAtSource ?? 0) + 1;
   return { type: 'possiblyLostAtSource', ...range };
-}
-
-/** Returns the cause of the first rule that can affect entries which were published after `sinceMs`. */
-export function causeOf(rules: readonly DiscardRule[], sinceMs: number): string | undefined {
-  return rules.find(({ beforeMs }) => sinceMs < beforeMs)?.cause;
 }

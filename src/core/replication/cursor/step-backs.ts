@@ -3,9 +3,8 @@
  * lags, or a power failure. These functions return the cursor record from which replication then continues.
  */
 import { earliest, hasReached, type SourcePosition } from '../../entry/index.js';
-import type { Layout, Segment } from '../../layout/index.js';
-import { createdAtMsOf, hasOlderSegment } from './cursor.js';
-import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
+import type { Layout } from '../../layout/index.js';
+import type { CursorRecord, StepBack } from './cursor-record.js';
 
 export function stepBack(
   side: StepBack['side'],
@@ -35,15 +34,15 @@ export function lastStepBackMs(records: ReadonlyMap<number, CursorRecord>): numb
   return [...records.values()].reduce((latest, { stepBack }) => Math.max(latest, stepBack?.atMs ?? 0), 0);
 }
 
+/** When the source of a direction was last found to have gone back, in milliseconds since the epoch; undefined if never. */
+export function sourceWentBackAtMs(records: ReadonlyMap<number, CursorRecord>): number | undefined {
+  const times = [...records.values()].flatMap((record) => sourceStepBacksOf(record)?.atMs ?? []);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
 /** The position after which a cursor continues to read. */
 export function readFromOf({ settled, emptyUpTo }: CursorRecord): SourcePosition | undefined {
   return hasReached(settled, emptyUpTo) ? settled : emptyUpTo;
-}
-
-/** The source entry that a record relies on. A record of an earlier release has only its position. */
-export function lastReadOf(record: CursorRecord): CursorRecord['lastRead'] {
-  const position = readFromOf(record);
-  return record.lastRead ?? (position && { position: record.settled ?? position });
 }
 
 /** True if a store has lost the write `confirmed`, because the record that it has now is an earlier one. */
@@ -51,31 +50,6 @@ export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: Cur
   if (stored === undefined || stored.session < confirmed.session) return true;
   if (stored.session > confirmed.session) return false;
   return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
-}
-
-/** True if a layout has a segment that is older than all of `before`. A backup brings back pruned ones, and a new topic has none. */
-export function hasRegainedSegment(layout: Pick<Layout, 'segments'>, before: Pick<Layout, 'segments'>): boolean {
-  const oldestMs = ({ segments }: typeof layout) => Math.min(...Array.from(segments.values(), createdAtMsOf));
-  // The age of a legacy segment is unknown.
-  return oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before);
-}
-
-/**
- * True if a topic has undone changes of the layout `before`: a segment is active again, is another one, was never created, or is
- * back after it was pruned.
- */
-export function isEarlierLayout(
-  { segments }: Pick<Layout, 'segments'>,
-  before: Pick<Layout, 'segments'> | undefined,
-): boolean {
-  if (before === undefined) return false;
-  if (hasRegainedSegment({ segments }, before)) return true;
-  const highestId = Math.max(...segments.keys());
-  return [...before.segments.values()].some((known) => {
-    const now = segments.get(known.segmentId);
-    if (now === undefined) return known.segmentId > highestId;
-    return createdAtMsOf(now) !== createdAtMsOf(known) || (known.state === 'sealed' && now.state === 'active');
-  });
 }
 
 /** How many cursors of pruned segments are kept. */
@@ -128,23 +102,6 @@ export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ..
 }
 
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
-  const { settled, settledAtMs, emptyUpTo, lastRead, ...rest } = withoutCheckpoints(record);
+  const { settled, settledAtMs, emptyUpTo, lastRead, noted, ...rest } = withoutCheckpoints(record);
   return withStepBack({ ...rest, ...(step.from && { settled: step.from }), drained: false }, step);
-}
-
-/**
- * Says what has become of the remote segment that got a copy:
- * - `present`: it is in the layout;
- * - `deleted`: the remote has pruned it, or the whole topic was deleted and created again;
- * - `undone`: the layout has an older segment and lacks this one. So the layout has gone back in time, or is outdated.
- */
-export function fateOf(
-  { segmentId, createdAtMs }: LastCopy,
-  segments: ReadonlyMap<number, Segment>,
-): 'present' | 'deleted' | 'undone' {
-  const segment = segments.get(segmentId);
-  if (segment !== undefined && createdAtMsOf(segment) === createdAtMs) return 'present';
-  const all = [...segments.values()];
-  const isPruned = segment === undefined && all.some((one) => one.segmentId > segmentId);
-  return hasOlderSegment(segments, segmentId, createdAtMs) && !isPruned ? 'undone' : 'deleted';
 }

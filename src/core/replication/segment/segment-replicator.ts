@@ -1,5 +1,5 @@
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
-import { isRemoteReplaced } from '../cursor/cursor.js';
+import { isRemoteReplaced } from '../continuity/facts.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
 import { Planner } from '../planning/planner.js';
@@ -165,7 +165,7 @@ export class SegmentReplicator {
         this.state.isPaused = false;
         return this.lanes.pumpAll();
       case 'stop':
-        if (this.state.start.notesCatchUp && this.hasRead) this.state.cursor.writeSoon();
+        if (this.state.start.notesCatchUp) this.state.cursor.writeSoon();
         this.state.phase = this.state.phase === 'waiting' ? 'stopped' : 'stopping';
         if (this.isAtRest) this.state.emit({ type: 'stopped' });
         return this.planner.release();

@@ -2,9 +2,13 @@
  * Writes everything that happens during the replication of one segment as text, called a transcript. Tests can replay it, see
  * CONTRIBUTING.md. It contains no payloads, and only the first digits of the hashes of keys.
  */
+
 import { type Entry, parseEntry, type SourcePosition } from '../../entry/index.js';
 import { hasShape, shapeOf, shapeText } from '../../layout/index.js';
 import { FULL_RANGE, hashKey } from '../../ring/index.js';
+import type { ContinuityFacts } from '../continuity/decision.js';
+import type { CursorRecord } from '../cursor/cursor-record.js';
+import type { SourceLoss } from '../cursor/losses.js';
 import type { FoundCopy } from '../recovery/found.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 import type { Recovery, SegmentEffect, SegmentEvent, SegmentReplicatorStart } from '../segment/segment-events.js';
@@ -18,6 +22,7 @@ import {
   resultText,
   sendText,
   timeText,
+  verdictLines,
   type Wording,
 } from './transcript.js';
 
@@ -87,6 +92,14 @@ export class SegmentTrace implements Wording {
     if (effect.type === 'close') this.lanes.delete(effect.laneId);
   }
 
+  /** @internal Shows the facts of a step back, and the cursor from which the next run continues. */
+  wentBack(facts: ContinuityFacts, rewound: CursorRecord): void {
+    const { side, from, to } = rewound.stepBack ?? {};
+    const known = Object.entries(facts).map(([name, value]) => `${name}=${value}`);
+    this.addLine(`> check ${side} from=${positionText(from)} to=${positionText(to)} ${known.join(' ')}`);
+    for (const line of verdictLines(facts, rewound)) this.addLine(line);
+  }
+
   private addLine(line: string): void {
     if (this.layout === undefined) this.early.push(line);
     else this.write(line);
@@ -100,7 +113,7 @@ export class SegmentTrace implements Wording {
         return [
           ...event.entries.map(({ position, bytes }) => this.entryLine(position, bytes)),
           ...(event.ended ? ['> seal'] : []),
-          '> read',
+          event.gap ? `> read gap ${positionText(event.gap.upTo)} ${gapText(event.gap.loss)}` : '> read',
         ];
       case 'readFailed':
         return ['> read fails'];
@@ -167,7 +180,10 @@ export class SegmentTrace implements Wording {
       case 'wake':
         return [];
       case 'start':
-        return [event.isRebuilt === true ? '> start rebuilt' : '> start'];
+        return [
+          ...(event.acknowledged ? [`> expire ${positionText(event.acknowledged)}`] : []),
+          event.isRebuilt ? '> start rebuilt' : event.onlyMarkers ? '> start markers' : '> start',
+        ];
       case 'granted':
       case 'pause':
       case 'resume':
@@ -241,6 +257,10 @@ export class SegmentTrace implements Wording {
     if (chunk !== undefined) return `chunk ${content} ${key}`;
     return `${numMessagesInBatch === undefined ? 'single' : 'entry'} ${content}`;
   }
+}
+
+function gapText(loss: SourceLoss | undefined): string {
+  return loss === undefined ? 'harmless' : loss.certainty;
 }
 
 function recoveryText(recovery: Recovery, earlier: readonly FoundCopy[]): string {

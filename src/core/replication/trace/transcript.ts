@@ -1,4 +1,5 @@
 /** Formats positions, entries, send results and effects for transcripts: text logs of a replicator. See CONTRIBUTING.md. */
+
 import {
   type Codecs,
   type Entry,
@@ -9,6 +10,7 @@ import {
   verifyChecksum,
 } from '../../entry/index.js';
 import { formatRange } from '../../ring/index.js';
+import { type ContinuityFacts, continuity } from '../continuity/decision.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { FoundCopy } from '../recovery/found.js';
 import type { RemoteTopicLayout, Send, SendResult } from '../remote-values.js';
@@ -38,6 +40,11 @@ export function recordText({ session, settled, drained, skipped, checkpoints }: 
     ...[...checkpoints].map(([segmentId, at]) => `checkpoint ${positionText(at)} in ${segmentId}`),
     ...(session === 1 ? [] : [`session ${session}`]),
   ].join(', ');
+}
+
+export function verdictLines(facts: ContinuityFacts, rewound: CursorRecord): readonly string[] {
+  const { answer, reason } = continuity(facts);
+  return [`${answer}: ${reason}`, `continue at ${recordText(rewound)}`];
 }
 
 export function foundText(copies: readonly FoundCopy[] | undefined): string {

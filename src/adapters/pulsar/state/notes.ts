@@ -1,0 +1,100 @@
+/**
+ * The notes of one direction, in the state topic of its source: how far each segment is replicated, and when the subscription was
+ * found missing. The key of a note has the session of its cursor, so that a late write of an old process replaces no newer one.
+ */
+import { earliest, hasReached, later } from '../../../core/entry/index.js';
+import { integer, optional, position, record, versioned } from '../../../core/forms/index.js';
+import type { Layout } from '../../../core/layout/index.js';
+import { noteOf, type SourceNote, type SourceNotes } from '../../../core/replication/index.js';
+import type { CursorWrite } from '../../../ports/index.js';
+import type { StateFold } from './fold.js';
+import type { StateLog } from './log.js';
+
+type Stored = SourceNote & { readonly segmentId: number; readonly session: number };
+
+const NOTE = versioned(
+  'a note in the state topic',
+  1,
+  record<Stored>({
+    ...{ segmentId: integer, session: integer, createdAtMs: integer },
+    ...{ first: optional(position), last: optional(position) },
+  }),
+);
+const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
+/** So many notes of pruned segments stay, as do their cursors. */
+const KEPT_PRUNED = 100;
+
+export class StateNotes {
+  constructor(
+    private readonly store: string,
+    private readonly log: StateLog<CursorWrite>,
+    private readonly fold: StateFold,
+  ) {}
+
+  async load(): Promise<SourceNotes> {
+    await this.log.sync();
+    return this.known();
+  }
+
+  /** Extends the note of a segment, unless it covers the given one already. */
+  async write(note: Stored): Promise<void> {
+    if (!this.log.isFollowing) await this.log.sync();
+    const { segmentId, session } = note;
+    const others = this.known(`${segmentId}.`);
+    const known = noteOf(others, segmentId, note.createdAtMs);
+    if (known !== undefined && hasReached(known.last, note.last)) return;
+    const first = known?.first && note.first ? earliest(known.first, note.first) : (known?.first ?? note.first);
+    await this.append(keyOf(note), NOTE.format({ ...note, first, last: later(known?.last, note.last) }));
+    this.deleteSoon(others.filter((one) => one.session < session));
+  }
+
+  /** Deletes the notes of the oldest pruned segments. */
+  sweep({ segments, nextSegmentId }: Layout): void {
+    if (nextSegmentId - segments.size <= KEPT_PRUNED) return;
+    const pruned = (all: readonly Stored[]) =>
+      all
+        .filter(({ segmentId }) => segmentId < nextSegmentId && !segments.has(segmentId))
+        .sort((a, b) => b.segmentId - a.segmentId);
+    this.log
+      .sync()
+      .then(() => this.deleteSoon(pruned(this.known()).slice(KEPT_PRUNED)))
+      .catch(() => undefined);
+  }
+
+  /** When the subscription was last found missing, in milliseconds since the epoch. */
+  async missingAtMs(): Promise<number | undefined> {
+    await this.log.sync();
+    const stored = this.stored.get('missing');
+    return stored === undefined ? undefined : MISSING.parse(stored).atMs;
+  }
+
+  async noteMissing(atMs: number): Promise<void> {
+    await this.append('missing', MISSING.format({ atMs: Math.floor(atMs) }));
+  }
+
+  async remove(): Promise<void> {
+    await this.log.sync();
+    await Promise.all([...this.stored.keys()].map((name) => this.append(name, undefined)));
+  }
+
+  private get stored(): ReadonlyMap<string, unknown> {
+    return this.fold.store(this.store).notes ?? new Map();
+  }
+
+  private known(prefix = ''): Stored[] {
+    const names = [...this.stored.keys()].filter((name) => name !== 'missing' && name.startsWith(prefix));
+    return names.map((name) => NOTE.parse(this.stored.get(name)));
+  }
+
+  private deleteSoon(notes: readonly Stored[]): void {
+    for (const note of notes) this.append(keyOf(note), undefined).catch(() => undefined);
+  }
+
+  private append(name: string, value: object | undefined): Promise<unknown> {
+    return this.log.append(`note|${this.store}|${name}`, value);
+  }
+}
+
+function keyOf({ segmentId, session }: Stored): string {
+  return `${segmentId}.${session}`;
+}

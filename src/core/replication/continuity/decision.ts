@@ -1,0 +1,88 @@
+/**
+ * Decides whether a log continues where isthmus has stopped. The replicator, sleep, the audit, switches and cut-overs all ask this
+ * one table. They differ only in the facts that they know. The manual prints the table.
+ */
+
+/** A fact that is left out matches no row that names it. */
+export interface ContinuityFacts {
+  /** What has become of a remembered segment. `untimed`: it is a classic partition, which has no time of creation. */
+  readonly segment?: 'same' | 'pruned' | 'reopened' | 'undone' | 'replaced' | 'untimed';
+  /** What has become of a remembered entry. `shifted`: it is there, but the range after it is not empty as remembered. */
+  readonly entry?: 'same' | 'shifted' | 'deleted' | 'gone' | 'unknown';
+  /** The note on the source, compared with the one that the cursor remembers. */
+  readonly note?: 'same' | 'earlier' | 'unknown';
+  /**
+   * The former content of a range that the source has passed without the replicator. `kept`: its entries are still stored.
+   * `beginning`: it is the range before the oldest ledger, which every first read passes.
+   */
+  readonly gap?: 'nothing' | 'kept' | 'entries' | 'unknown' | 'beginning';
+  /**
+   * Whether isthmus had replicated entries in that range. `current`: it had not. `outdated`: it had, and a later cursor says so.
+   * `behind`: it had, and the cursor has gone back since.
+   */
+  readonly cursor?: 'current' | 'outdated' | 'behind' | 'unknown';
+  /** Whether a limit of the source, or the loss of the subscription, can have deleted entries since the last catch-up. */
+  readonly limit?: 'none' | 'struck' | 'unreadable';
+  /** `brief`: the segment is known to have had no further entry less than two minutes ago. */
+  readonly absence?: 'brief' | 'long';
+}
+
+export type FactName = keyof ContinuityFacts;
+
+export interface Verdict {
+  /** With `unknown`, the caller must wait and ask again. With `passed`, it continues and logs the gap. */
+  readonly answer: 'continues' | 'passed' | 'new' | 'wentBack' | 'lost' | 'maybeLost' | 'unknown';
+  readonly reason: string;
+  readonly when: { readonly [Name in FactName]?: readonly ContinuityFacts[Name][] };
+}
+
+const row = (when: Verdict['when'], answer: Verdict['answer'], reason: string): Verdict => ({ when, answer, reason });
+
+const CONTINUES = row({}, 'continues', 'no fact speaks against it');
+
+/** The first row that matches decides. */
+export const CONTINUITY: readonly Verdict[] = [
+  row({ segment: ['replaced'] }, 'new', 'the topic was deleted and created again'),
+  row({ segment: ['untimed'], entry: ['gone'] }, 'new', 'the partition was deleted and created again'),
+  row({ entry: ['gone'] }, 'wentBack', 'the segment ends before a known entry, or has another one there'),
+  row({ entry: ['unknown'] }, 'unknown', 'the broker does not deliver the entry that was read last'),
+  row({ note: ['earlier'], entry: ['deleted'] }, 'wentBack', 'the source has forgotten the note of the last entry'),
+  row({ note: ['unknown'], entry: ['deleted'] }, 'unknown', 'the last entry is deleted, and its note cannot be read'),
+  row({ segment: ['undone'] }, 'wentBack', 'a split, a merge or a pruning is undone'),
+  row({ segment: ['reopened'] }, 'wentBack', 'a sealed segment takes entries again'),
+  row({ gap: ['kept'], cursor: ['outdated', 'behind'] }, 'continues', 'isthmus itself has moved the subscription'),
+  row({ gap: ['kept'], limit: ['struck'] }, 'continues', 'a limit has moved the subscription past stored entries'),
+  row({ gap: ['kept'] }, 'wentBack', 'the cursors were restored, or an operator has moved the subscription'),
+  row({ gap: ['entries'] }, 'lost', 'the source has deleted entries that the destination lacks'),
+  row({ gap: ['unknown', 'beginning'], limit: ['struck'] }, 'maybeLost', 'a limit can have deleted entries'),
+  row({ gap: ['unknown', 'beginning'], cursor: ['behind'] }, 'maybeLost', 'the destination has gone back in time'),
+  row({ gap: ['unknown'], absence: ['brief'] }, 'continues', 'no known limit deletes entries so soon'),
+  row({ gap: ['unknown'], limit: ['unreadable'] }, 'maybeLost', 'the limits of the source cannot be read'),
+  row(
+    { gap: ['unknown'], cursor: ['unknown'] },
+    'maybeLost',
+    'the source keeps no notes that would rule out a restore',
+  ),
+  row({ gap: ['unknown'] }, 'passed', 'only an operator can have deleted entries'),
+  CONTINUES,
+];
+
+function conditionsOf({ when }: Verdict): readonly [FactName, readonly unknown[]][] {
+  return Object.entries(when) as [FactName, readonly unknown[]][];
+}
+
+/** The first row that the facts match, or can still match when those in `open` are known. */
+function firstRow(facts: ContinuityFacts, open: readonly FactName[]): Verdict {
+  const mayMatch = (verdict: Verdict) =>
+    conditionsOf(verdict).every(([name, values]) => open.includes(name) || values.includes(facts[name]));
+  return CONTINUITY.find(mayMatch) ?? CONTINUES;
+}
+
+export function continuity(facts: ContinuityFacts): Verdict {
+  return firstRow(facts, []);
+}
+
+/** Facts cost requests. Of those in `open`, returns the one that the decision needs next; undefined if it needs none. */
+export function neededFact(facts: ContinuityFacts, open: readonly FactName[]): FactName | undefined {
+  return conditionsOf(firstRow(facts, open)).find(([name]) => open.includes(name))?.[0];
+}

@@ -1,0 +1,98 @@
+/** Turns layouts, entries, notes and limits into the facts of the decision. */
+import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
+import type { CursorRecord } from '../cursor/cursor-record.js';
+import { type Evidence, entryChecksum } from '../cursor/evidence.js';
+import type { StoredEntry } from '../remote-values.js';
+import { type ContinuityFacts, continuity, type Verdict } from './decision.js';
+
+type Segments = Pick<Layout, 'segments'>;
+export type Fact<Name extends keyof ContinuityFacts> = NonNullable<ContinuityFacts[Name]>;
+
+/** The creation time of a segment. 0 for a legacy segment, because the broker does not report its real creation time. */
+export function createdAtMsOf(segment: Segment): number {
+  return isLegacy(segment) ? 0 : segment.createdAtMs;
+}
+
+/** What has become of the segment with this id and creation time. `undone` can also mean that the layout is outdated. */
+export function segmentFact({ segments }: Segments, segmentId: number, createdAtMs: number): Fact<'segment'> {
+  const [now, all] = [segments.get(segmentId), [...segments.values()]];
+  if (now !== undefined && createdAtMsOf(now) === createdAtMs) return 'same';
+  // Pruning never removes the segment with the highest id.
+  if (now === undefined && all.some((one) => one.segmentId > segmentId)) return 'pruned';
+  // A restored topic keeps the segments from before this one, and a new topic has none.
+  const hasOlder = all.some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
+  return hasOlder && now?.createdAtEpoch !== 0 ? 'undone' : 'replaced';
+}
+
+/** True if the topic was recreated between the two layouts, for example if the same segment ids have new creation times. */
+export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout, 'segments'>): boolean {
+  const known = [...later.segments.values()].flatMap((now) => before.segments.get(now.segmentId) ?? []);
+  if (known.length > 0) return known.every((one) => segmentFact(later, one.segmentId, createdAtMsOf(one)) !== 'same');
+  return Math.min(...later.segments.keys()) < Math.max(...before.segments.keys());
+}
+
+/** The verdict on a whole topic, whose layout was `before`. */
+export function layoutVerdict(layout: Segments, before: Segments | undefined): Verdict {
+  return continuity({ segment: before === undefined ? 'same' : layoutFact(layout, before) });
+}
+
+function layoutFact(layout: Segments, before: Segments): Fact<'segment'> {
+  const oldestMs = ({ segments }: Segments) => Math.min(...Array.from(segments.values(), createdAtMsOf));
+  // Only a backup brings back a segment that is older than all known ones. The age of a legacy segment is unknown.
+  if (oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)) return 'undone';
+  if (isReplaced(before, layout)) return 'replaced';
+  for (const known of before.segments.values()) {
+    const now = layout.segments.get(known.segmentId);
+    if (now === undefined || createdAtMsOf(now) !== createdAtMsOf(known)) {
+      if (segmentFact(layout, known.segmentId, createdAtMsOf(known)) !== 'pruned') return 'undone';
+    } else if (known.state === 'sealed' && now.state === 'active') return 'reopened';
+  }
+  return 'same';
+}
+
+type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies'>;
+
+/** The remote segments that a cursor record names. */
+export function remoteSegmentsOf(
+  record: RemoteEvidence,
+): readonly (readonly [segmentId: number, createdAtMs: number])[] {
+  return [
+    ...Object.entries(record.remoteCreatedAtMs ?? {}).map(([id, createdAtMs]) => [Number(id), createdAtMs] as const),
+    ...(record.lastCopies ?? []).map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs] as const),
+  ];
+}
+
+/** True if a cursor record shows that the remote topic was deleted and created again since. */
+export function isRemoteReplaced(layout: Segments, record: RemoteEvidence): boolean {
+  return remoteSegmentsOf(record).some((one) => continuity({ segment: segmentFact(layout, ...one) }).answer === 'new');
+}
+
+/** Compares a remembered entry with the first one that a read from its position has found. Undefined if that is a later one. */
+export function entryFact({ position, checksum }: Evidence, found: StoredEntry | undefined): Fact<'entry'> | undefined {
+  if (found === undefined || !isSameEntry(found.position, position)) return undefined;
+  return entryChecksum(found.bytes) === checksum ? 'same' : 'gone';
+}
+
+/**
+ * What isthmus has replicated of a segment, as it has noted that on the source. A restore of the source takes the note back, and a
+ * restore of the destination takes the cursor back. So each shows the restore of the other, even after all entries are deleted.
+ */
+export interface SourceNote {
+  readonly createdAtMs: number;
+  /** The first entry that was read, and the furthest position of the cursor. */
+  readonly first?: SourcePosition | undefined;
+  readonly last?: SourcePosition | undefined;
+}
+
+/** A segment id can have several notes, of several processes or topics. */
+export type SourceNotes = readonly (SourceNote & { readonly segmentId: number })[];
+
+export function noteOf(notes: SourceNotes, segmentId: number, createdAtMs: number | undefined): SourceNote | undefined {
+  const own = notes.filter((note) => note.segmentId === segmentId && note.createdAtMs === createdAtMs);
+  return own.reduce<SourceNote | undefined>((a, b) => (a && !isAfter(b.last, a.last) ? a : b), undefined);
+}
+
+export function noteFact(notes: SourceNotes, segmentId: number, { createdAtMs, noted }: CursorRecord): Fact<'note'> {
+  return hasReached(noteOf(notes, segmentId, createdAtMs)?.last, noted) ? 'same' : 'earlier';
+}

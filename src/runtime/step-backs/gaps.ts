@@ -1,0 +1,111 @@
+/** Collects the facts about a range of entries, or a whole segment, that the source has deleted. */
+import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import {
+  type DiscardRule,
+  type Fact,
+  noteOf,
+  RESTORED_REMOTE,
+  type SourceGap,
+  type SourceLoss,
+  UNREADABLE_LIMITS,
+} from '../../core/replication/index.js';
+import { RETRY, retry, timeOfDay } from '../../platform/index.js';
+import type { Clock, CursorRecord, EntrySource, Random } from '../../ports/index.js';
+import { ask, type FactSources } from './ask.js';
+
+export interface GapPorts {
+  readonly source: EntrySource;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** A place at which a cursor has found that the source has passed a range. */
+export interface GapPlace {
+  readonly segmentId: number;
+  /** The latest cursor of the segment. */
+  readonly record: CursorRecord;
+  readonly from: SourcePosition | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** An unknown limit is assumed to need this time to delete an entry with its ledger, in milliseconds. */
+const BRIEF_MS = 120_000;
+
+/** The entries after the place were published after this time. */
+function caughtUpAtMs({ source }: GapPorts, { segmentId, record, from }: GapPlace): number {
+  return Math.max(record.createdAtMs ?? 0, record.caughtUpAtMs ?? 0, source.emptyAtMs?.(segmentId, from) ?? 0);
+}
+
+/** Replication of a segment that is older than its direction begins at the first entry that the source still has. */
+function isOwed({ segmentId, record, from }: GapPlace): boolean {
+  return from !== undefined || segmentId >= (record.firstNewSegmentId ?? Number.POSITIVE_INFINITY);
+}
+
+/** Finds what can have deleted entries after the place. A source that keeps failing must not block replication. */
+export async function limitAt(ports: GapPorts, place: GapPlace): Promise<{ fact: Fact<'limit'>; cause?: string }> {
+  const load = async () => (await ports.source.discardRules?.()) ?? [];
+  const rules = await retry(load, RETRY.command, { ...ports, signal: place.signal }).catch((error): DiscardRule[] => {
+    place.signal.throwIfAborted();
+    return [{ cause: `${UNREADABLE_LIMITS}: ${messageOf(error)}`, beforeMs: Number.POSITIVE_INFINITY }];
+  });
+  const causes = rules.flatMap(({ cause, beforeMs }) => (caughtUpAtMs(ports, place) < beforeMs ? cause : []));
+  const cause = causes.find((one) => !one.startsWith(UNREADABLE_LIMITS));
+  if (cause !== undefined) return { fact: 'struck', cause };
+  return causes[0] === undefined ? { fact: 'none' } : { fact: 'unreadable', cause: causes[0] };
+}
+
+/** Returns the loss that a range stands for, or `passed` if the range is worth only a line in the log. */
+export async function judgeGap(
+  ports: GapPorts,
+  place: GapPlace,
+  sources: Pick<FactSources, 'gap' | 'cursor' | 'absence'>,
+): Promise<SourceLoss | 'passed' | undefined> {
+  const { source, clock } = ports;
+  let limit: Awaited<ReturnType<typeof limitAt>> | undefined;
+  const { answer, when } = await ask({
+    async limit() {
+      if (isOwed(place) || place.record.stepBack !== undefined) limit = await limitAt(ports, place);
+      return limit?.fact;
+    },
+    async absence() {
+      // Without notes, nothing shows that the time in the cursor is from before a restore.
+      const atMs = source.notes ? caughtUpAtMs(ports, place) : source.emptyAtMs?.(place.segmentId, place.from);
+      return timeOfDay(clock) - (atMs ?? Number.NEGATIVE_INFINITY) < BRIEF_MS ? 'brief' : 'long';
+    },
+    ...sources,
+  });
+  if (answer !== 'lost' && answer !== 'maybeLost') return answer === 'passed' ? answer : undefined;
+  const cause = when.limit ? limit?.cause : when.cursor?.includes('behind') ? RESTORED_REMOTE : undefined;
+  const certainty = answer === 'lost' ? 'certain' : 'possible';
+  return {
+    certainty,
+    atMs: Math.floor(timeOfDay(clock)),
+    ...(place.from && { from: place.from }),
+    ...(cause && { cause }),
+  };
+}
+
+/** Judges a gap that a read has reported. `isResent` is true if the segment has begun before the position of its subscription. */
+export async function lossIn(
+  ports: GapPorts,
+  place: GapPlace,
+  { upTo, held }: SourceGap,
+  isResent: boolean,
+): Promise<SourceLoss | 'passed' | undefined> {
+  const { segmentId, record, from } = place;
+  const isKnown = from !== undefined || held === 'nothing' || (held === 'entries' && (isResent || isOwed(place)));
+  const loss = await judgeGap(ports, place, {
+    gap: async () => (isKnown ? held : 'beginning'),
+    async cursor() {
+      const { side, to } = record.stepBack ?? {};
+      const notes = await ports.source.notes?.load();
+      if (notes === undefined) return from && side !== 'source' && isAfter(to, from) ? 'behind' : 'unknown';
+      // The note of a restored source covers entries that were replicated before its cursor began again.
+      if (from === undefined && side === 'source') return 'current';
+      const { first, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
+      return first && isAfter(last, from) && hasReached(upTo, first) ? 'behind' : 'current';
+    },
+  });
+  return typeof loss === 'object' ? { ...loss, to: upTo } : loss;
+}
