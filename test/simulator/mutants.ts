@@ -149,8 +149,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a classic topic is taken for rebuilt although it has the entry at the cursor (R12c, rebuilt source)',
     file: 'runtime/segment/rebuilt-source.ts',
-    from: 'comparePositions(last, settled) < 0',
-    to: 'comparePositions(last, settled) >= 0',
+    from: 'if (!hasReached(last, settled))',
+    to: 'if (hasReached(last, settled))',
     breaks: ['duplicates', 'cursor', 'progress', 'reports'],
     seeds: 400,
     options: { hosts: 'none' },
@@ -758,8 +758,8 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (before === undefined || !isReplaced(before, layout)) return false;',
-    to: 'if (before === undefined || layout !== undefined) return false;',
+    from: "if (answer !== 'new') return answer === 'continues';",
+    to: "return answer !== 'wentBack';",
     test: 'runtime/rebuilt-source.test.ts',
   },
   {

@@ -16,8 +16,8 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: nobody asks whether the source still has the entry that was read last',
     file: CHECK,
-    from: 'if (withSource && !(await this.sourceHolds()))',
-    to: 'if (false)',
+    from: 'withSource ? await this.sourceEntry(note)',
+    to: 'false ? await this.sourceEntry(note)',
   }),
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
@@ -34,20 +34,20 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: a drained segment is not read again when the source has forgotten its seal',
     file: CHECK,
-    from: 'if (stored.drained && !this.signal.aborted && !(await this.hasEnded(stored))) {',
-    to: 'if (false) {',
+    from: 'mayReopen && !(await this.hasEnded(stored))',
+    to: 'false',
   }),
   withRestores('readBack', {
     what: 'restore: nobody asks whether a remote that is read back still has its last copy',
     file: 'runtime/step-backs/lost-copies.ts',
-    from: "(await remote.holds?.(segmentId, copy)) === false ? 'lost' : 'kept'",
-    to: "'kept'",
+    from: '(await remote.holds?.(copy.segmentId, copy)) === false',
+    to: 'false',
   }),
   withRestores('window', {
     what: 'restore: a watermark before the last confirmed copy is not noticed',
     file: 'runtime/step-backs/lost-copies.ts',
-    from: "hasReached(watermark?.position, copy.position) ? 'kept' : 'lost'",
-    to: "true ? 'kept' : 'lost'",
+    from: 'hasReached(watermark?.position, copy.position)',
+    to: 'true',
   }),
   withRestores('window', {
     what: 'restore: a watermark of an entry that the source has forgotten is believed',
@@ -58,7 +58,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: the lost copies of a drained parent segment are not noticed',
     file: CHECK,
-    from: "if (states.includes('lost')) rewinds.set(segmentId, { ...record, drained: false });",
+    from: 'if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });',
     to: '',
   }),
   withRestores('readBack', {
@@ -76,14 +76,14 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: an earlier layout of the source is taken for a later one',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (isEarlierLayout(layout, this.sourceLayout)) return this.restart();',
+    from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
     to: '',
   }),
   withRestores('readBack', {
     what: 'restore: a gap at the start of the entries that are sent again is no loss',
-    file: 'runtime/replicator/losses.ts',
-    from: "isResent && held === 'entries'",
-    to: 'false',
+    file: 'runtime/step-backs/gaps.ts',
+    from: 'isResent || isOwed(place)',
+    to: 'isOwed(place)',
   }),
   withRestores('readBack', {
     what: 'restore: a shared segment starts before its drained parent is checked for new entries',
@@ -110,6 +110,20 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
 /** The simulator does not find these. */
 export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
+    what: 'restore: a source that keeps no entry is not compared with its note',
+    file: 'core/replication/continuity/facts.ts',
+    from: "? 'same' : 'earlier'",
+    to: "? 'same' : 'same'",
+    test: 'adapters/pulsar/ledgers.test.ts',
+  },
+  {
+    what: 'restore: a subscription that is created again after a rollover counts as a restore',
+    file: CHECK,
+    from: 'isAfter(record.emptyUpTo, record.settled) &&',
+    to: 'false &&',
+    test: 'adapters/pulsar/ledgers.test.ts',
+  },
+  {
     what: 'restore: an entry at a position that was deleted is not noticed',
     file: 'core/replication/cursor/evidence.ts',
     from: '{ position, checksum: 0 }',
@@ -133,15 +147,15 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: an earlier layout of the remote is taken for a later one',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (isEarlierLayout(layout, this.remoteLayout)) return this.restart();',
+    from: 'if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;',
     to: '',
     test: BACK_IN_TIME,
   },
   {
     what: 'restore: a layout that brings back a pruned segment is taken for a new topic',
-    file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (hasRegainedSegment(layout, before)) return false;',
-    to: '',
+    file: 'core/replication/continuity/facts.ts',
+    from: 'oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)',
+    to: 'false',
     test: BACK_IN_TIME,
   },
   {

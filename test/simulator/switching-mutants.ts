@@ -89,8 +89,8 @@ const HISTORY_CHANGES = [
   {
     what: 'copies that a restored cluster has lost count as stored until a replicator notices',
     file: 'runtime/subscriptions/history.ts',
-    from: 'return !hasReached(result.watermark, copy.position);',
-    to: 'return false;',
+    from: 'hasReached(result.watermark, copy.position)',
+    to: 'true',
   },
   {
     what: 'the messages that a third cluster has forgotten count as sent',
@@ -101,8 +101,8 @@ const HISTORY_CHANGES = [
   {
     what: 'a follower does not notice that other entries have the positions that it has counted',
     file: 'runtime/subscriptions/counter.ts',
-    from: 'if (witness && (await',
-    to: 'if (false && (await',
+    from: 'witness && (await entryOn',
+    to: 'undefined && (await entryOn',
   },
 ];
 

@@ -109,6 +109,8 @@ function isAfter(a: SourcePosition, b: SourcePosition): boolean {
 export class SegmentStage {
   /** If set, processes start as under `createReplicator`, which records where the remote has to be searched. */
   search: Pick<CursorRecord, 'readBack'> | undefined;
+  /** The cursor after a step back. Its copies are not searched, and it can give the segment a new name. */
+  rewound: CursorRecord | undefined;
   nowMs = START_MS;
   readonly lines: string[] = [];
   readonly source = new SourceLog();
@@ -152,7 +154,7 @@ export class SegmentStage {
   }
 
   get identity(): SegmentIdentity {
-    return { segmentId: this.segment.segmentId, createdAtMs: this.record?.renamed?.atMs ?? 0 };
+    return { segmentId: this.segment.segmentId, createdAtMs: this.rewound?.renamed?.atMs ?? 0 };
   }
 
   get record(): CursorRecord | undefined {
@@ -480,7 +482,7 @@ export class Process {
         segment: searched,
         checkpoint,
         knowsCopies: false,
-        settled: undefined,
+        settled: this.stage.rewound?.settled,
         producer,
         signal: new AbortController().signal,
         onPiece: (piece) => copies.push(...piece),

@@ -176,8 +176,6 @@ class Story {
   private stage: SegmentStage | undefined;
   private name = 'one';
   private kept: (() => Promise<void>) | undefined;
-  /** The cursor after a step back. */
-  private rewound: CursorRecord | undefined;
   /** Each restores the remote as it was after the copy of a source position. */
   private readonly backups = new Map<string | undefined, () => void>();
   private remembered: SegmentStage['record'];
@@ -205,7 +203,7 @@ class Story {
         this.source = { range: rangeOf(first) };
         return;
       case 'remote':
-        return this.rewound === undefined ? this.build(words) : undefined;
+        return this.stage?.rewound === undefined ? this.build(words) : undefined;
       case 'check':
         return this.check(first as StepBack['side'], optionsIn(words));
       case 'options':
@@ -213,7 +211,7 @@ class Story {
         if (this.stage !== undefined) this.stage.options = this.options;
         return;
       case 'cursor':
-        return this.world.replaceRecord({ ...this.rewound, ...recordOf(words.join(' ')) });
+        return this.world.replaceRecord(recordOf(words.join(' ')));
       case 'search':
         this.world.search = first === 'everywhere' ? {} : { readBack: 'checkpoints' };
         return;
@@ -350,14 +348,14 @@ class Story {
     const [record, step] = [world.record ?? recordOf('nothing'), stepBack(side, world.nowMs, at(from), at(to))];
     await this.process.crash();
     if (side === 'remote') this.backups.get(from)?.();
-    this.rewound =
+    world.rewound =
       side === 'remote'
         ? afterRemoteWentBack(record, step, new Set())
         : afterSourceWentBack(record, step, world.remote.supports.dedup === 'window');
     world.source.entries = world.source.entries.filter(({ position }) => hasReached(step.from, position));
     world.source.acknowledged = undefined;
-    world.replaceRecord(this.rewound);
-    for (const line of verdictLines(facts, this.rewound)) world.say(line);
+    world.replaceRecord(world.rewound);
+    for (const line of verdictLines(facts, world.rewound)) world.say(line);
   }
 
   private build(words: readonly string[]): void {
