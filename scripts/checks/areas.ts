@@ -17,7 +17,7 @@ export interface Area {
 /** The areas of the files in test/pulsar, by the start of their names. Any other file belongs to `replication`. */
 const BROKER_FILES = {
   moves: /^(move|cutover)/,
-  operations: /^(switch|verify|check|commands|config|health|losses|policies|topic-creation|back-in-time)/,
+  operations: /^(switch|verify|check|commands|config|health|losses|policies|topic-creation)/,
   deployments: /^(deployments|secure|bad-input|broker-limits|message-size)/,
   adapter: /^(admin|identity|layout|leader|remote|restore|source|state|java-client|fault-run-clients)/,
 };

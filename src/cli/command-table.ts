@@ -181,7 +181,7 @@ const TABLE = {
     options: ['cluster', 'from', 'to', 'dry-run'],
     summary: 'close the reports of lost messages and of restored clusters',
     details: 'It changes no message. A later loss is reported again.',
-    examples: ['accept-loss shop/eu/orders --dry-run', 'accept-loss --all --to west'],
+    examples: ['accept-loss shop/eu/orders --dry-run', "accept-loss 'shop/eu/*' --to west"],
   },
   merge: {
     group: 'Intervene',

@@ -1,4 +1,5 @@
 /** Keeps docs/reference and the shown examples equal to the code. `UPDATE_DOCS=1 npx vitest run project/reference` rewrites them. */
+import { continuityParts } from './reference/continuity.js';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -17,6 +18,7 @@ const REFERENCE: Record<string, () => Record<string, string>> = {
   'docs/reference/status.md': statusParts,
   'docs/reference/errors.md': errorParts,
   'docs/reference/deprecated.md': deprecatedParts,
+  'docs/internals/runtime.md': continuityParts,
 };
 
 /** These pages take their sentences from comments. Only their names are compared, so that an edited comment fails no test. */

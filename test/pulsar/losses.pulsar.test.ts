@@ -177,7 +177,7 @@ const ABSENCES: readonly Absence[] = [
   },
   {
     name: 'forgotten',
-    title: 'a cleared backlog of which no trace is left is reported as possibly lost',
+    title: 'a cleared backlog of which no trace is left is no problem, because only an operator can have caused it',
     async act(topic) {
       await send(topic, 30);
       await onSubscription('POST', topic, '/skip-all');
@@ -185,7 +185,7 @@ const ABSENCES: readonly Absence[] = [
       await send(topic, 10);
     },
     kept: 10,
-    reported: [['possible', undefined]],
+    reported: [],
   },
   {
     name: 'unsubscribed',

@@ -170,12 +170,13 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   lagUnknown: critical('check that the source answers requests for the statistics of the topic', EFFECT),
   /**
-   * The source has deleted a ledger or a segment that isthmus had not read to its end, and keeps no record of its contents. So
-   * isthmus cannot tell whether messages are lost. The problem lasts until an operator accepts it.
-   * Do: Find out whether a time to live, a quota or an operator has removed the backlog while isthmus was away. If not, nothing is
-   * lost. Then run `isthmus accept-loss TOPIC`. A retention that is longer than any outage prevents the problem.
+   * The source has deleted a ledger or a segment that isthmus had not read, and something can have removed messages from it: a
+   * limit, the loss of the subscription, or a restore of the destination. The problem names that cause, or says that the limits
+   * cannot be read. It lasts until an operator accepts it.
+   * Do: Raise the limit that the problem names, or give isthmus the right to read the limits. Let applications send the messages
+   * of that time again, if they need them. Then run `isthmus accept-loss TOPIC`.
    */
-  messagesMaybeLost: warning('find out whether a limit or an operator has removed the backlog. Then accept the report'),
+  messagesMaybeLost: warning('remove the cause, and look for missing messages. Then accept the report'),
   /**
    * A cluster has forgotten entries that it had confirmed, as after a restored backup or a failover to a replica that lags.
    * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it.

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backUp, restore } from '../../scripts/chaos/backups.js';
 import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
-import { backlogsOf, waitFor } from './scenario.js';
-import { CHECK, expectOk, Stage, subscribeCheck } from './stage.js';
+import { backlogsOf, waitFor } from '../pulsar/scenario.js';
+import { CHECK, expectOk, Stage, subscribeCheck } from '../pulsar/stage.js';
 
 interface Case {
   readonly from: 'a' | 'b';
@@ -14,12 +14,15 @@ interface Case {
   readonly after: number;
   /** If true, `a` splits its segment after the backup, and forgets that too. */
   readonly splits?: boolean;
+  /** If true, no application subscribes on the source, so that it deletes each replicated ledger. */
+  readonly keepsNothing?: boolean;
 }
 
 const CASES: Readonly<Record<string, Case>> = {
   'a restored source, while the program runs': { from: 'a', mode: 'running', after: 30 },
   'a restored source, while the program is stopped': { from: 'a', mode: 'stopped', after: 30 },
   'a restored source whose log has grown past its old end': { from: 'a', mode: 'stopped', after: 80 },
+  'a restored source that keeps no entry': { from: 'a', mode: 'stopped', after: 30, keepsNothing: true },
   'a restored source that forgets a split': { from: 'a', mode: 'running', after: 30, splits: true },
   'a restored destination, while the program runs': { from: 'b', mode: 'running', after: 30 },
   'a restored destination, while no message follows': { from: 'b', mode: 'running', after: 0 },
@@ -70,7 +73,7 @@ beforeAll(async () => {
   for (const { admin, broker } of stage.sides) {
     for (const one of ALL) {
       expectOk(await admin.createScalable(topicOf(one), 1));
-      await subscribeCheck(broker, topicOf(one));
+      if (!one.keepsNothing || broker.name !== one.from) await subscribeCheck(broker, topicOf(one));
     }
   }
   for (const mode of ['running', 'stopped', 'sleeping'] as const) {
@@ -127,6 +130,7 @@ describe.concurrent('the destination gets every message once and in order, and t
     const byKey = (all: readonly number[]) => numbers(0, KEYS).map((key) => all.filter((n) => n % KEYS === key));
     expect(byKey(received)).toEqual(byKey(expected));
 
+    expect(await program.call('verify', topicOf(one))).not.toMatchObject({ code: 1 });
     expect(await program.call('accept-loss', topicOf(one))).toMatchObject({ code: 0 });
     await program.until('the problem is closed', async () => (await reportsOf(one)).problems.length === 0, 120_000);
   });

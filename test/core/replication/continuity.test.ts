@@ -1,0 +1,65 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import {
+  CONTINUITY,
+  type ContinuityFacts,
+  continuity,
+  type FactName,
+} from '../../../src/core/replication/index.js';
+import { ask } from '../../../src/runtime/step-backs/ask.js';
+
+const VALUES = {
+  segment: ['same', 'pruned', 'reopened', 'undone', 'replaced', 'untimed'],
+  entry: ['same', 'shifted', 'deleted', 'gone', 'unknown'],
+  note: ['same', 'earlier', 'unknown'],
+  gap: ['nothing', 'kept', 'entries', 'unknown', 'beginning'],
+  cursor: ['current', 'outdated', 'behind', 'unknown'],
+  limit: ['none', 'struck', 'unreadable'],
+  absence: ['brief', 'long'],
+} as const satisfies { [Name in FactName]: readonly ContinuityFacts[Name][] };
+
+const ALL = Object.entries(VALUES).reduce<ContinuityFacts[]>(
+  (some, [name, values]) => some.flatMap((facts) => values.map((value) => ({ ...facts, [name]: value }))),
+  [{}],
+);
+const answersIf = (holds: (facts: ContinuityFacts) => boolean) =>
+  new Set(ALL.filter(holds).map((facts) => continuity(facts).answer));
+const isSameLog = ({ segment, entry }: ContinuityFacts) => segment === 'same' && entry === 'same';
+
+it('each row decides some facts', () => {
+  expect(new Set(ALL.map(continuity)).size).toBe(CONTINUITY.length);
+});
+
+it('a log never continues if its last entry is gone or unknown, or if that entry is deleted without its note', () => {
+  const isUnproven = ({ entry, note }: ContinuityFacts) =>
+    entry === 'gone' || entry === 'unknown' || (entry === 'deleted' && note !== 'same');
+  expect(answersIf(isUnproven)).toEqual(new Set(['new', 'wentBack', 'unknown']));
+});
+
+it('a gap of unknown content is always reported if a limit or a restore can have emptied it', () => {
+  const hasCause = (facts: ContinuityFacts) => facts.limit === 'struck' || facts.cursor === 'behind';
+  expect(answersIf((facts) => isSameLog(facts) && facts.gap === 'unknown' && hasCause(facts))).toEqual(
+    new Set(['maybeLost']),
+  );
+});
+
+it('nothing is reported without a cause, however long the absence was', () => {
+  const lacksCause = ({ gap, limit, cursor }: ContinuityFacts) =>
+    gap !== 'entries' && gap !== 'kept' && limit === 'none' && cursor === 'current';
+  expect(answersIf((facts) => isSameLog(facts) && lacksCause(facts))).toEqual(new Set(['continues', 'passed']));
+});
+
+it('asking fact by fact gives the verdict of all facts, and asks for no limit without a gap', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.constantFrom(...ALL), async (facts) => {
+      const asked: string[] = [];
+      const source = ([name, value]: [string, unknown]) => [name, async () => asked.push(name) && value];
+      const reason = await ask(Object.fromEntries(Object.entries(facts).map(source))).then(
+        (verdict) => verdict.reason,
+        (error: Error) => error.message,
+      );
+      expect(reason).toBe(continuity(facts).reason);
+      if (facts.gap === 'nothing') expect(asked).not.toContain('limit');
+    }),
+  );
+});
