@@ -12,7 +12,8 @@ export class LossChecks {
   private readonly reports: LossReport[] = [];
   /** True once the source has discarded anything, even from an empty segment. */
   hasDiscarded = false;
-  private hasGoneBack = false;
+  /** The entries that were replicated to a topic of the remote which was then deleted, once a replicator has noticed that. */
+  private undone: readonly SourceEntry[] = [];
 
   constructor(
     private readonly link: Direction,
@@ -37,21 +38,27 @@ export class LossChecks {
     this.due = [];
   }
 
-  /** Called when a replicator has moved its cursor back. It then reports the entries that the source has deleted since. */
-  wentBack(): void {
-    this.hasGoneBack = true;
+  /** Called when a replicator takes a new topic of the remote for a restored one. What is acknowledged cannot be sent again. */
+  remoteWentBack(): void {
+    const { source, remote, world } = this.link;
+    const entries = [...source.ranges.keys()].flatMap((id) => world.truth.inSegment(source.cluster, id));
+    this.undone = entries.filter(({ messages }) =>
+      messages.some(({ stored }) => stored.get(remote.cluster)?.length === 0),
+    );
   }
 
   reported(process: ReplicatorProcess, report: LossReport): void {
     const { link } = this;
     this.reports.push(report);
-    if (process.isOutdated || this.hasGoneBack) return;
+    if (process.isOutdated) return;
     // The report of a deleted segment is stored, so even one without a cause, or of a replaced process, stops a cut-over.
     // A process that claims such a segment after its cursor was removed cannot know that it was drained.
     const mustKnow = !link.isShared && !link.source.logs.has(report.segmentId) && !this.hasDiscarded;
     if (!mustKnow && (!isAlarming({ ...report, atMs: 0 }) || this.mayBeReplaced(process))) return;
     const isTrue =
-      report.certainty === 'certain' ? this.discarded.some((entry) => covers(report, entry)) : this.hasDiscarded;
+      report.certainty === 'certain'
+        ? [...this.discarded, ...this.undone].some((entry) => covers(report, entry))
+        : this.hasDiscarded || this.undone.length > 0;
     if (isTrue) return;
     link.broken(`reports: ${process.name} reports a loss in segment ${report.segmentId} that did not happen`);
   }

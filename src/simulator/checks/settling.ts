@@ -5,7 +5,7 @@ import { isRecordOf, type Topic } from '../cluster/topic.js';
 import type { SimulatedDirection } from '../link/link.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 
-/** Interval at which the simulated operator looks for stopped replicators and resolves the cause, in milliseconds. */
+/** Interval at which the simulated operator reads the status, in milliseconds. */
 const OPERATOR_MS = 300;
 
 /** How many times the simulator tries to prune all sealed segments. Pruning waits for pins, which advance slowly when idle. */

@@ -31,6 +31,11 @@ const OPTIONS = {
 /** How long lanes stay open without entries. With undefined, the pin cannot be released, and lanes never close. */
 const REST_MS = [undefined, 20, 150, 20, 1_000];
 
+const REFUSAL = 'the remote refuses this entry';
+
+/** After the other reasons for a stop, a replicator must continue by itself. */
+const NEED_OPERATOR: ReadonlySet<StopReason> = new Set(['fenced', 'pinLost', 'sourceWentBackwards']);
+
 export class SimulatedDirection implements Direction {
   /** The running replicator processes, newest first. */
   workers: Worker[] = [];
@@ -182,7 +187,7 @@ export class SimulatedDirection implements Direction {
       return this.broken(`reports: ${process.name} reports a step back of the ${side} that did not happen`);
     }
     this.checks.resetting(this.source.toward(this.remote.cluster).records);
-    this.losses.wentBack();
+    if (side === 'remote') this.losses.remoteWentBack();
   }
 
   /** Kills replaced processes that still run. */
@@ -231,11 +236,16 @@ export class SimulatedDirection implements Direction {
     }
   }
 
-  private skip(worker: Worker, segmentId: number, { position, reason }: NonNullable<SegmentReport['held']>): void {
+  private skip(
+    worker: Worker,
+    segmentId: number,
+    { position, reason, message }: NonNullable<SegmentReport['held']>,
+  ): void {
     const entry = this.world.truth.at(this.source.cluster, position);
     if (entry === undefined) return;
     // A refusal that was lifted must not need an operator.
-    if (reason === 'rejected' && !entry.refusedBy.has(this.remote.cluster)) return this.count('refusalLifted');
+    const wasRefused = reason === 'rejected' || message.includes(REFUSAL);
+    if (wasRefused && !entry.refusedBy.has(this.remote.cluster)) return this.count('refusalLifted');
     if (reason === 'encryptedBatch' && this.world.move?.isByNumber)
       return this.broken(`verbatim: ${worker.name} holds an encrypted batch, although the partition counts divide`);
     if (!entry.excused.has(this.remote.cluster)) this.count('skipped');
@@ -244,14 +254,12 @@ export class SimulatedDirection implements Direction {
     this.broken(`progress: ${worker.name} does not skip the entry that it holds`);
   }
 
-  /** Simulates an operator who resolves every problem that has stopped a replicator. */
+  /** Simulates an operator who reads the status, and acts only on a block for which the manual prescribes a command. */
   operate(): void {
-    // Kill superseded processes: until they notice the takeover, they hold producer names that their successor needs.
-    this.endOld();
     this.skipHeld();
     for (const worker of [...this.workers]) {
       for (const { state, waitingFor, segmentId } of worker.replicator.status().segments) {
-        if (state === 'stopped' && waitingFor.for === 'operator') {
+        if (state === 'stopped' && waitingFor.for === 'operator' && NEED_OPERATOR.has(waitingFor.reason)) {
           this.mend(worker, segmentId, waitingFor.reason);
           break;
         }
@@ -259,6 +267,7 @@ export class SimulatedDirection implements Direction {
     }
   }
 
+  /** The manual says to stop a fenced process, to remove a checkpoint whose pin is lost, and to start anew on a new topic. */
   private mend(worker: Worker, segmentId: number, reason: StopReason): void {
     if (reason === 'pinLost') {
       const { records } = this.source.toward(this.remote.cluster);
@@ -375,7 +384,7 @@ export class SimulatedDirection implements Direction {
   refuse(send: Send): SendResult | undefined {
     const { ledgerId, entryId } = send.position;
     const refused = this.world.truth.at(this.source.cluster, { ledgerId, entryId })?.refusedBy.get(this.remote.cluster);
-    if (refused !== undefined) return { type: refused, reason: 'the remote refuses this entry' };
+    if (refused !== undefined) return { type: refused, reason: REFUSAL };
     return this.refusals.shift();
   }
 

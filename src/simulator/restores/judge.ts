@@ -2,6 +2,7 @@
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { hasReached, parseEntry, readBatch } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
+import type { Layout } from '../../core/layout/index.js';
 import type { CursorRecord, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 
@@ -22,8 +23,12 @@ export class RestoreJudge {
   private deleted: readonly (StoredEntry & { readonly segmentId: number })[] = [];
   /** The messages that a remote with dedup windows may store twice, because a backup had them as not replicated. */
   private readonly repeatable = new Set<number>();
+  /** The messages that such a remote may store again after a merge, because a crash or a restore has made isthmus resend them. */
+  private readonly sentAgain = new Set<number>();
   /** The messages that the source had deleted when a loss was reported. */
   private readonly lostOnce = new Set<number>();
+  /** Those of them that neither cluster had when the source was restored, and that the remote has not got since. */
+  private readonly staysLost = new Set<number>();
   /** The messages whose loss was reported before the cursors went back with the source. */
   private readonly forgottenReports = new Set<number>();
   /** The messages that neither cluster had when the source was restored. If its backup has them, they can only arrive late. */
@@ -37,7 +42,6 @@ export class RestoreJudge {
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
   private isRemoteRestored = false;
-  private hasCrashed = false;
 
   constructor(
     private readonly world: JudgedWorld,
@@ -49,7 +53,7 @@ export class RestoreJudge {
   }
 
   crashed(): void {
-    this.hasCrashed = true;
+    for (const number of unacknowledgedOn(this.world.topics[0]).flatMap(numbersIn)) this.sentAgain.add(number);
   }
 
   /** A segment that is older than the cursors and has none starts as if for the first time. Its deleted entries need no report. */
@@ -81,29 +85,38 @@ export class RestoreJudge {
     const [source, remote] = this.world.topics;
     const { deleted, sourceRestores } = this;
     const backupMs = this.world.nowMs();
-    const unacknowledged = [...source.layout.segments.keys()].flatMap((id) =>
-      source.entries(id).slice(source.entries(id).length - source.backlog(id, 'b')),
-    );
+    const unacknowledged = unacknowledgedOn(source);
     const resent = [...source.layout.segments.keys()].flatMap((id) =>
       source.entries(id).filter(({ position }) => saved?.has(id) && !hasReached(saved.get(id)?.settled, position)),
     );
+    // After a restore of the remote, these are due to be sent again, even if no process has noticed that yet.
+    const copied = new Set(numbersOn(remote));
+    const lacking = numbersOn(source).filter((number) => !copied.has(number));
     return (records) => {
       this.restoredAtMs = this.world.nowMs();
       this.isRemoteRestored ||= topic !== source;
       if (topic !== source) return this.remoteRestored(backupMs);
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
-      const copies = new Set(numbersOn(remote));
-      for (const number of this.deleted.flatMap(numbersIn)) if (!copies.has(number)) this.returned.add(number);
       const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
       if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
+      const copies = new Set(numbersOn(remote));
+      for (const number of this.deleted.flatMap(numbersIn).filter((one) => !copies.has(one))) {
+        this.returned.add(number);
+        if (this.lostOnce.has(number)) this.staysLost.add(number);
+      }
       this.deleted = deleted;
-      for (const number of [...unacknowledged, ...resent].flatMap(numbersIn)) this.repeatable.add(number);
+      for (const number of [...unacknowledged, ...resent].flatMap(numbersIn).concat(lacking))
+        this.repeatable.add(number);
       if (saved !== undefined) for (const number of this.lostOnce) this.forgottenReports.add(number);
     };
   }
 
   private remoteRestored(backupMs: number): void {
     this.remoteBackupMs = backupMs;
+    for (const number of numbersOn(this.world.topics[1])) {
+      this.staysLost.delete(number);
+      this.sentAgain.add(number);
+    }
     // A cursor keeps only the first and the last producer name, so it cannot ask a dedup window about the names in between.
     const [first, ...later] = this.sourceRestores;
     for (let number = first?.next ?? 0; number < (later.at(-1)?.next ?? 0); number++) this.repeatable.add(number);
@@ -128,8 +141,7 @@ export class RestoreJudge {
   missing(records: ReadonlyMap<number, CursorRecord>): string | undefined {
     const [source, remote] = this.world.topics;
     const copies = new Set(numbersOn(remote));
-    // A restored source can bring back a message that it had deleted. It was reported as lost meanwhile, and is not sent again.
-    const kept = numbersOn(source).find((number) => !copies.has(number) && !this.lostOnce.has(number));
+    const kept = numbersOn(source).find((number) => !copies.has(number) && !this.staysLost.has(number));
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
@@ -149,26 +161,47 @@ export class RestoreJudge {
   /** Returns the first copy that is out of order, or is stored twice without a known cause. */
   misplaced(): string | undefined {
     const [, remote] = this.world.topics;
-    const hasMerge = [...remote.layout.segments.values()].some(({ parentIds }) => parentIds.length > 1);
-    // A merge keeps the lowest watermark, so entries after the cursor can arrive again.
-    const mayRepeatAll = this.dedup === 'window' && hasMerge && (this.hasCrashed || this.restoredAtMs !== undefined);
-    const seen = new Set<number>();
+    /** For each message, the segment of its latest copy. */
+    const seen = new Map<number, number>();
     const last = new Map<string | undefined, number>();
-    for (const number of numbersOn(remote)) {
-      const mayRepeat = mayRepeatAll || (this.dedup === 'window' && this.repeatable.has(number));
-      if (seen.has(number) && !mayRepeat) return `duplicates: the remote has message ${number} twice`;
-      if (seen.has(number)) {
+    for (const { number, segmentId } of placesOn(remote)) {
+      const before = seen.get(number);
+      seen.set(number, segmentId);
+      if (before !== undefined) {
+        if (!this.mayRepeat(number, before, segmentId)) return `duplicates: the remote has message ${number} twice`;
         this.world.count('storedTwice');
         continue;
       }
       const key = this.keys[number];
       const isLate = number < (last.get(key) ?? -1);
       if (isLate && !this.returned.has(number)) return `order: message ${number} arrives after a later one of ${key}`;
-      seen.add(number);
       if (!isLate) last.set(key, number);
     }
     return undefined;
   }
+
+  /** A merge keeps the lower watermark of its parents, so the merged segment takes a copy that only one parent has. */
+  private mayRepeat(number: number, firstSegmentId: number, secondSegmentId: number): boolean {
+    if (this.dedup !== 'window') return false;
+    const { layout } = this.world.topics[1];
+    return (
+      this.repeatable.has(number) ||
+      (this.sentAgain.has(number) && isMergedBetween(layout, firstSegmentId, secondSegmentId))
+    );
+  }
+}
+
+/** True if a segment descends from an earlier one through a merge. */
+function isMergedBetween(layout: Layout, earlierId: number, segmentId: number, hasMerge = false): boolean {
+  if (segmentId === earlierId) return hasMerge;
+  const { parentIds = [] } = layout.segments.get(segmentId) ?? {};
+  return parentIds.some((id) => isMergedBetween(layout, earlierId, id, hasMerge || parentIds.length > 1));
+}
+
+function unacknowledgedOn(source: MemoryTopic): StoredEntry[] {
+  return [...source.layout.segments.keys()].flatMap((id) =>
+    source.entries(id).slice(source.entries(id).length - source.backlog(id, 'b')),
+  );
 }
 
 /** Nothing shows which copies of a pruned segment a backup has, so the report of their loss has no end. */
@@ -177,9 +210,18 @@ function hasLostSegment(records: ReadonlyMap<number, CursorRecord>): boolean {
 }
 
 /** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */
-function numbersOn(topic: MemoryTopic): number[] {
+function placesOn(topic: MemoryTopic): { readonly number: number; readonly segmentId: number }[] {
   const ids = [...topic.layout.segments.keys()].sort((a, b) => a - b);
-  return ids.flatMap((id) => topic.entries(id).flatMap(numbersIn));
+  return ids.flatMap((segmentId) =>
+    topic
+      .entries(segmentId)
+      .flatMap(numbersIn)
+      .map((number) => ({ number, segmentId })),
+  );
+}
+
+function numbersOn(topic: MemoryTopic): number[] {
+  return placesOn(topic).map(({ number }) => number);
 }
 
 function numbersIn({ bytes }: StoredEntry): number[] {
