@@ -36,10 +36,10 @@ function world(dedup: 'window' | 'readBack', keeper: 'a' | 'b' | 'c') {
   const topics = { a: topic('a'), b: topic('b'), c: topic('c') };
   const { a, b } = topics;
   const cursors: CursorStore = topics[keeper].cursors('b');
-  const write = (first: number, count: number) => {
+  const write = (first: number, count: number, key = 'k') => {
     for (const n of numbers(first, count)) {
-      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: clock.now(), partitionKey: 'k' };
-      a.append(a.route(segmentHash(hashKey('k'))).segmentId, encodeMessage(Buffer.from(String(n)), { outer }));
+      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: clock.now(), partitionKey: key };
+      a.append(a.route(segmentHash(hashKey(key))).segmentId, encodeMessage(Buffer.from(String(n)), { outer }));
     }
   };
   const start = (overrides: Partial<EntrySource> = {}) => {
@@ -51,8 +51,8 @@ function world(dedup: 'window' | 'readBack', keeper: 'a' | 'b' | 'c') {
     replicator.start();
     return replicator;
   };
-  const copies = () =>
-    b.entries(0).flatMap(({ bytes }) => {
+  const copies = (segmentId = 0) =>
+    b.entries(segmentId).flatMap(({ bytes }) => {
       const { metadata, payload } = parseEntry(bytes);
       return metadata.markerType === undefined ? Number(Buffer.from(payload)) : [];
     });
@@ -117,6 +117,39 @@ describe.each(HOSTS)('with dedup by %s and the cursors on cluster %s', (dedup, k
     },
   );
 });
+
+it.each([
+  ['active', 'a'],
+  ['active', 'c'],
+  ['sealed', 'a'],
+] as const)(
+  'if the source is restored and then a remote with dedup windows, its %s segment gets no older message again (cursors on %s)',
+  async (state, keeper) => {
+    const { a, b, start, write, pass, copies, clock } = world('window', keeper);
+    const splitRemote = (id: number) => b.change((layout) => splitSegment(layout, id, { nowMs: clock.now() }));
+    const segmentOf = (key: string) => b.route(segmentHash(hashKey(key))).segmentId;
+    splitRemote(0);
+    const first = segmentOf('k');
+    const other = [...'abcdefgh'].find((key) => segmentOf(key) !== first);
+    start();
+    write(0, 20);
+    await pass(3_000);
+    if (state === 'sealed') splitRemote(first);
+    const restores = [a.backUp(), b.backUp()] as const;
+    write(20, 5);
+    await pass(3_000);
+    restores[0]();
+    // The segment of this key has no older copy, so all entries are read again after the next restore.
+    write(25, 1, other);
+    await pass(150_000);
+    restores[1]();
+    await pass(150_000);
+    expect([...b.layout.segments.keys()].flatMap((id) => copies(id)).sort((x, y) => x - y)).toEqual([
+      ...numbers(0, 20),
+      25,
+    ]);
+  },
+);
 
 it('copies that the remote has lost and the source has deleted are a critical problem, until an operator accepts it', async () => {
   const { a, b, cursors, start, prepare, write, pass, copies, clock } = world('window', 'a');

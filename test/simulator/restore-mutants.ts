@@ -194,6 +194,13 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     test: BACK_IN_TIME,
   },
   {
+    what: 'restore: a dedup window is not asked about the producer name from before a restore of the source',
+    file: 'runtime/recovery/segment-searches.ts',
+    from: 'return earliest(known.watermark, renamed?.after);',
+    to: 'return undefined;',
+    test: BACK_IN_TIME,
+  },
+  {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
     file: 'runtime/step-backs/witnessed-producers.ts',
     from: '? LOST : answer',

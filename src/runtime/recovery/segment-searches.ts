@@ -1,6 +1,6 @@
 /** Finds out for one source segment what the remote segments have stored, and where they end. */
-import type { SegmentIdentity } from '../../core/dedup/index.js';
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
+import { earliest, hasReached, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type {
   FollowedSegment,
@@ -40,7 +40,8 @@ export interface SearchContext {
 /** The view that the searches have of the replication of their source segment. */
 export interface SearchOwner {
   readonly identity: SegmentIdentity;
-  readonly session: number;
+  /** The cursor with which this session began. */
+  readonly record: CursorRecord;
   readonly machine: Pick<SegmentReplicator, 'report'> & { followed(): readonly FollowedSegment[] };
   /** True if lanes close while no entry needs them. */
   readonly mayRest: boolean;
@@ -118,8 +119,9 @@ export class SegmentSearches {
     this.reached.add(segmentId);
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
+      const known = later(watermark, await this.underFirstName(segmentId));
       await this.owner.guard.checkBoth();
-      return { type: 'opened', laneId, watermark, lastPosition };
+      return { type: 'opened', laneId, watermark: known, lastPosition };
     }
     await this.owner.guard.checkBoth();
     const found = await this.readBack(effect, producer);
@@ -127,6 +129,20 @@ export class SegmentSearches {
     return 'failure' in found
       ? { type: 'openFailed', laneId, failure: found.failure }
       : { type: 'opened', laneId, ...found };
+  }
+
+  /**
+   * Returns up to where a remote segment has the entries from before a step back of the source, if they are being sent again. Its
+   * dedup window knows them under another producer name, and would store them twice.
+   */
+  private async underFirstName(segmentId: number): Promise<SourcePosition | undefined> {
+    const { identity, record } = this.owner;
+    const { settled, renamed, createdAtMs = 0 } = record;
+    if (hasReached(settled, renamed?.after)) return undefined;
+    const known = await this.context.remote.watermark(segmentIdentity(identity.segmentId, createdAtMs), segmentId);
+    if (known.type === 'known') return earliest(known.watermark, renamed?.after);
+    if (known.type === 'pruned' || known.type === 'unsupported') return undefined;
+    throw new Error(`the watermark of segment ${segmentId}: ${known.reason}`);
   }
 
   /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
@@ -162,7 +178,7 @@ export class SegmentSearches {
     const { remote, cursors, source } = this.context;
     const segment = this.context.remoteLayout()?.segments.get(segmentId);
     if (segment === undefined) return undefined;
-    const { session } = this.owner;
+    const { session } = this.owner.record;
     const sourceSegmentId = this.owner.identity.segmentId;
     const laterSession = () => this.context.laterSession(sourceSegmentId, session);
     const { settled } = this.owner.machine.report();
@@ -180,8 +196,9 @@ export class SegmentSearches {
     try {
       if (remote.supports.dedup === 'window') {
         const known = await remote.watermark(this.owner.identity, segmentId);
+        const older = await this.underFirstName(segmentId);
         await this.owner.guard.checkBoth();
-        if (known.type === 'known') return { type: 'watermark', watermark: known.watermark };
+        if (known.type === 'known') return { type: 'watermark', watermark: later(known.watermark, older) };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
       // The segment was sealed before its lane could open. It has no copies, and the keeper of the pin finds its end.

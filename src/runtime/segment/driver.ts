@@ -180,7 +180,7 @@ export class SegmentDriver {
     this.machine = new SegmentReplicator(start);
     this.searches = new SegmentSearches(context, {
       identity: this.identity,
-      session: record.session,
+      record,
       machine: this.machine,
       mayRest: restMs !== undefined,
       ending: this.ending.signal,
