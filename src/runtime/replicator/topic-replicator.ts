@@ -201,13 +201,22 @@ export class TopicReplicator implements Run {
     const dropStale = () => this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, sessions));
     // The new records remove the evidence of the step back, so no stale checkpoint may outlast them in a crash.
     if (isStale) await dropStale();
-    await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
+    const result = await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
+    // Without claims, a restart would take the topic back from the successor, and fence that one's own step back.
+    if (result.type === 'fenced' && this.ports.source.claim === undefined && this.isForeign(result.session)) {
+      const message = `session ${result.session} has written the cursor`;
+      return this.context.notice(finderId, { type: 'stoppedBy', reason: 'fenced', message });
+    }
     await this.clock.sleep(OTHER_CHECKS_MS, signal);
     if (isStale) {
       for (const driver of this.segments.values()) driver.abandon();
       await dropStale();
     }
     this.restart();
+  }
+
+  private isForeign(session: number): boolean {
+    return [...this.records.values()].every((record) => record.session < session);
   }
 
   pause(segmentId?: number): void {
