@@ -1,9 +1,10 @@
 /** Keeps docs/reference and the shown examples equal to the code. `UPDATE_DOCS=1 npx vitest run project/reference` rewrites them. */
-import { continuityParts } from './reference/continuity.js';
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PAGES, read, root } from './manual.js';
+import { continuityParts } from './reference/continuity.js';
 import { deprecatedParts, statusParts } from './reference/declarations.js';
 import { fill } from './reference/markdown.js';
 import { errorParts, problemParts, reasonParts } from './reference/problems.js';

@@ -1,11 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  CONTINUITY,
-  type ContinuityFacts,
-  continuity,
-  type FactName,
-} from '../../../src/core/replication/index.js';
+import { CONTINUITY, type ContinuityFacts, continuity, type FactName } from '../../../src/core/replication/index.js';
 import { ask } from '../../../src/runtime/step-backs/ask.js';
 
 const VALUES = {
