@@ -342,6 +342,20 @@ it('isthmus end deletes the subscriptions and cursors of isthmus for a topic, on
   expect(await state.storeNames()).toEqual([]);
 });
 
+it('isthmus accept-loss accepts the reports of all topics of a pattern at once, and no others', async () => {
+  const state = connect('one').get('b') as StateTopic;
+  const names = [TOPIC, 'public/default/invoices', 'public/other/orders'];
+  const losses = [{ certainty: 'possible', atMs: nowMs, cause: 'the topic has a time to live of 5 s' }] as const;
+  const cursor = { session: 1, drained: false, skipped: [], checkpoints: new Map(), losses };
+  for (const name of names) await state.cursors(storeOf(name, 'a', 'b')).write(new Map([[0, cursor]]));
+  const accept = async (pattern: string) => {
+    const { code, said } = await called(topicsOf(1), `accept-loss ${pattern}`, { config: configOf(names) });
+    return [code, names.filter((name) => said.some((line) => line.startsWith(name) && line.includes('accepted: ')))];
+  };
+  expect(await accept('public/default/*')).toEqual([0, names.slice(0, 2)]);
+  expect(await accept('--all')).toEqual([0, names.slice(2)]);
+});
+
 it('isthmus end --lost removes the subscription that keeps messages for a lost cluster, without contacting that cluster', async () => {
   const [a, b] = topicsOf(1);
   const subscriptions = new Set(['isthmus.b', 'isthmus.pin.b', 'app']);

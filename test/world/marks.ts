@@ -7,7 +7,7 @@ import type { SourceChange } from '../simulator/mutants.js';
 /** For each file in src, what has happened when a condition is true, and the condition. Its text is in the file exactly once. */
 const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'runtime/step-backs/check.ts': {
-    'a source has gone back in time': 'withSource && !(await this.sourceHolds())',
+    'a source has gone back in time': 'when.entry',
   },
   'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
   'adapters/pulsar/state/log.ts': {
@@ -25,7 +25,7 @@ const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'a sealed segment ends in an empty ledger': 'end.entryId < 0n && (await this.isLast(cursor))',
   },
   'adapters/pulsar/source/segment-lock.ts': {
-    'a ledger is deleted during a brief absence': 'entryAt(start) === undefined && !isAfter(upTo, this.emptyUpTo)',
+    'the source has passed entries that it still stores': 'last !== undefined && !isAfter(last, upTo)',
   },
 };
 

@@ -105,7 +105,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
   },
   {
     what: 'a restored destination lacks messages that the source has deleted, and only the restore is reported',
-    mutants: ['a brief absence also excuses the ledgers that were deleted before it'],
+    mutants: ['the notes do not show that a restored destination lacks a deleted ledger'],
     rules: ['truth: loss shown as a mere restore'],
     seed: 7,
     needs: (plan) => has(plan, 'restore'),

@@ -296,6 +296,7 @@ describe('the policies of a topic', () => {
     const admin = await adminOf({ ...OLD.newTopic, 'messageTTL?isGlobal=true': 20 });
     expect(await discardRulesOf(admin, 't/n/x', 60_000)).toEqual([
       { cause: 'the topic has a time to live of 20 s', beforeMs: 40_000 },
+      { cause: expect.stringContaining('the defaults of the brokers'), beforeMs: 60_000 },
     ]);
   });
 });

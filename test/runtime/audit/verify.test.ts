@@ -82,6 +82,25 @@ describe('the result of verify', () => {
     expect(await stage.verify({}, { sinceMs: stage.clock.now() })).toMatchObject({ result: 'equal' });
   });
 
+  it.each([3, 8])(
+    'copies of what a restored source has forgotten are no difference, after %i new messages',
+    async (count) => {
+      const stage = await replicated(5);
+      const restore = stage.a.backUp();
+      stage.writeMany(5);
+      await stage.advance();
+      await stage.stop();
+      restore();
+      stage.writeMany(count);
+      stage.start();
+      await stage.advance(30_000);
+      expect(stage.messagesOnB).toBe(10 + count);
+      expect(await stage.verify()).toMatchObject({ result: 'equal', compared: 5 + count, missing: 0, extra: 0 });
+      stage.remove(stage.copies().at(-1) as Stored);
+      expect(await stage.verify()).toMatchObject({ result: 'different', missing: 1 });
+    },
+  );
+
   it('a destination that was created again is different, even if it does not say what it has deleted', async () => {
     const stage = await replicated(5, { isVague: true, dedup: 'readBack' });
     await stage.stop();

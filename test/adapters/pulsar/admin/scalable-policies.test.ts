@@ -39,5 +39,6 @@ it.each([
   const policies = new Map([['a', (await readPolicies(selection, { name: 'a', admin })).policies]]);
   const ttlOf = (name: string) => messageTtlSeconds({ ...selection, policies }, `t/n/${name}`, 'a');
   expect(['long', 'endless', 'usual'].map(ttlOf)).toEqual(seconds);
-  expect(await discardRulesOf(admin, 't/n/long', 0)).toMatchObject([{ cause }]);
+  const unreadable = { cause: expect.stringContaining('the defaults of the brokers') };
+  expect(await discardRulesOf(admin, 't/n/long', 0)).toMatchObject([{ cause }, unreadable]);
 });
