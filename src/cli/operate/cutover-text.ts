@@ -13,8 +13,6 @@ import type { Moved } from './cutover-group.js';
 import type { Operator } from './operator.js';
 import type { Session } from './session.js';
 
-export { clientLines };
-
 export function reportUndo(operator: Operator, move: Moved, record: CutoverRecord | undefined): 'done' | 'unchanged' {
   const { isDryRun } = operator;
   const { stage: before, endedProducers = [] } = record ?? {};
