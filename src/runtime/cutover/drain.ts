@@ -1,6 +1,6 @@
 /** Compares the last messages of a group: those that have come during the preparation, and those under the fence. */
-import type { GroupRun, MemberRun } from './group-run.js';
-import { onAll } from './members.js';
+import type { GroupRun } from './group-run.js';
+import { type MemberRun, onAll } from './members.js';
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 /** How long producers stay stopped while the fence or the move makes no progress. */

@@ -1,11 +1,11 @@
 /** The state that the phases of a group share. */
 import type { InventoryItem } from '../../core/inventory/index.js';
 import { withSignals } from '../../platform/index.js';
-import type { Clock, GroupRecord, VerifyMarks } from '../../ports/index.js';
-import type { ClientOptions, ClientTreatment } from './clients.js';
-import { AT_ONCE, isCutOver, isUnfinished, type LoadedMember, listed, storeAll } from './members.js';
+import type { Clock, GroupRecord } from '../../ports/index.js';
+import type { ClientOptions, ClientTreatment } from './client-treatment.js';
+import { AT_ONCE, isCutOver, isUnfinished, type LoadedMember, listed, type MemberRun, storeAll } from './members.js';
 import { CutoverRun } from './run.js';
-import type { CutoverOptions, CutoverResult } from './types.js';
+import type { CutoverOptions } from './types.js';
 
 export interface GroupOptions extends Omit<CutoverOptions, 'onStep'>, ClientOptions {
   readonly name: string;
@@ -13,14 +13,6 @@ export interface GroupOptions extends Omit<CutoverOptions, 'onStep'>, ClientOpti
   readonly confirm?: ((clients: ReadonlyMap<string, readonly InventoryItem[]>) => Promise<void>) | undefined;
   /** Rejects if the group lacks a topic. Consumers can create a dead-letter topic until they stop. */
   readonly checkComplete?: () => Promise<void>;
-}
-
-export interface MemberRun extends LoadedMember {
-  readonly run: CutoverRun;
-  /** How far the topics are compared. */
-  marks: VerifyMarks;
-  subscriptions: CutoverResult['subscriptions'];
-  clientPlan: readonly InventoryItem[];
 }
 
 export class GroupRun {

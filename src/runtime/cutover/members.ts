@@ -1,7 +1,10 @@
 /** Runs one step on all members of a group, and collects their failures. */
 import { IsthmusError, messageOf } from '../../core/errors.js';
+import type { InventoryItem } from '../../core/inventory/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { ClientCounts, CutoverRecord, GroupMember, GroupRecord } from '../../ports/index.js';
+import type { ClientCounts, CutoverRecord, GroupMember, GroupRecord, VerifyMarks } from '../../ports/index.js';
+import type { CutoverRun } from './run.js';
+import type { CutoverResult } from './types.js';
 
 /** How many topics take a short step at once. */
 export const AT_ONCE = 64;
@@ -49,6 +52,14 @@ export interface LoadedMember extends GroupMember {
   readonly group: GroupRecord | undefined;
   /** The clients that wait at their address. */
   awaited: ClientCounts;
+}
+
+export interface MemberRun extends LoadedMember {
+  readonly run: CutoverRun;
+  /** How far the topics are compared. */
+  marks: VerifyMarks;
+  subscriptions: CutoverResult['subscriptions'];
+  clientPlan: readonly InventoryItem[];
 }
 
 export function loadAll(members: readonly GroupMember[]): Promise<readonly LoadedMember[]> {

@@ -2,9 +2,8 @@
 import { IsthmusError } from '../../core/errors.js';
 import type { ClusterEnd } from '../../ports/index.js';
 import { withAttempts } from '../subscriptions/attempts.js';
-import type { ClientTreatment } from './clients.js';
-import type { GroupRun, MemberRun } from './group-run.js';
-import { listed, onAll } from './members.js';
+import type { ClientTreatment, StoppedGroup } from './client-treatment.js';
+import { listed, type MemberRun, onAll } from './members.js';
 import { MAX_STALL_MS } from './run.js';
 
 const CONSUMER_WAIT_MS = 600_000;
@@ -23,7 +22,7 @@ export class RestartedClients implements ClientTreatment {
 
   async checkNoneIsEarly(): Promise<void> {}
 
-  async takeOff(group: GroupRun): Promise<void> {
+  async takeOff(group: StoppedGroup): Promise<void> {
     const { clock, signal, consumerWaitMs = CONSUMER_WAIT_MS } = group.options;
     for (const limitMs = clock.now() + consumerWaitMs; ; await clock.sleep(POLL_MS, signal)) {
       const looks = await onAll(group.pending, async (one) => {

@@ -5,9 +5,8 @@
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { refusingClients, whyStopped } from '../../core/inventory/index.js';
 import type { Clock, ClusterEnd, SwitchAddress } from '../../ports/index.js';
-import type { ClientOptions, ClientTreatment } from './clients.js';
-import type { GroupRun, MemberRun } from './group-run.js';
-import { type LoadedMember, listed, onAll } from './members.js';
+import type { ClientOptions, ClientTreatment, StoppedGroup } from './client-treatment.js';
+import { type LoadedMember, listed, type MemberRun, onAll } from './members.js';
 
 /** A client tries to reconnect three times within this time. */
 const RECONNECT_MS = 1_000;
@@ -42,7 +41,7 @@ export class SwitchedClients implements ClientTreatment {
     if (counts !== undefined && counts.size > 0) member.awaited = counts;
   }
 
-  async takeOff(group: GroupRun): Promise<void> {
+  async takeOff(group: StoppedGroup): Promise<void> {
     const { clock, signal } = group.options;
     group.report('closing the address. If this command is killed, repeat it to open the address, or add --undo');
     await this.switchAddress('closed');

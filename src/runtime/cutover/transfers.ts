@@ -1,8 +1,8 @@
 /** Moves the subscriptions of all topics of a group, beside the other steps of the stop. */
 import { deferred } from '../../platform/index.js';
 import { drain } from './drain.js';
-import type { GroupRun, MemberRun } from './group-run.js';
-import { listed, onAll } from './members.js';
+import type { GroupRun } from './group-run.js';
+import { listed, type MemberRun, onAll } from './members.js';
 import { type Moved, moveSubscriptions } from './subscriptions.js';
 
 export interface Transfers {

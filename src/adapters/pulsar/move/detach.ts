@@ -4,14 +4,17 @@
  */
 import { messageOf } from '../../../core/errors.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
-import { directionNames, keeperOf, topicRequests } from '../topic/index.js';
-import type { MoveEnds } from './cutover.js';
+import type { AuditedCluster } from '../connection/index.js';
+import { directionNames, keeperOf, type NamedDirection, topicRequests } from '../topic/index.js';
 
 /** How long the running processes get to release the pin, in milliseconds. */
 const RELEASE_MS = 20_000;
 
 /** Returns a warning if a subscription stays. */
-export async function detach({ move, to, subscriptionPrefix }: MoveEnds, topic: string): Promise<readonly string[]> {
+export async function detach(
+  { move, to, subscriptionPrefix }: { move: NamedDirection; to: AuditedCluster; subscriptionPrefix: string },
+  topic: string,
+): Promise<readonly string[]> {
   const pin = directionNames(subscriptionPrefix, move).pinSubscription;
   let left = [pin, keeperOf(subscriptionPrefix, move)];
   const ours = left;

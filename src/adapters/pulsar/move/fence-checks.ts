@@ -88,7 +88,7 @@ function obstacleOf(refusal: Refusal | undefined): string | undefined {
     case SERVER_ERROR.quotaException:
       return 'refuses producers, because its backlog quota is exceeded. Let the consumers catch up, or raise the quota';
     case SERVER_ERROR.authorization:
-      return 'does not let the role of isthmus produce. Grant that right on the namespace';
+      return `refuses it: ${refusal.message}`;
     default:
       return undefined;
   }
