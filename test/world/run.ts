@@ -85,7 +85,10 @@ async function cutOver(world: World): Promise<void> {
   const { mix, cutovers, record } = world;
   const left = () => mix.topics.filter((topic) => !record.cutovers.get(topic)?.isDone);
   const attempt = async () => {
-    for (let attempts = 0; attempts < 2; attempts++) {
+    for (let attempts = 0; attempts < 3; attempts++) {
+      // Without a super-user, a long absence can be reported as a possible loss, which stops a cut-over until it is accepted.
+      if (attempts > 0 && !mix.broker.hasSuperUser) for (const topic of left()) world.maintenance.acceptLosses(topic);
+      await untilCommandsEnd(world);
       for (const topic of left()) cutovers.cutOver(topic);
       await untilCommandsEnd(world);
     }
@@ -107,7 +110,7 @@ async function cutOver(world: World): Promise<void> {
   world.report(
     left().map((topic) => ({
       rule: 'progress: cut-over',
-      text: `the cut-over of ${topic} has failed twice: ${cutovers.errors.get(topic)}`,
+      text: `the cut-over of ${topic} keeps failing: ${cutovers.errors.get(topic)}`,
     })),
   );
 }

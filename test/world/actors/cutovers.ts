@@ -13,7 +13,7 @@ type Address = 'source' | 'closed' | 'destination';
 /** A command that runs may keep the address closed for this time. The limits of all its steps together are below that. */
 const CLOSED_MS = 420_000;
 const PATIENCE_MS = 600_000;
-const ONLY_DELETED = /equal the source: \d+ messages not compared \(deleted\)\. To go on/;
+const USED_MEANWHILE = /source: \d+ messages not compared \(deleted\)\. To go on|are acknowledged or deleted there/;
 
 export class Cutovers {
   /** The address of all clients, while they keep running. */
@@ -37,8 +37,8 @@ export class Cutovers {
     const [topics, startedAtMs] = [this.groupOf(topic), loop.nowMs];
     if (this.running.has(topic) || record.cutovers.get(topic)?.isDone !== (terminates || undefined)) return;
     for (const one of topics) record.cutovers.set(one, record.cutovers.get(one) ?? { firstAtMs: startedAtMs });
-    // The manual: after an undo, the copies that the destination has deleted meanwhile cannot be compared.
-    const isForced = this.undone.has(topic) && ONLY_DELETED.test(String(this.errors.get(topic)));
+    // The manual: after an undo, the destination can have copies that were deleted or acknowledged meanwhile.
+    const isForced = this.undone.has(topic) && USED_MEANWHILE.test(String(this.errors.get(topic)));
     const stopConsumers = () => {
       for (const one of topics) world.consumers.get(one)?.stop();
     };

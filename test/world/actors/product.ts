@@ -1,5 +1,6 @@
 /** Builds the product's objects for a world, as a program of a user does, with the default timings. */
 import { type MoveEnds, PulsarConnection, supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import { type Move, moveOf } from '../../../src/core/selection/index.js';
 import { createSupervisor, defaultCodecs, type Supervisor, type SupervisorSettings } from '../../../src/index.js';
 import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';
@@ -65,8 +66,8 @@ export class Product {
   /** As `isthmus cutover` builds them, in a process that replicates nothing. */
   endsOf(topic: string, connections: Connections): MoveEnds {
     const [from, to] = [...connections.values()] as [PulsarConnection, PulsarConnection];
-    const move = { ...ROUTE, topic, as: topic, copyAttributes: uses(this.mix, 'copyAttributes') };
-    return { move, from, to, subscriptionPrefix: 'isthmus' };
+    const moves = new Map(Object.entries(this.settings().moves ?? {}));
+    return { move: moveOf(moves, topic) as Move, moves: () => moves, from, to, subscriptionPrefix: 'isthmus' };
   }
 
   settings(): SupervisorSettings {

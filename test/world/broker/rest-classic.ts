@@ -88,6 +88,10 @@ export const CLASSIC_ROUTES: readonly Route[] = [
     ),
   ),
   route(
+    'POST persistent/TOPIC/createMissedPartitions',
+    ofPartitions(() => undefined),
+  ),
+  route(
     'PUT persistent/TOPIC/unload',
     ofPartitions((topic) => topic.broker.unload(topic.name)),
   ),

@@ -23,6 +23,8 @@ export function furnish(broker: Broker, mix: Mix): void {
     registerSchema(disk, topic, { type: 2, definition: 'a schema that is deleted' });
     deleteSchema(disk, topic);
   }
+  // Running clients need the rights on the namespace, which a move gives only to one that it has created.
+  if (uses(mix, 'attributes') && uses(mix, 'keepsClients')) broker.setRights(NAMESPACE, 'billing', ['consume']);
   if (!hasAttributes) return;
   disk.properties.set(NAMESPACE, { team: 'shop' });
   broker.setRights(NAMESPACE, 'billing', ['consume']);
