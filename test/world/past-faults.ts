@@ -47,6 +47,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a sleeping topic hides a loss',
     mutants: ['supervisor: sleep: a topic rests before its reader has judged the gap'],
     rules: ['truth: silent loss'],
+    seed: 17_521,
     needs: (plan) =>
       sleeps(plan) &&
       !sendsAtEnd(plan.seed) &&
@@ -66,7 +67,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
   {
     what: 'a restored source doubles a segment that was pruned after the backup',
     mutants: ['restore: a pruned segment that a backup brings back has no cursor, with dedup by readBack'],
-    rules: ['messages: duplicate', 'messages: duplicate of a deleted copy'],
+    rules: ['messages: duplicate'],
     needs: (plan) => isStory(plan.seed) && hasOn(plan, 'restore', 'a') && hasWithin(plan, ['restore'], SEALS),
   },
   {
@@ -121,5 +122,24 @@ export const PAST_FAULTS: readonly PastFault[] = [
     mutants: ['adapter: after a restore, the cursor of a deleted segment cannot be closed'],
     rules: ['progress: problem stays'],
     needs: (plan) => has(plan, 'restore'),
+  },
+  {
+    what: 'unloads and restarts make isthmus report that messages may be lost, although nothing can delete one',
+    mutants: ['a deleted ledger is reported although nothing can have deleted a message'],
+    rules: ['truth: false alarm'],
+    seed: 2,
+    needs: (plan) => !destroys(plan) && has(plan, ...NEW_LEDGERS) && has(plan, ...PROCESS_ENDS),
+  },
+  {
+    what: 'a switch acknowledges copies of forgotten messages, if the restored segment keeps no older entry',
+    mutants: ['restore: a source that keeps no entry is not compared with its note'],
+    rules: ['consumers: unprocessed'],
+    needs: (plan) => !retains(plan) && hasOn(plan, 'restore', 'a') && has(plan, 'switch'),
+  },
+  {
+    what: 'a subscription that is deleted after a rollover counts as a restore of the source',
+    mutants: ['restore: a subscription that is created again after a rollover counts as a restore'],
+    rules: ['messages: duplicate of a deleted copy'],
+    needs: (plan) => has(plan, 'deleteSubscription') && has(plan, 'roll'),
   },
 ];

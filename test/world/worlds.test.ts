@@ -61,18 +61,28 @@ it('a seed gives the same trace again, also after another world has run', { time
   expect(traces[1]?.some((line) => /stores .* of persistent:/.test(line))).toBe(true);
 });
 
-it.for(KNOWN_FAULTS)('seed $seed still shows a known fault: $what', { timeout: 300_000 }, async (fault) => {
-  const plan = drawPlan(fault.seed);
-  const { violations } = await runWorld(plan);
-  expect(violations.map(({ rule }) => knownFault(plan, violations, rule))).toContain(fault);
-});
+for (const fault of KNOWN_FAULTS) {
+  it(`seed ${fault.seed} still shows a known fault: ${fault.what}`, { timeout: 300_000 }, async () => {
+    const plan = drawPlan(fault.seed);
+    const { violations } = await runWorld(plan);
+    expect(violations.map(({ rule }) => knownFault(plan, violations, rule))).toContain(fault);
+  });
+}
 
 it('a shortened schedule violates the same rule, and its description says how to repeat it', {
   timeout: 300_000,
 }, async () => {
-  const plan = drawPlan(KNOWN_FAULTS[0]?.seed ?? 1);
+  // No seed lets its only process hang for ever, because nothing could be replicated then.
+  const { seed, mix } = drawPlan(2);
+  const usual = { cluster: 'a', topic: mix.topics[0] ?? '', process: 'p1', ms: 0, choice: 0 };
+  const happenings = ['roll', 'processHangsForEver', 'produce', 'roll'].map((kind, i) => ({
+    ...usual,
+    kind,
+    atMs: 5_000 * i,
+  }));
+  const plan = { seed, mix: { ...mix, processes: ['p1'], startsLate: false }, happenings };
   const [violation] = (await runWorld(plan)).violations;
-  if (violation === undefined) return expect.fail('this test needs a seed that fails');
+  if (violation === undefined) return expect.fail('this test needs a plan that fails');
   const shortest = await shrink({ plan, violation }, 6);
   expect(shortest.plan.happenings.length).toBeLessThan(plan.happenings.length);
   expect((await runWorld(shortest.plan)).violations).toContainEqual(shortest.violation);

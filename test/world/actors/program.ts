@@ -8,8 +8,6 @@ import type { Connections, Product } from './product.js';
 const STOP_MS = 30_000;
 
 export class Program {
-  /** The times during which a process has run, or still runs. */
-  readonly lives: { readonly fromMs: number; untilMs: number }[] = [];
   private process: Process | undefined;
   private supervisor: Supervisor | undefined;
   private isHungForEver = false;
@@ -24,7 +22,6 @@ export class Program {
     const { loop, name } = this;
     if (this.isHungForEver) return;
     loop.trace(() => `${name} starts`);
-    this.lives.push({ fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY });
     this.process = new Process(loop, name);
     this.process.after(0, () => {
       const connections = this.product.connect(name);
@@ -40,11 +37,9 @@ export class Program {
     if (process === undefined || this.isHungForEver) return;
     this.process = undefined;
     this.supervisor = undefined;
-    const life = this.lives.at(-1) ?? { untilMs: 0 };
     const end = () => {
       if (process.state === 'dead') return;
       loop.trace(() => `${this.name} has ended`);
-      life.untilMs = loop.nowMs;
       process.kill(how === 'hostLost');
       loop.after(downMs, () => this.start());
     };

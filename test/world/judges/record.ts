@@ -54,6 +54,8 @@ export class Record {
   readonly resets: (Direction & { readonly startAt: string | undefined; untilMs: number })[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */
   readonly accepted = new Set<string>();
+  /** By cluster: when a limit was last removed or replaced, also by a restore. */
+  readonly limitEndedAtMs = new Map<string, number>();
   repairsFromMs = Number.POSITIVE_INFINITY;
   /** By `showDirection`: when a process last called it up to date, and was right. */
   readonly soundAtMs = new Map<string, number>();

@@ -9,8 +9,8 @@ import type { Rule, Violation } from './violation.js';
 
 /** The manual gives a sleeping topic up to three minutes to confirm its state. */
 const OVERDUE_MS = 200_000;
-/** The manual: no report for messages that vanish with their ledger during a disconnect of less than this time. */
-const BRIEF_DISCONNECT_MS = 120_000;
+/** The manual: no report if a quota that evicts holds less than this time of messages. */
+const QUOTA_MS = 60_000;
 
 const LIMIT = /time to live|quota|deletes subscriptions/;
 
@@ -95,21 +95,15 @@ function mayBeSilent(world: World, direction: Direction, message: Missing, codes
   const deletedAtMs = message.deletedAtMs.get(direction.from) ?? Number.POSITIVE_INFINITY;
   const causes = world.record.causesOf(direction);
   const restores = causes.filter(({ kind }) => kind === 'restore');
-  const wasOnlyDisconnected = world.programs.some(({ lives }) =>
-    lives.some(({ fromMs, untilMs }) => fromMs <= publishedAtMs && deletedAtMs <= untilMs),
-  );
-  const isBrief =
-    !world.mix.broker.hasSuperUser &&
-    causes.some(({ kind }) => kind === 'drop') &&
-    wasOnlyDisconnected &&
-    deletedAtMs - publishedAtMs < BRIEF_DISCONNECT_MS;
   const hasBackupFromBeforeRestore = restores.some(
     ({ cluster, atMs }) =>
       cluster === direction.from &&
       restores.some((later) => later.cluster === direction.to && later.atMs > atMs && (later.backupAtMs ?? 0) < atMs),
   );
   const droppedBy = message.drops.get(`isthmus.${direction.to}`);
-  const { messageTTL, backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
-  const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && !messageTTL && !backlogQuota);
-  return isBrief || hasNoTrace || (hasBackupFromBeforeRestore && codes.includes('clusterWentBack'));
+  const { backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
+  const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
+  const isLimitGone = (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
+  const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && (isBrief || isLimitGone));
+  return hasNoTrace || (hasBackupFromBeforeRestore && codes.includes('clusterWentBack'));
 }

@@ -20,7 +20,11 @@ function policy(share: number, name: string, values: readonly unknown[]): Kind {
     ...ON_PURE_SOURCES,
     share,
     apply(world, { ms, choice, cluster }, broker) {
-      const set = (value: unknown) => Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, { [name]: value });
+      const set = (value: unknown) => {
+        const policies = broker.disk.namespaces.get(NAMESPACE) ?? {};
+        if ((policies[name] ?? value) !== value) world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
+        policies[name] = value;
+      };
       world.record.addCause({ kind: 'policy', cluster });
       set(values[choice % values.length]);
       if (ms > 0) world.loop.after(ms, () => set(undefined));
@@ -70,6 +74,7 @@ export const LOSSES = {
         world.loop.trace(() => `${cluster} is restored from the backup of ${ms} ms ago`);
         world.interrupt(broker, 'killed', 2_000 + (choice % 20_000));
         world.record.addCause({ kind: 'restore', cluster, backupAtMs });
+        world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
         broker.disk = backup;
         liftBlocks(broker);
       });
