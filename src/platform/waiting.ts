@@ -1,4 +1,17 @@
 import type { Clock } from '../ports/index.js';
+import { withSignals } from './with-signals.js';
+
+/** Returns the result of `work`, or `late` after `ms` milliseconds. Then its signal aborts. Rejects if `ending` aborts first. */
+export function within<Result>(
+  clock: Clock,
+  ms: number,
+  work: (signal: AbortSignal) => Promise<Result>,
+  ...ending: readonly AbortSignal[]
+): Promise<Result | 'late'> {
+  return withSignals(ending, (signal) =>
+    Promise.race([work(signal), clock.sleep(ms, signal).then(() => 'late' as const)]),
+  );
+}
 
 /** Waits for `ms` milliseconds, or until the signal aborts. Never rejects. */
 export function sleepOrAbort(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {

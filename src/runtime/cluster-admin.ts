@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../core/errors.js';
 import { type LookUp, type LookUpFailure, shapeFromAnswers, type TopicShape } from '../core/topic-creation/index.js';
-import { ConcurrencyLimit, systemClock, withSignals } from '../platform/index.js';
+import { ConcurrencyLimit, systemClock, within } from '../platform/index.js';
 import type { Clock, CreationResult, TopicAdmin, TopicLookUps, TopicName } from '../ports/index.js';
 
 /** Connects to a cluster. If connecting throws, rejects or hangs, the next admin call tries again. */
@@ -58,20 +58,13 @@ export class ClusterAdmin<Client extends Pick<TopicAdmin, 'lookUps'>> {
         return failed({ failure, reason: messageOf(error) });
       }
     };
-    return this.within(signal, attempt, () =>
-      failed({ failure: failure === 'noClient' ? failure : 'timedOut', reason: `no answer in ${this.limitMs} ms` }),
-    );
-  }
-
-  private async within<Result>(
-    signal: AbortSignal,
-    attempt: (signal: AbortSignal) => Promise<Result>,
-    late: () => Result,
-  ): Promise<Result> {
     signal.throwIfAborted();
-    return withSignals([signal], (limited) =>
-      Promise.race([attempt(limited), this.clock.sleep(this.limitMs, limited).then(late)]),
-    );
+    const result = await within(this.clock, this.limitMs, attempt, signal);
+    if (result !== 'late') return result;
+    return failed({
+      failure: failure === 'noClient' ? failure : 'timedOut',
+      reason: `no answer in ${this.limitMs} ms`,
+    });
   }
 }
 

@@ -11,7 +11,7 @@ export interface SourcePosition {
   readonly part?: number;
 }
 
-/** The highest id of a ledger or an entry. */
+/** The highest id of a ledger or an entry. A position with this entry id stands for the end of its ledger. */
 export const LAST_ID = (1n << 63n) - 1n;
 const FORM = /^(\d{1,19}):(\d{1,19})(?::(\d{1,5}))?$/;
 

@@ -1,6 +1,6 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
-import { formatSourcePosition, hasReached, type SourcePosition } from '../entry/index.js';
-import { DELETED_PARENTS, LAST_ENTRY_ID, RESTORED_REMOTE } from '../replication/index.js';
+import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../entry/index.js';
+import { DELETED_PARENTS, RESTORED_REMOTE } from '../replication/index.js';
 import type { DirectionFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
@@ -82,6 +82,6 @@ export function stepBackText({ from, to }: Pair, step: Omit<StepBackFacts, 'atMs
 
 function rangeText({ from, to }: { readonly from?: SourcePosition; readonly to?: SourcePosition }): string {
   const text = (at: SourcePosition) =>
-    at.entryId === LAST_ENTRY_ID ? `the end of ledger ${at.ledgerId}` : formatSourcePosition(at);
+    at.entryId === LAST_ID ? `the end of ledger ${at.ledgerId}` : formatSourcePosition(at);
   return `${from === undefined ? '' : ` after ${text(from)}`}${to === undefined ? '' : ` up to ${text(to)}`}`;
 }

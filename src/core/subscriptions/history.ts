@@ -4,14 +4,13 @@
  *
  * A copy names neither its source segment nor the history of its source. So it is judged by its position and its publish time.
  */
-import type { SourcePosition } from '../entry/index.js';
+import { LAST_ID, type SourcePosition } from '../entry/index.js';
 import type { Layout } from '../layout/index.js';
 import {
   type CursorRecord,
   createdAtMsOf,
   DELETED_PARENTS,
   isRemoteReplaced,
-  LAST_ENTRY_ID,
   recordOf,
   remoteSegmentsOf,
 } from '../replication/index.js';
@@ -90,9 +89,9 @@ function publishedBefore(beforeMs: number, after?: SourcePosition): readonly Omi
 
 /** The entries after a position, up to the end of a segment whose id is its ledger id. */
 function between(after: SourcePosition | undefined, segmentId: number): Omission {
-  return { ledgerId: BigInt(segmentId), entryId: LAST_ENTRY_ID, forgotten: { ...(after && { after }), beforeMs: 0 } };
+  return { ledgerId: BigInt(segmentId), entryId: LAST_ID, forgotten: { ...(after && { after }), beforeMs: 0 } };
 }
 
 function endOf(segmentId: number): SourcePosition | undefined {
-  return segmentId < 0 ? undefined : { ledgerId: BigInt(segmentId), entryId: LAST_ENTRY_ID };
+  return segmentId < 0 ? undefined : { ledgerId: BigInt(segmentId), entryId: LAST_ID };
 }

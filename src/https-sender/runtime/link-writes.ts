@@ -4,6 +4,7 @@
  */
 
 import { checkInteger, messageOf, show } from '../../core/errors.js';
+import { within } from '../../platform/index.js';
 import { checkPauseReason, checkRemoteName } from '../credentials/index.js';
 import { attachRefusal, attachWarnings, type CheckWarning, checkTopicName, MAX_QUEUES } from '../machine/index.js';
 import type { LinkWrite, ParentTopic, StartMode, StoredLink } from '../ports/index.js';
@@ -12,7 +13,6 @@ import { DONE, type LinkAnswer, type LinkRefusal, refused } from './link-answers
 import type { Members } from './members.js';
 import type { SenderParts } from './parts.js';
 import type { RegistryFollower } from './registry-follower.js';
-import { within } from './within.js';
 import type { RemoteChange, WriteRules } from './write-rules.js';
 
 const ATTACH_MS = 45_000;

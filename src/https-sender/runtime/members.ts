@@ -1,7 +1,7 @@
 import { messageOf } from '../../core/errors.js';
+import { within } from '../../platform/index.js';
 import type { ClusterMembers, MemberAnswers, MemberQuestion, MemberRelease } from '../ports/index.js';
 import type { SenderParts } from './parts.js';
-import { within } from './within.js';
 
 /** Sends queries to the cluster members, including this node. A standalone node queries only itself. */
 export class Members {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { IsthmusError } from '../../core/errors.js';
-import { systemClock } from '../../platform/index.js';
+import { systemClock, within } from '../../platform/index.js';
 import {
   canonicalUrl,
   Guard,
@@ -21,7 +21,6 @@ import {
 import { checkLimits, DEFAULT_LIMITS } from '../machine/index.js';
 import type { StoredLimits, StoredRemote } from '../ports/index.js';
 import { systemResolver } from './transport.js';
-import { within } from './within.js';
 
 const RESOLVE_MS = 5_000;
 

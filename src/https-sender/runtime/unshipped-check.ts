@@ -2,7 +2,9 @@
  * Allows deleting a source topic or a replication link only if no records remain to be sent. Queries all cluster members first
  * for uncommitted records, and then for committed but unsent records.
  */
+
 import { show } from '../../core/errors.js';
+import { within } from '../../platform/index.js';
 import {
   type Backlog,
   type ChildLag,
@@ -18,7 +20,6 @@ import { type LinkRefusal, refused } from './link-answers.js';
 import type { Members } from './members.js';
 import type { SenderParts } from './parts.js';
 import { SharedRuns } from './shared-runs.js';
-import { within } from './within.js';
 
 const ASK_MS = 15_000;
 const SURVEY_MS = 30_000;

@@ -16,7 +16,16 @@ import {
   recordOf,
   resumedRecord,
 } from '../../core/replication/index.js';
-import { orUndefined, RETRY, retry, systemClock, systemRandom, Tasks, withSignals } from '../../platform/index.js';
+import {
+  orUndefined,
+  RETRY,
+  retry,
+  systemClock,
+  systemRandom,
+  Tasks,
+  within,
+  withSignals,
+} from '../../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
 import { laterSessionOf } from '../recovery/fencing.js';
 import { keepPin } from '../recovery/pins.js';
@@ -164,20 +173,16 @@ export class TopicReplicator implements Run {
   async stop(): Promise<void> {
     for (const driver of this.segments.values()) driver.dispatch({ type: 'stop' });
     const ended = this.tasks.stop();
-    const stopped = new AbortController();
-    const limit = this.clock.sleep(this.options.stopTimeoutMs ?? 30_000, stopped.signal).then(
-      () => {
-        for (const driver of this.segments.values()) driver.abandon();
-      },
-      () => undefined,
-    );
-    await Promise.race([ended, limit]);
-    stopped.abort();
+    if ((await within(this.clock, this.options.stopTimeoutMs ?? 30_000, () => ended)) === 'late') this.abandon();
+  }
+
+  private abandon(): void {
+    for (const driver of this.segments.values()) driver.abandon();
   }
 
   /** Ends this run at once, because its positions and layouts may be from before a step back in time. */
   private restart(): void {
-    for (const driver of this.segments.values()) driver.abandon();
+    this.abandon();
     if (!this.tasks.signal.aborted) this.shared.restart();
   }
 
@@ -209,7 +214,7 @@ export class TopicReplicator implements Run {
     }
     await this.clock.sleep(OTHER_CHECKS_MS, signal);
     if (isStale) {
-      for (const driver of this.segments.values()) driver.abandon();
+      this.abandon();
       await dropStale();
     }
     this.restart();
@@ -371,7 +376,7 @@ export class TopicReplicator implements Run {
     if (answer === 'wentBack') this.restart();
     if (answer !== 'new') return answer === 'continues';
     // Abandon the sends in flight and stop at once, so that nothing from the deleted topic reaches the recreated one.
-    for (const driver of this.segments.values()) driver.abandon();
+    this.abandon();
     this.recreatedOn ??= cluster;
     this.refuse(`the topic was deleted and created again on cluster ${show(cluster)}: call createReplicator again`);
     return false;

@@ -1,6 +1,7 @@
 import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import type { Fact } from '../../core/replication/index.js';
 import type { CursorRecord, EntrySource, StoredEntry } from '../../ports/index.js';
+import { ONE_ENTRY } from '../step-backs/lost-copies.js';
 
 /**
  * What has become of the entry at the cursor of a classic partition. Cursors of the first releases have only its publish time.
@@ -33,9 +34,7 @@ export async function nextEntry(
   until: SourcePosition,
   signal: AbortSignal,
 ): Promise<StoredEntry | undefined> {
-  // Without `reportsGaps`, the read would wait for a new entry if the source has deleted all its entries.
-  const options = { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true };
-  const { entries, gap } = await source.read(segmentId, after, options);
+  const { entries, gap } = await source.read(segmentId, after, { ...ONE_ENTRY, signal });
   if (gap === undefined || hasReached(gap.upTo, until)) return entries[0];
   return nextEntry(source, segmentId, gap.upTo, until, signal);
 }

@@ -1,8 +1,8 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
 
-import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, LAST_ID, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
-import { continuity, LAST_ENTRY_ID, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
+import { continuity, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
@@ -46,7 +46,7 @@ export async function segmentStart(
   if (hasReached(deletedUpTo, acknowledged)) return { event, ...(source.deletedUpTo && { skipsTo: acknowledged }) };
   if (from === undefined && (await hasLeftovers(ports, segmentId, acknowledged, signal))) return { event };
   // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
-  const lostUpTo = deletedUpTo?.entryId === LAST_ENTRY_ID ? undefined : deletedUpTo;
+  const lostUpTo = deletedUpTo?.entryId === LAST_ID ? undefined : deletedUpTo;
   const { answer } = await ask({
     gap: async () => 'kept',
     async cursor() {

@@ -21,11 +21,11 @@ import {
 } from '../../core/replication/index.js';
 import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
-import { orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
+import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { decided } from './ask.js';
 import type { SegmentEvidence } from './evidence.js';
-import { Copies, type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
+import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
 
 export interface CheckPorts extends CopyPorts {
@@ -185,11 +185,9 @@ export class StepBackCheck {
     const isActive = () => sourceLayout()?.segments.get(segmentId)?.state === 'active';
     const after = readFromOf(record);
     if (!isActive() && hasReached(after, await source.lastPosition(segmentId))) return true;
-    return withSignals([this.signal], async (signal) => {
-      const read = source.read(segmentId, after, { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true });
-      const late = orUndefined(() => clock.sleep(LAYOUT_WAIT_MS, signal)).then(() => !isActive());
-      return Promise.race([read.then(({ entries, gap }) => entries.length === 0 && !(gap && isActive())), late]);
-    });
+    const read = (signal: AbortSignal) => source.read(segmentId, after, { ...ONE_ENTRY, signal });
+    const next = await within(clock, LAYOUT_WAIT_MS, read, this.signal);
+    return next === 'late' ? !isActive() : next.entries.length === 0 && !(next.gap && isActive());
   }
 
   /** Returns a watermark after the cursor whose entry the source lacks. The cursors may have gone back with the source. */

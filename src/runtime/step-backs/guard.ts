@@ -3,7 +3,7 @@
 import { earliest } from '../../core/entry/index.js';
 import type { ContinuityFacts } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
-import { orUndefined, withSignals } from '../../platform/index.js';
+import { within } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
@@ -67,11 +67,9 @@ export class StepBackGuard {
   async noted(record: CursorRecord): Promise<CursorRecord> {
     const { source, clock } = this.context;
     if (source.notes === undefined) return record;
-    const written = source.notes.write(this.segment.segmentId, record).then(() => record.settled);
-    const late = (signal: AbortSignal) => clock.sleep(NOTE_MS, signal).then(() => undefined);
-    const noted =
-      (await orUndefined(() => withSignals([this.ending], (signal) => Promise.race([written, late(signal)])))) ??
-      earliest(this.record().noted, record.settled);
+    const write = async () => source.notes?.write(this.segment.segmentId, record);
+    const result = await within(clock, NOTE_MS, write, this.ending).catch(() => 'late');
+    const noted = result === 'late' ? earliest(this.record().noted, record.settled) : record.settled;
     return noted === undefined ? record : { ...record, noted };
   }
 

@@ -27,6 +27,8 @@ export interface CopyPorts {
 
 /** A layout that lacks a segment for this time has gone back in time, and is not merely outdated. In milliseconds. */
 export const LAYOUT_WAIT_MS = 10_000;
+/** The limits of a read. Without `reportsGaps`, it would wait for a new entry if the source has deleted all its entries. */
+export const ONE_ENTRY = { maxEntries: 1, maxBytes: 1, reportsGaps: true };
 const LAYOUT_POLL_MS = 100;
 /** A copy does not name its source segment. So this many of the last ones are compared with the source's entries. */
 const COMPARED_COPIES = 500;
@@ -125,8 +127,7 @@ export class Copies {
     for (const copy of copies.reverse()) {
       if (source.deletedUpTo === undefined || hasReached(deletedUpTo, copy.position)) continue;
       const before = positionBefore(copy.position);
-      const limits = { maxEntries: 1, maxBytes: 1, signal, reportsGaps: true };
-      const [entry] = (await source.read(this.segment.segmentId, before, limits)).entries;
+      const [entry] = (await source.read(this.segment.segmentId, before, { ...ONE_ENTRY, signal })).entries;
       if (entry !== undefined && isCopyOf(copy, entry, options)) return copy.rectangle ? before : copy.position;
     }
     return undefined;

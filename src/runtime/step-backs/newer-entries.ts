@@ -1,7 +1,7 @@
 /** Finds out by publish times whether a subscription has passed entries that a restored source got after its restore. */
 import { hasReached, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { publishTimeOf } from '../../core/replication/index.js';
-import { orUndefined, withSignals } from '../../platform/index.js';
+import { within } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';
 
@@ -42,12 +42,9 @@ async function* entriesBetween(
   ending: AbortSignal,
 ): AsyncGenerator<StoredEntry, void, undefined> {
   for (let from = after; !hasReached(from, upTo); ) {
-    const result = await withSignals([ending], (signal) => {
-      const late = orUndefined(() => clock.sleep(LAYOUT_WAIT_MS, signal)).then(() => undefined);
-      return Promise.race([source.read(segmentId, from, { ...LIMITS, signal }), late]);
-    });
-    ending.throwIfAborted();
-    if (result === undefined) {
+    const read = (signal: AbortSignal) => source.read(segmentId, from, { ...LIMITS, signal });
+    const result = await within(clock, LAYOUT_WAIT_MS, read, ending);
+    if (result === 'late') {
       // A read waits if only markers are left.
       if ((await source.hasOnlyMarkers?.(segmentId, from, upTo, ending)) !== false) return;
       throw new Error(`the source does not deliver the acknowledged entries of segment ${segmentId}`);

@@ -1,11 +1,13 @@
 /** Waits until the entries that the other clusters have now are replicated to a cluster. */
+
 import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { type CursorRecord, recordOf } from '../../core/replication/index.js';
 import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
-import { deferred, withSignals } from '../../platform/index.js';
-import type { Clock, SubscriptionCluster } from '../../ports/index.js';
+import { withSignals } from '../../platform/index.js';
+import type { Clock, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
+import { firstEntryOn } from './first-entry.js';
 import { forgottenBy, withLostEntries } from './history.js';
 import { layoutOf } from './layout.js';
 import { cursorsOf, staleSegment } from './stale-cursors.js';
@@ -140,17 +142,8 @@ class Tail {
 
   /** Finds the first entry in a range that has to arrive. */
   private async firstOriginal(after: SourcePosition | undefined, end: SourcePosition, signal: AbortSignal) {
-    const found = deferred<SourcePosition>();
-    const reader = await this.from.read(this.segment.segmentId, after, ({ position, bytes }) => {
-      if (!hasReached(end, position)) return;
-      if (this.isMove || parseEntry(bytes).metadata.replicatedFrom === undefined) found.resolve(position);
-    });
-    try {
-      return await withSignals([signal], (reading) =>
-        Promise.race([found.promise, reader.reach(end, reading).then(() => undefined)]),
-      );
-    } finally {
-      await reader.close();
-    }
+    const isOwed = ({ position, bytes }: StoredEntry) =>
+      hasReached(end, position) && (this.isMove || parseEntry(bytes).metadata.replicatedFrom === undefined);
+    return (await firstEntryOn(this.from, { segmentId: this.segment.segmentId, after, end }, signal, isOwed))?.position;
   }
 }

@@ -2,9 +2,10 @@
 
 import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { type Evidence, entryFact, type Fact, noteFact, recordOf } from '../../core/replication/index.js';
-import { allEnded, deferred, withSignals } from '../../platform/index.js';
-import type { CursorRecord, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
+import { allEnded } from '../../platform/index.js';
+import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
 import { ask } from '../step-backs/ask.js';
+import { firstEntryOn } from './first-entry.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
 export function cursorsOf(
@@ -51,15 +52,7 @@ export async function entryOn(
   if (end === undefined) return (await from.entry?.(segmentId, evidence)) ?? 'deleted';
   if (!hasReached(end, evidence.position)) return 'gone';
   if (evidence.checksum === undefined) return 'same';
-  const first = deferred<StoredEntry>();
-  const reader = await from.read(segmentId, positionBefore(evidence.position), first.resolve);
-  try {
-    const entry = await withSignals([signal], (reading) =>
-      Promise.race([first.promise, reader.reach(end, reading).then(() => undefined)]),
-    );
-    // The read leaves out markers, so only the cluster knows whether the entry is hidden, deleted or forgotten.
-    return entryFact(evidence, entry) ?? (await from.entry?.(segmentId, evidence)) ?? 'deleted';
-  } finally {
-    await reader.close();
-  }
+  const entry = await firstEntryOn(from, { segmentId, after: positionBefore(evidence.position), end }, signal);
+  // The read leaves out markers, so only the cluster knows whether the entry is hidden, deleted or forgotten.
+  return entryFact(evidence, entry) ?? (await from.entry?.(segmentId, evidence)) ?? 'deleted';
 }

@@ -2,13 +2,11 @@
  * Simulates a source that stores its segments in ledgers, as Pulsar does. When a ledger ends, a subscription that has acknowledged
  * all of it moves to the start of the next one, and the source deletes it. The source then has no record of its entries.
  */
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, LAST_ID, type SourcePosition } from '../../core/entry/index.js';
 import type { SourceGap } from '../../core/replication/index.js';
 import type { Direction, World } from '../link/direction.js';
 import type { SimulationSchedule } from '../worlds/schedule.js';
 import type { SegmentLog } from './log.js';
-
-const LAST_ENTRY_ID = 2n ** 63n - 1n;
 
 /** True if the sources of a simulation have ledgers. The others delete single entries, and show where their subscriptions are. */
 export function hasLedgers({ seed }: SimulationSchedule): boolean {
@@ -17,7 +15,7 @@ export function hasLedgers({ seed }: SimulationSchedule): boolean {
 
 /** The position of a subscription as a source with ledgers shows it: undefined at the start of a ledger. */
 export function shownPosition(position: SourcePosition | undefined): SourcePosition | undefined {
-  return position?.entryId === LAST_ENTRY_ID ? undefined : position;
+  return position?.entryId === LAST_ID ? undefined : position;
 }
 
 /** The range that a reader passes when it starts after a position. */
@@ -54,5 +52,5 @@ export function endLedger(
 }
 
 function startOf(ledgerId: bigint): SourcePosition {
-  return { ledgerId: ledgerId - 1n, entryId: LAST_ENTRY_ID };
+  return { ledgerId: ledgerId - 1n, entryId: LAST_ID };
 }

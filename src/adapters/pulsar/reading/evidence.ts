@@ -1,7 +1,7 @@
 /** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
 import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
 import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
-import { deferred, sleepOrAbort, withSignals } from '../../../platform/index.js';
+import { deferred, within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed, type FeedOptions } from './feed.js';
 import { entryAt } from './positions.js';
@@ -34,12 +34,8 @@ export async function deliversEntry(
   if (result.type !== 'subscribed') return false;
   const { consumer } = result;
   consumer.flow(1);
-  const late = (signal: AbortSignal) =>
-    consumer
-      .lastMessageId()
-      .then(() => sleepOrAbort(clock, GRACE_MS, signal))
-      .then(() => false);
-  return withSignals([], (signal) => Promise.race([delivered, late(signal)])).finally(() => void consumer.close());
+  const late = consumer.lastMessageId().then(() => within(clock, GRACE_MS, () => delivered));
+  return (await Promise.race([delivered, late]).finally(() => void consumer.close())) === true;
 }
 
 /** What has become of an entry that the topic has had. */
@@ -65,14 +61,10 @@ export async function firstEntry(
 ): Promise<StoredEntry | 'none' | 'late'> {
   const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, isSealed: async () => false });
   try {
-    return await withSignals([], (signal) =>
-      Promise.race([
-        feed.read(after, { maxEntries: 1, maxBytes: 1, through, signal }).then(({ entries: [entry] }) => {
-          return entry === undefined || isAfter(entry.position, through) ? ('none' as const) : entry;
-        }),
-        place.clock.sleep(DELIVERY_MS, signal).then(() => 'late' as const),
-      ]),
-    );
+    const read = (signal: AbortSignal) => feed.read(after, { maxEntries: 1, maxBytes: 1, through, signal });
+    const result = await within(place.clock, DELIVERY_MS, read);
+    const entry = result === 'late' ? result : (result.entries[0] ?? 'none');
+    return typeof entry === 'object' && isAfter(entry.position, through) ? 'none' : entry;
   } finally {
     await feed.close();
   }

@@ -5,7 +5,7 @@
  */
 
 import { isAfter } from '../../../core/entry/index.js';
-import { deferred, withSignals } from '../../../platform/index.js';
+import { deferred, within } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
 import { lastPositionOf } from './probes.js';
@@ -68,14 +68,8 @@ export class SealedEnd {
     if (result.type !== 'subscribed') return false;
     reader = result.consumer;
     reader.flow(PROBE_MESSAGES);
-    const isLast = await withSignals([this.closing], (signal) => {
-      const late = clock.sleep(PROBE_MS, signal).then(
-        () => false,
-        () => false,
-      );
-      return Promise.race([decided, late]);
-    });
+    const isLast = await within(clock, PROBE_MS, () => decided, this.closing).catch(() => false);
     await reader.close();
-    return isLast;
+    return isLast === true;
   }
 }

@@ -3,7 +3,7 @@
  * (the question). The responsible process overwrites it with the answer, and the requester then deletes the record.
  */
 import { messageOf } from '../../../core/errors.js';
-import { randomId } from '../../../platform/index.js';
+import { randomId, within } from '../../../platform/index.js';
 import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateLog } from './log.js';
 import { type CallRecord, callKey } from './records.js';
@@ -34,16 +34,15 @@ export class StateCalls {
 
   /**
    * Broadcasts a request to the other processes, and resolves with the reply. Rejects if the state topic cannot be written, on
-   * timeout, or if the signal aborts. The caller must abort the signal afterwards, to cancel the timer.
+   * timeout, or if a signal aborts.
    */
-  async ask(question: object, signal: AbortSignal): Promise<unknown> {
+  async ask(question: object, ...signals: readonly AbortSignal[]): Promise<unknown> {
     const key = callKey(randomId());
     const answered = new Promise<CallRecord>((resolve) => this.waiting.set(key, resolve));
-    const late = this.clock.sleep(ANSWER_MS, signal).then(() => {
-      throw new Error(`no process has answered within ${ANSWER_MS} ms`);
-    });
     try {
-      const record = await Promise.race([this.log.append(key, { question }).then(() => answered), late]);
+      const call = () => this.log.append(key, { question }).then(() => answered);
+      const record = await within(this.clock, ANSWER_MS, call, ...signals);
+      if (record === 'late') throw new Error(`no process has answered within ${ANSWER_MS} ms`);
       if (record.failure !== undefined) throw new Error(record.failure);
       return record.answer;
     } finally {

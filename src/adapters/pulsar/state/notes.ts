@@ -5,7 +5,7 @@
 import { earliest, hasReached, later } from '../../../core/entry/index.js';
 import { integer, optional, position, record, versioned } from '../../../core/forms/index.js';
 import type { Layout } from '../../../core/layout/index.js';
-import { noteOf, type SourceNote, type SourceNotes } from '../../../core/replication/index.js';
+import { KEPT_PRUNED, noteOf, type SourceNote, type SourceNotes } from '../../../core/replication/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
@@ -21,8 +21,6 @@ const NOTE = versioned(
   }),
 );
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
-/** So many notes of pruned segments stay, as do their cursors. */
-const KEPT_PRUNED = 100;
 
 export class StateNotes {
   constructor(

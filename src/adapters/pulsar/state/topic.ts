@@ -5,7 +5,7 @@
  */
 
 import { checkInteger } from '../../../core/errors.js';
-import { getOrCreate, randomId, sharedAbortController, withSignals } from '../../../platform/index.js';
+import { getOrCreate, randomId, sharedAbortController } from '../../../platform/index.js';
 import type {
   AuditStore,
   Clock,
@@ -279,7 +279,7 @@ export class StateTopic {
 
   /** Sends a request to the processes that use this state topic. Rejects if no answer arrives in time, or after `close`. */
   ask(question: object, signal: AbortSignal): Promise<unknown> {
-    return withSignals([signal, this.closing.signal], (either) => this.calls.ask(question, either));
+    return this.calls.ask(question, signal, this.closing.signal);
   }
 
   /** Answers requests from other processes until the returned function is called. */

@@ -2,9 +2,6 @@
 import type { SourcePosition } from '../../entry/index.js';
 import type { ReplicatorCounters } from '../counters.js';
 
-/** A position with this entry id stands for the end of its ledger. */
-export const LAST_ENTRY_ID = 2n ** 63n - 1n;
-
 /** A range of positions that a read has passed, because the source has no entries there any more. */
 export interface SourceGap {
   /** The end of the range, which need not be the position of an entry. A read may continue after it. */

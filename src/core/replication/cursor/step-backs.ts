@@ -52,8 +52,8 @@ export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: Cur
   return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
 }
 
-/** How many cursors of pruned segments are kept. */
-const KEPT_PRUNED = 100;
+/** How many cursors and notes of pruned segments are kept. */
+export const KEPT_PRUNED = 100;
 
 /**
  * Of the drained cursors of deleted segments, returns the ids of those that stay, because a backup of the source can bring their
