@@ -44,8 +44,8 @@ export class Unacknowledged {
     const entry = parseEntry(delivered.bytes);
     const place = { cluster: this.cluster, position: delivered.position };
     const origin = this.isMove ? place : originOf(entry, place);
-    const identity = identityOf(origin);
     const { publishTimeMs } = entry.metadata;
+    const identity = this.keyOf(origin, publishTimeMs);
     if (isWhole(delivered, origin)) {
       this.rests.set(identity, { messages: countUnacknowledged(delivered), publishTimeMs });
       return;
@@ -68,10 +68,10 @@ export class Unacknowledged {
   needed(delivered: DeliveredEntry, cluster: string, segmentId?: number): Needed {
     const entry = parseEntry(delivered.bytes);
     const origin = originOf(entry, { cluster, position: delivered.position, segmentId });
-    const rest = this.rests.get(identityOf(origin));
+    const key = this.keyOf(origin, entry.metadata.publishTimeMs);
+    const rest = this.rests.get(key);
     const isProven = hasArrived(this.cluster, this.replicated, entry, origin);
-    // A cluster that has forgotten an entry can give its position to another one.
-    if (!isProven && rest?.publishTimeMs !== entry.metadata.publishTimeMs) return 'unproven';
+    if (rest === undefined && (!isProven || key !== identityOf(origin))) return 'unproven';
     if (rest !== undefined) {
       if (isWhole(delivered, origin)) rest.found = 'all';
       rest.found ??= new Map();
@@ -101,6 +101,13 @@ export class Unacknowledged {
       }
     }
     return missing;
+  }
+
+  /** A cluster that has forgotten an entry can give its position to another one. The publish time tells them apart. */
+  private keyOf(origin: Origin, publishTimeMs: number): string {
+    const identity = identityOf(origin);
+    const firstMs = this.rests.get(identity)?.publishTimeMs ?? publishTimeMs;
+    return firstMs === publishTimeMs ? identity : `${identity} ${publishTimeMs}`;
   }
 
   private checksumsOf(entry: Entry, { ackSet }: DeliveredEntry): Checksums {

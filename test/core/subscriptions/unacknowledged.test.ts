@@ -32,3 +32,20 @@ it('acknowledgements of single messages in an encrypted batch carry over to anot
   unacknowledged.add({ position: { ledgerId: 7n, entryId: 0n }, bytes: copy, ackSet: [0b101n] });
   expect(unacknowledged.remaining({ position, bytes }, 'b')).toEqual([0b101n]);
 });
+
+it('a message that its first cluster has forgotten counts as missed, also if another one has got its position', () => {
+  const position = { ledgerId: 1n, entryId: 0n };
+  const original = (publishTimeMs: number) =>
+    joinBuffers(encodeMessage(new Uint8Array(1), { outer: { producerName: 'app', sequenceId: 1n, publishTimeMs } }));
+  const outcome = (...unread: number[]) => {
+    const unacknowledged = new Unacknowledged('a', new Map([['b', []]]), {});
+    for (const atMs of unread) {
+      const bytes = joinBuffers(restamp(parseEntry(original(atMs)), { replicatedFrom: 'b', sourcePosition: position }));
+      unacknowledged.add({ position: { ledgerId: 7n, entryId: BigInt(atMs) }, bytes });
+    }
+    return [unacknowledged.remaining({ position, bytes: original(2_000) }, 'b'), unacknowledged.notFound];
+  };
+  expect(outcome(2_000)).toEqual(['all', 0]);
+  expect(outcome(1_000, 2_000)).toEqual(['all', 1]);
+  expect(outcome(1_000)).toEqual(['all', 1]);
+});
