@@ -129,10 +129,11 @@ it('a subscription that is created under the fence stops the cut-over', async ()
 
 describe('a cut-over whose source lists no consumer any more', () => {
   /** The consumer is away from the second look on, and returns after `awayMs`. */
-  async function cutWith(isUnloaded: boolean, awayMs: number) {
+  async function cutWith(unused: 'never' | 'whileAway' | 'always', awayMs: number) {
     const stage = await copied(1);
     const { clock } = stage;
     let leftAtMs: number | undefined;
+    let isAway = false;
     const lockedAfterMs: number[] = [];
     const lock = async () => {
       lockedAfterMs.push(clock.now() - Number(leftAtMs));
@@ -141,25 +142,26 @@ describe('a cut-over whose source lists no consumer any more', () => {
     const ended = await cut(stage, undefined, {
       source: { lock } as unknown as CutoverPorts['source'],
       async subscriptions() {
-        const isAway = leftAtMs !== undefined && clock.now() < leftAtMs + awayMs;
+        isAway = leftAtMs !== undefined && clock.now() < leftAtMs + awayMs;
         leftAtMs ??= clock.now();
         return [{ name: 'work', consumers: isAway ? 0 : 1, backlog: 0 }];
       },
-      unusedSinceLoad: async () => (isUnloaded ? ['work'] : []),
+      unusedSinceLoad: async () => (unused === 'always' || (unused === 'whileAway' && isAway) ? ['work'] : []),
     });
     return { ...ended, lockedAfterS: lockedAfterMs[0] && Math.floor(lockedAfterMs[0] / 1_000) };
   }
 
   it('does not lock out consumers that reconnect after an unload', async () => {
-    const { error, lockedAfterS } = await cutWith(true, 8_000);
+    const { error, lockedAfterS } = await cutWith('whileAway', 8_000);
     expect([error, lockedAfterS]).toEqual([expect.stringContaining('consumers still use work'), undefined]);
   });
 
   it.each([
-    ['at once if the consumers have left a loaded topic', false, 0],
-    ['after 10 s if the topic was unloaded', true, 10],
-  ])('goes on %s, and reports a repeated failure once', async (_, isUnloaded, seconds) => {
-    const { lockedAfterS, steps } = await cutWith(isUnloaded, Number.POSITIVE_INFINITY);
+    ['at once if the consumers have left a loaded topic', 'never', 0],
+    ['at once if the consumers have never asked for messages', 'always', 0],
+    ['after 10 s if the topic was unloaded', 'whileAway', 10],
+  ] as const)('goes on %s, and reports a repeated failure once', async (_, unused, seconds) => {
+    const { lockedAfterS, steps } = await cutWith(unused, Number.POSITIVE_INFINITY);
     expect(lockedAfterS).toBe(seconds);
     expect(steps.filter((text) => text.startsWith('trying again'))).toEqual(['trying again: busy']);
   });

@@ -185,7 +185,7 @@ export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'cut-over: consumers that reconnect after an unload count as stopped',
     file: 'runtime/cutover/restarted-clients.ts',
-    from: 'unloaded.includes(name)',
+    from: '(await unusedAmong(lately)).length > 0',
     to: 'false',
     test: 'runtime/cutover.test.ts',
   },

@@ -13,6 +13,8 @@ export class RestartedClients implements ClientTreatment {
   readonly keepsClients = false;
   /** A step has no limit of its own, because it may have to read the backlogs of a scalable source. Each wait in it has one. */
   readonly limits = { copiesMs: MAX_STALL_MS, stepMs: Number.POSITIVE_INFINITY };
+  /** The subscriptions whose connected consumers have never asked for messages. For those, a stop looks like an unload. */
+  private readonly silent = new Map<MemberRun, readonly string[]>();
 
   constructor(private readonly onStep: ((text: string) => void) | undefined) {}
 
@@ -26,7 +28,7 @@ export class RestartedClients implements ClientTreatment {
     const { clock, signal, consumerWaitMs = CONSUMER_WAIT_MS } = group.options;
     for (const limitMs = clock.now() + consumerWaitMs; ; await clock.sleep(POLL_MS, signal)) {
       const looks = await onAll(group.pending, async (one) => {
-        const { used, mayReturn } = await withAttempts(() => lookAt(one), group.options, one.run.retrying);
+        const { used, mayReturn } = await withAttempts(() => this.lookAt(one), group.options, one.run.retrying);
         if (used === '') return { used: [], mayReturn };
         if (clock.now() >= limitMs)
           throw new IsthmusError('invalidOperation', `consumers still use ${used}. Stop them first`);
@@ -49,14 +51,24 @@ export class RestartedClients implements ClientTreatment {
   awaitArrival(_end: ClusterEnd, _members: unknown, finish: () => Promise<void>): Promise<void> {
     return finish();
   }
-}
 
-/** After an unload, a broker lists no consumer until the clients have reconnected. That does not show that they have stopped. */
-async function lookAt(member: MemberRun): Promise<{ used: string; mayReturn: boolean }> {
-  const { run, ports } = member;
-  member.subscriptions = await run.subscriptions();
-  const used = member.subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? name : [])).join(', ');
-  const lately = used === '' ? member.subscriptions.filter(({ name }) => run.isLatelyLeft(name)) : [];
-  const unloaded = lately.length === 0 ? [] : ((await ports.unusedSinceLoad?.()) ?? []);
-  return { used, mayReturn: lately.some(({ name }) => unloaded.includes(name)) };
+  /** After an unload, a broker lists no consumer until the clients have reconnected. That does not show that they have stopped. */
+  private async lookAt(member: MemberRun): Promise<{ used: string; mayReturn: boolean }> {
+    const { run, ports } = member;
+    const unusedAmong = async (names: readonly string[]) => {
+      const unused = names.length === 0 ? [] : ((await ports.unusedSinceLoad?.()) ?? []);
+      return names.filter((name) => unused.includes(name));
+    };
+    member.subscriptions = await run.subscriptions();
+    const used = member.subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? name : []));
+    const silent = this.silent.get(member);
+    if (used.length > 0) {
+      this.silent.set(member, await unusedAmong(silent ?? used));
+      return { used: used.join(', '), mayReturn: true };
+    }
+    const lately = member.subscriptions.flatMap(({ name }) =>
+      run.isLatelyLeft(name) && !silent?.includes(name) ? name : [],
+    );
+    return { used: '', mayReturn: (await unusedAmong(lately)).length > 0 };
+  }
 }
