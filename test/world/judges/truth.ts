@@ -57,6 +57,7 @@ function hasCause(world: World, direction: Direction, code: string, text: string
   const sinceMs = (record.soundAtMs.get(showDirection(direction)) ?? 0) - OVERDUE_MS;
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
+  if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
   if (code !== 'messagesMaybeLost') return false;
   const hasLimit = record.causesOf(direction).some(({ kind }) => kind === 'policy');
   return (hasLimit && LIMIT.test(text)) || (!mix.broker.hasSuperUser && text.includes('its limits cannot be read'));
@@ -65,6 +66,8 @@ function hasCause(world: World, direction: Direction, code: string, text: string
 /** `verify` may find a difference only after a fault that can delete messages. */
 export function* judgeVerdicts({ record }: World): Iterable<Violation> {
   for (const verdict of record.verdicts) {
+    // The manual: after a reset to the end, the copies that the destination has deleted count as missing.
+    if (record.resets.some((one) => isAt(one, verdict) && one.startAt === 'latest')) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }
