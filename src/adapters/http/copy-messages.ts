@@ -3,8 +3,9 @@
  * entries. The response is JSON.
  */
 import type { Offer, SegmentIdentity } from '../../core/dedup/index.js';
-import { formatSourcePosition, joinBuffers, parseSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { joinBuffers } from '../../core/entry/index.js';
+import { checkInteger, checkVersion, IsthmusError, show } from '../../core/errors.js';
+import { integer, list, object, optional, or, plain, position, record, text } from '../../core/forms/index.js';
 import { parseRange } from '../../core/ring/index.js';
 import type { Send } from '../../ports/index.js';
 import { parseJson } from './body.js';
@@ -77,6 +78,24 @@ const HEADER_LENGTH_BYTES = 4;
 /** The format version of a request, which also determines the format of its response. */
 const VERSION = 1;
 
+const upTo = (most: number) => optional(plain((json, where) => checkInteger(where, json, 0, most, 'invalidState')));
+const LANE = record<CopyLane>({
+  source: record({ segmentId: integer, createdAtMs: integer }),
+  segmentId: integer,
+  createdAtMs: optional(integer),
+});
+const SENDS = list(
+  record<Offer & { readonly length: number }>({
+    length: integer,
+    position,
+    previous: optional(position),
+    completeTo: optional(or(position, null)),
+    lowestHash: upTo(0xffff),
+    sourceRange: optional(plain((json, where) => parseRange(json, where))),
+    checksum: upTo(2 ** 32 - 1),
+  }),
+);
+
 export function formatCopyCall(topic: string, call: Exclude<CopyCall, { type: 'store' }>): Uint8Array {
   return frame({ topic, ...call }, []);
 }
@@ -87,15 +106,7 @@ export function formatStoreCall(
   sends: readonly Send[],
 ): Uint8Array {
   const entries = sends.map(({ buffers }) => joinBuffers(buffers));
-  const headers = sends.map(({ position, previous, completeTo, lowestHash, sourceRange, checksum }, i) => ({
-    position: formatSourcePosition(position),
-    previous: previous && formatSourcePosition(previous),
-    completeTo: completeTo && formatSourcePosition(completeTo),
-    lowestHash,
-    sourceRange,
-    checksum,
-    length: entries[i]?.length,
-  }));
+  const headers = SENDS.format(sends.map((send, i) => ({ ...send, length: entries[i]?.length ?? 0 })));
   return frame({ topic, type: 'store', ...lane, sends: headers }, entries);
 }
 
@@ -108,10 +119,10 @@ export function formatWatch(topics: readonly WatchedTopic[], waitMs: number): Ui
 }
 
 function frame(header: object, entries: readonly Uint8Array[]): Uint8Array {
-  const text = new TextEncoder().encode(JSON.stringify({ version: VERSION, ...header }));
+  const json = new TextEncoder().encode(JSON.stringify({ version: VERSION, ...header }));
   const length = new Uint8Array(HEADER_LENGTH_BYTES);
-  new DataView(length.buffer).setUint32(0, text.length);
-  return Buffer.concat([length, text, ...entries]);
+  new DataView(length.buffer).setUint32(0, json.length);
+  return Buffer.concat([length, json, ...entries]);
 }
 
 /** Parses the body of a replicator's HTTP request. If a field is invalid, throws an `IsthmusError` that names it. */
@@ -120,8 +131,7 @@ export function readCopyCall(body: Uint8Array): CopyRequest {
   const start = HEADER_LENGTH_BYTES + (body.length < HEADER_LENGTH_BYTES ? 0 : view.getUint32(0));
   if (start > body.length) throw invalid('body', `${body.length} bytes`, 'as long as its header says');
   if (start > MAX_HEADER_BYTES) throw invalid('header', `${start} bytes`, `at most ${MAX_HEADER_BYTES}`);
-  const header = parseJson(body.subarray(HEADER_LENGTH_BYTES, start));
-  if (!isRecord(header)) throw invalid('header', header, 'an object');
+  const header = object.parse(parseJson(body.subarray(HEADER_LENGTH_BYTES, start)), 'header');
   checkVersion('the request', header.version, VERSION);
   if (header.type === 'questions') {
     return { type: 'questions', questions: listOf(header.questions, 'questions', MAX_QUESTIONS).map(readQuestion) };
@@ -143,8 +153,7 @@ function readWatched(value: unknown): WatchedTopic {
 }
 
 function readQuestion(value: unknown): { readonly topic: string; readonly call: Question } {
-  if (!isRecord(value)) throw invalid('a question', value, 'an object');
-  const { topic, call } = readCall(value, new Uint8Array());
+  const { topic, call } = readCall(object.parse(value, 'a question'), new Uint8Array());
   if (call.type === 'layout') return { topic, call: { type: 'layout' } };
   if (call.type === 'watermark') return { topic, call };
   throw invalid('the type of a question', call.type, 'layout or watermark');
@@ -154,58 +163,23 @@ function readCall(
   header: Readonly<Record<string, unknown>>,
   entries: Uint8Array,
 ): { readonly topic: string; readonly call: CopyCall } {
-  const { topic, type, source, producer, sends } = header;
-  if (typeof topic !== 'string') throw invalid('topic', topic, 'a text');
-  const optional = (name: string) => (header[name] === undefined ? undefined : integer(header[name], name));
-  const createdAtMs = optional('createdAtMs');
-  if (type === 'layout') return { topic, call: { type, epoch: optional('epoch'), createdAtMs } };
-  if (!isRecord(source)) throw invalid('source', source, 'an object');
-  const lane = {
-    source: {
-      segmentId: integer(source.segmentId, 'source.segmentId'),
-      createdAtMs: integer(source.createdAtMs, 'source.createdAtMs'),
-    },
-    segmentId: integer(header.segmentId, 'segmentId'),
-    createdAtMs,
-  };
+  const { type } = header;
+  const topic = text.parse(header.topic, 'topic');
+  const given = (name: string) => optional(integer).parse(header[name], name);
+  if (type === 'layout') return { topic, call: { type, epoch: given('epoch'), createdAtMs: given('createdAtMs') } };
+  const lane = LANE.parse(header, 'the request');
   if (type === 'watermark') return { topic, call: { type, ...lane } };
-  if (typeof producer !== 'string') throw invalid('producer', producer, 'a text');
+  const producer = text.parse(header.producer, 'producer');
   if (type === 'open' || type === 'close') return { topic, call: { type, producer, ...lane } };
   if (type !== 'store') throw invalid('type', type, 'layout, watermark, open, store or close');
-  if (!Array.isArray(sends)) throw invalid('sends', sends, 'a list');
-  return { topic, call: { type, producer, ...lane, sends: readSends(sends, entries) } };
-}
-
-function readSends(sends: readonly unknown[], entries: Uint8Array): CopySend[] {
   let end = 0;
-  const read = sends.map((send): CopySend => {
-    if (!isRecord(send)) throw invalid('sends', send, 'a list of objects');
-    const { previous, completeTo, lowestHash, sourceRange, checksum } = send;
-    const start = end;
-    end += integer(send.length, 'length');
-    return {
-      position: readPosition(send.position),
-      previous: previous === undefined ? undefined : readPosition(previous),
-      completeTo: completeTo === undefined || completeTo === null ? completeTo : readPosition(completeTo),
-      lowestHash:
-        lowestHash === undefined ? undefined : checkInteger('lowestHash', lowestHash, 0, 0xffff, 'invalidState'),
-      sourceRange: sourceRange === undefined ? undefined : parseRange(sourceRange, 'sourceRange'),
-      checksum: checksum === undefined ? undefined : checkInteger('checksum', checksum, 0, 2 ** 32 - 1, 'invalidState'),
-      bytes: entries.subarray(start, end),
-    };
+  const sends = SENDS.parse(header.sends, 'sends').map(({ length, ...offer }) => {
+    end += length;
+    return { ...offer, bytes: entries.subarray(end - length, end) };
   });
   if (end !== entries.length)
     throw invalid('body', `${entries.length} bytes of entries`, `${end} bytes, the sum of lengths`);
-  return read;
-}
-
-export function readPosition(value: unknown): SourcePosition {
-  if (typeof value !== 'string') throw invalid('position', value, 'a text');
-  return parseSourcePosition(value);
-}
-
-function integer(value: unknown, name: string): number {
-  return checkInteger(name, value, 0, undefined, 'invalidState');
+  return { topic, call: { type, producer, ...lane, sends } };
 }
 
 function invalid(name: string, value: unknown, expected: string): IsthmusError {

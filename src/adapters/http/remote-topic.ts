@@ -1,11 +1,13 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
+
 import { randomUUID } from 'node:crypto';
 import type { SegmentIdentity } from '../../core/dedup/index.js';
 import { IsthmusError, isRecord } from '../../core/errors.js';
+import { position } from '../../core/forms/index.js';
 import { type Layout, parseLayout } from '../../core/layout/index.js';
 import { systemClock } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
-import { type CopyLane, type EntryLimit, formatStoreCall, readPosition } from './copy-messages.js';
+import { type CopyLane, type EntryLimit, formatStoreCall } from './copy-messages.js';
 import { CallError, Link } from './link.js';
 import { describe, type HttpPeer } from './peer-channel.js';
 import { SharedCalls } from './shared-calls.js';
@@ -190,7 +192,9 @@ function resultsOf(answer: unknown, length: number): SendResult[] {
 function withWatermark<Result>(answer: unknown): Result {
   if (!isRecord(answer)) throw new Error('the answer is not an object');
   const { watermark } = answer;
-  return (watermark === undefined ? answer : { ...answer, watermark: readPosition(watermark) }) as Result;
+  return (
+    watermark === undefined ? answer : { ...answer, watermark: position.parse(watermark, 'watermark') }
+  ) as Result;
 }
 
 /** Returns only the fields that identify a segment, because the caller may pass an object with more fields. */

@@ -46,7 +46,7 @@ function lookUpsOf(http: AdminHttp, ownPrefix: string): TopicLookUps {
   return {
     namespace: (topic, signal) => askNamespace(http, topic, signal),
     partitions: (topic, signal) => {
-      const isMissing = (said: string) => said === `Topic ${fullName('persistent', topic)} not found`;
+      const isMissing = (said: string) => said === `Topic persistent://${plain(topic)} not found`;
       return ask(http, `${persistent(topic)}/partitions`, signal, isMissing, partitionsIn);
     },
     names: (topic, signal) => askNames(http, topic, signal),
@@ -54,7 +54,7 @@ function lookUpsOf(http: AdminHttp, ownPrefix: string): TopicLookUps {
       isPlainInPath(topic.name) ? askSegments(http, topic, signal) : askListed(http, topic, signal),
     segment: (topic, segment, signal) => {
       const path = `${scalable(topic)}/segments/${segment.segmentId}/stats`;
-      const [begin, end] = [`Segment topic not found: ${fullName('segment', topic)}/`, `-${segment.segmentId}`];
+      const [begin, end] = [`Segment topic not found: segment://${plain(topic)}/`, `-${segment.segmentId}`];
       const isMissing = (said: string) => said.startsWith(begin) && said.endsWith(end);
       return ask(http, path, signal, isMissing, () => true);
     },
@@ -75,7 +75,7 @@ async function askNamespace(http: AdminHttp, topic: TopicName, signal: AbortSign
 function askNames(http: AdminHttp, topic: TopicName, signal: AbortSignal): Promise<LookUp<readonly string[]>> {
   const path = `namespaces/${namespaceOf(topic)}/topics?mode=ALL`;
   const isMissing = (said: string) => said === 'Namespace does not exist';
-  const prefix = fullName('persistent', { ...topic, name: '' });
+  const prefix = `persistent://${plain({ ...topic, name: '' })}`;
   return ask(http, path, signal, isMissing, (value) => namesIn(value, prefix));
 }
 
@@ -84,7 +84,7 @@ function askSegments(
   topic: TopicName,
   signal: AbortSignal,
 ): Promise<LookUp<readonly ListedSegment[]>> {
-  const isMissing = (said: string) => said === `Scalable topic not found: ${fullName('topic', topic)}`;
+  const isMissing = (said: string) => said === `Scalable topic not found: topic://${plain(topic)}`;
   return ask(http, scalable(topic), signal, isMissing, segmentsIn);
 }
 
@@ -95,7 +95,7 @@ function askSegments(
 async function askListed(http: AdminHttp, topic: TopicName, signal: AbortSignal): Promise<LookUp<never>> {
   const listed = await ask(http, `scalable/${namespaceOf(topic)}`, signal, () => false, texts);
   if (listed.type !== 'found') return listed;
-  if (!listed.value.includes(fullName('topic', topic))) return { type: 'missing' };
+  if (!listed.value.includes(`topic://${plain(topic)}`)) return { type: 'missing' };
   return failed(
     'unsupported',
     `${show(topic.name)} exists, but brokers cannot look up scalable topics with such names`,
@@ -116,7 +116,11 @@ async function create(
     return { type: 'refused', reason: `${show(topic.name)} cannot be looked up` };
   }
   const path = isScalable ? scalable(topic) : persistent(topic);
-  const result = await sendOnce(http, callFor(isScalable ? toCreate(topic) : path, creation, attributes), signal);
+  const result = await sendOnce(
+    http,
+    callFor(isScalable ? `scalable/${topicPath(plain(topic))}` : path, creation, attributes),
+    signal,
+  );
   return attributes === undefined || result.type !== 'done' ? result : giveAttributes(http, path, attributes);
 }
 
@@ -210,22 +214,18 @@ function namesIn(value: unknown, prefix: string): readonly string[] {
   return texts(value).flatMap((name) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []));
 }
 
-function fullName(domain: string, { tenant, namespace, name }: TopicName): string {
-  return `${domain}://${tenant}/${namespace}/${name}`;
+function plain({ tenant, namespace, name }: TopicName): string {
+  return `${tenant}/${namespace}/${name}`;
 }
 
 function namespaceOf({ tenant, namespace }: TopicName): string {
   return namespacePath(`${tenant}/${namespace}`);
 }
 
-function persistent({ tenant, namespace, name }: TopicName): string {
-  return `persistent/${topicPath(`${tenant}/${namespace}/${name}`)}`;
+function persistent(topic: TopicName): string {
+  return `persistent/${topicPath(plain(topic))}`;
 }
 
-function scalable({ tenant, namespace, name }: TopicName): string {
-  return `scalable/${scalablePath(`${tenant}/${namespace}/${name}`)}`;
-}
-
-function toCreate({ tenant, namespace, name }: TopicName): string {
-  return `scalable/${topicPath(`${tenant}/${namespace}/${name}`)}`;
+function scalable(topic: TopicName): string {
+  return `scalable/${scalablePath(plain(topic))}`;
 }
