@@ -102,10 +102,12 @@ export class Claims {
   }
 
   private got(segmentId: number, lock: SegmentLock): SegmentClaim {
-    const { promise: asked, resolve } = deferred<'asked'>();
+    const { promise: asked, resolve } = deferred<'asked' | 'lost'>();
     const { clock, members } = this.options;
     const cancelReturn = members?.standsBy ? after(clock, BORROWED_MS, () => this.rebalance()) : undefined;
-    this.claimed.set(segmentId, { lock, ask: () => resolve('asked'), cancelReturn });
+    // An orderly stop would wait for ever to store its cursor.
+    const ask = () => resolve(members?.isCutOff ? 'lost' : 'asked');
+    this.claimed.set(segmentId, { lock, ask, cancelReturn });
     const lost = lock.lost.then(() => {
       this.forget(segmentId, lock);
       // This process has lost the segment. Close the segment's reader too, which may still be running on another connection.

@@ -15,6 +15,8 @@ export interface Members {
   share(segments: number): number;
   /** True while processes that are nearer to the source should own all segments. */
   readonly standsBy?: boolean;
+  /** @internal True while this process stands by because it cannot reach the state topic, and so cannot store a cursor. */
+  readonly isCutOff?: boolean;
   /** Calls the listener when the number of processes or the paused segments change. The returned function removes it. */
   onChange(listener: () => void): () => void;
 }
@@ -48,6 +50,8 @@ export class Group implements PausableMembers {
   /** The number of processes that share the segments. Undefined until the state topic was read to its end. */
   private live: number | undefined;
   standsBy = false;
+  isCutOff = false;
+  private hasOthers = false;
   private refusedSinceMs: number | undefined;
   paused: ReadonlySet<number | undefined> = new Set();
 
@@ -71,6 +75,13 @@ export class Group implements PausableMembers {
     return this.refusedSinceMs !== undefined && this.clock.now() - this.refusedSinceMs >= REFUSED_MS;
   }
 
+  /** Offers the segments to the other processes until the next `update`, because they may still reach the destination. */
+  cutOff(): void {
+    if (this.isCutOff || !this.hasOthers) return;
+    [this.isCutOff, this.standsBy] = [true, true];
+    for (const listener of [...this.listeners]) listener();
+  }
+
   onChange(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
@@ -82,6 +93,7 @@ export class Group implements PausableMembers {
     for (const [process, member] of members) {
       if (process !== this.process && member.groups.has(this.name) && !isSilent(member, nowMs)) others.push(member);
     }
+    [this.isCutOff, this.hasOthers] = [false, others.length > 0];
     const { live, standsBy } = this.divide(others);
     const isSame = paused.size === this.paused.size && [...paused].every((segmentId) => this.paused.has(segmentId));
     if (live === this.live && standsBy === this.standsBy && isSame) return;

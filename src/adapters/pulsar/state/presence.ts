@@ -29,12 +29,16 @@ const GATHER_MS_PER_GROUP = 0.5;
 /** Only missing heartbeats show that the share of a process needs a new owner, so they come more often. */
 const DIVIDING_HEARTBEAT_MS = 2_000;
 
+/** A process whose heartbeats have failed for this time offers its segments to the others. It exceeds the restart of a broker. */
+const CUT_OFF_MS = 90_000;
+
 export class Presence {
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
   private readonly groups = new Map<string, Group>();
   private beating: Promise<void> | undefined;
   private willBeat = false;
   private beatAtMs = Number.NEGATIVE_INFINITY;
+  private storedAtMs = Number.POSITIVE_INFINITY;
   /** True once a heartbeat was stored. The fold then has all earlier records, so it knows all live processes. */
   private isLoaded = false;
   private near: Heartbeat['near'];
@@ -148,9 +152,16 @@ export class Presence {
     const { clock, closing } = this.options;
     while (!closing.aborted) {
       await sleepOrAbort(clock, this.intervalMs, closing);
-      // Ignore a failed heartbeat. If the state topic cannot be reached, the next read or write of a cursor reports it.
-      if (!closing.aborted) await this.beat().catch(() => undefined);
+      // A failed heartbeat is not reported. If the state topic cannot be reached, the next read or write of a cursor reports it.
+      if (!closing.aborted) await this.beat().catch(() => this.noteFailure());
     }
+  }
+
+  private noteFailure(): void {
+    if (this.options.clock.now() - this.storedAtMs < CUT_OFF_MS) return;
+    // The next update must visit all groups, even if the other processes are the same.
+    this.basis = [];
+    for (const group of this.groups.values()) group.cutOff();
   }
 
   private async beat(): Promise<void> {
@@ -168,6 +179,7 @@ export class Presence {
       ...(refused.length > 0 && { refused }),
     };
     await log.append(memberKey(process), heartbeat);
+    this.storedAtMs = clock.now();
     this.isLoaded = true;
     this.updateGroups();
     this.deleteDeadMembers();
