@@ -1,12 +1,13 @@
 /** The fate of each thing that the source of a move has. The answers of the brokers were recorded on Pulsar 4.0.8 and 5.0.1. */
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { PulsarAdmin } from '../../../src/adapters/pulsar/admin/index.js';
 import { POLICIES } from '../../../src/adapters/pulsar/admin/policy-table.js';
 import { topicPolicies } from '../../../src/adapters/pulsar/admin/topic-policies.js';
-import { type Facts, itemOf, takeInventory } from '../../../src/adapters/pulsar/move/inventory/index.js';
+import { type Facts, itemOf, Survey, takeInventory } from '../../../src/adapters/pulsar/move/inventory/index.js';
 import { clientsIn, readAttributes } from '../../../src/adapters/pulsar/move/inventory/read.js';
 import { retryTopicsOf } from '../../../src/adapters/pulsar/move/inventory/retry-topics.js';
+import { InventoryWatch } from '../../../src/adapters/pulsar/move/inventory/watch.js';
 import { discardRulesOf } from '../../../src/adapters/pulsar/source/discard-rules.js';
 import { verdictOf } from '../../../src/cli/check-moves.js';
 import { whyStopped } from '../../../src/core/inventory/index.js';
@@ -312,4 +313,19 @@ it('a retry topic with the older form of name is not moved without an entry of i
     't/n/app-RETRY notMoved',
     't/n/x-partition-0-app-DLQ moved',
   ]);
+});
+
+it('the status of a running move follows an edit of accept without a new inventory', async () => {
+  const moves = new Map<string, Pick<Facts['move'], 'from' | 'to' | 'accept'>>([['t/n/*', { from: 'a', to: 'b' }]]);
+  const survey = new Survey({ move: MOVE, moves: () => moves } as never);
+  const items = inventory({ source: onTopic({ retention: FOR_EVER }) }).map(itemOf);
+  const watch = new InventoryWatch(
+    () => survey.move,
+    async () => items,
+    () => true,
+  );
+  onTestFinished(() => watch.close());
+  await expect.poll(() => [...watch.conditions()]).toMatchObject([{ code: 'leftBehind' }]);
+  moves.set('t/n/*', { from: 'a', to: 'b', accept: ['retention'] });
+  expect([...watch.conditions()]).toEqual([]);
 });
