@@ -132,8 +132,9 @@ export class Maintenance {
   private forgive(topic: string): void {
     const { world } = this;
     for (const direction of world.directions.filter((one) => one.topic === topic)) {
-      for (const { payload, isRetained } of missingOf(world, direction)) {
-        if (!isRetained) world.record.accepted.add(`${direction.to} ${payload}`);
+      for (const { payload, isRetained, drops } of missingOf(world, direction)) {
+        if (!isRetained || drops.has(`isthmus.${direction.to}`))
+          world.record.accepted.add(`${direction.to} ${payload}`);
       }
     }
   }

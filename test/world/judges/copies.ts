@@ -15,7 +15,7 @@ export interface Missing extends Message {
 /**
  * Returns the messages that the destination lacks, of those that were published on the source and belong to its present history.
  * It leaves out messages from before the destination's topic was last deleted, deleted messages from before isthmus first
- * subscribed, and those that the operator has given up: with `skip`, with a reset to the end, or with a start at the end.
+ * subscribed, and those that the operator has given up: with `skip` or `accept-loss`, with a reset to the end, or with a start at the end.
  */
 export function missingOf(world: World, direction: Direction): Missing[] {
   const { topic, from, to } = direction;
@@ -32,7 +32,7 @@ export function missingOf(world: World, direction: Direction): Missing[] {
   });
   const retained = missing.length === 0 ? new Set() : retainedOn(source);
   return missing
-    .filter(({ isLarge }) => !(isLarge && to === 'b'))
+    .filter(({ isLarge, payload }) => !(isLarge && to === 'b') && !world.record.accepted.has(`${to} ${payload}`))
     .map((message) => ({ ...message, isRetained: retained.has(message.payload) }))
     .filter(
       ({ isRetained, subscriptions }) => (isRetained && sendsOld) || [...subscriptions].some((name) => isOf(to, name)),

@@ -6,7 +6,7 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { activeOf, type Segment, segmentName } from '../broker/disk.js';
 import type { World } from '../world.js';
 import { missingOf, showMessages } from './copies.js';
-import { type Direction, showDirection } from './record.js';
+import { type Direction, isAt, showDirection } from './record.js';
 import { LOSS_CODES } from './truth.js';
 import type { Violation } from './violation.js';
 
@@ -22,7 +22,11 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
     if (world.mix.move === undefined && !isSubscribed(world, direction)) {
       yield { rule: 'progress: no subscription', text: `${showDirection(direction)}: the source keeps no messages` };
     }
-    const waiting = missingOf(world, direction).filter(({ isRetained }) => isRetained);
+    // A blocked segment follows its subscription, and reports the entries that it passes, even if the source still stores them.
+    const isReported = problems.some(({ code, place }) => code === 'messagesLost' && isAt(place, direction));
+    const waiting = missingOf(world, direction).filter(
+      ({ isRetained, drops }) => isRetained && !(isReported && drops.has(`isthmus.${direction.to}`)),
+    );
     if (waiting.length === 0) continue;
     const text = `${showDirection(direction)} lacks ${showMessages(waiting)}. The status shows ${shown}`;
     yield { rule: 'progress: stuck', text };

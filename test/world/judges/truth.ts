@@ -1,6 +1,7 @@
 /** The judge of truth: nothing is green while a message is overdue or lost, and no loss is reported without a cause. */
 import type { SupervisorStatus } from '../../../src/index.js';
 import { BY_OPERATOR } from '../broker/subscription.js';
+import { uses } from '../plan/features.js';
 import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { type Missing, missingOf, showMessages } from './copies.js';
@@ -57,6 +58,7 @@ function hasCause(world: World, direction: Direction, code: string, text: string
   const sinceMs = (record.soundAtMs.get(showDirection(direction)) ?? 0) - OVERDUE_MS;
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
+  if (code === 'copiesDiffer' && uses(mix, 'startsAtEnd')) return true;
   if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
   if (code !== 'messagesMaybeLost') return false;
   const hasLimit = record.causesOf(direction).some(({ kind }) => kind === 'policy');
@@ -64,9 +66,10 @@ function hasCause(world: World, direction: Direction, code: string, text: string
 }
 
 /** `verify` may find a difference only after a fault that can delete messages. */
-export function* judgeVerdicts({ record }: World): Iterable<Violation> {
+export function* judgeVerdicts({ record, mix }: World): Iterable<Violation> {
   for (const verdict of record.verdicts) {
-    // The manual: after a reset to the end, the copies that the destination has deleted count as missing.
+    // The manual: messages from before a start at the end count as missing, and so do deleted copies after such a reset.
+    if (uses(mix, 'startsAtEnd')) continue;
     if (record.resets.some((one) => isAt(one, verdict) && one.startAt === 'latest')) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
