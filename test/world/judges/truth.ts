@@ -84,10 +84,7 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
     );
     if (codes.some((code) => LOSS_CODES.includes(code))) continue;
     const lost = missingOf(world, direction).filter(
-      (one) =>
-        !one.isRetained &&
-        !world.record.accepted.has(`${direction.to} ${one.payload}`) &&
-        !mayBeSilent(world, direction, one, codes),
+      (one) => !one.isRetained && !mayBeSilent(world, direction, one, codes),
     );
     if (lost.length === 0) continue;
     const rule = codes.includes('clusterWentBack') ? 'truth: loss shown as a mere restore' : 'truth: silent loss';
