@@ -443,3 +443,23 @@ it('a restored remote is reported although the cursor of an undone segment with 
   await pass(5_000);
   expect(replicator.status().stepBacks).toMatchObject([{ side: 'cursors' }]);
 });
+
+it('a second restore of the remote brings the parent again, although the child has searched a segment that is intact', async () => {
+  const { a, b, start, write, copies, pass, clock } = world('readBack', 'c');
+  start();
+  write(0, 5);
+  await pass(3_000);
+  b.change((layout) => splitSegment(layout, 0, { nowMs: clock.now() }));
+  write(5, 5);
+  await pass(3_000);
+  const restores = [b.backUp(), b.backUp()];
+  write(10, 5);
+  a.change((layout) => rebucketSegment(layout, 0, [100], { nowMs: clock.now() }));
+  write(15, 5);
+  await pass(3_000);
+  for (const restore of restores) {
+    restore();
+    await pass(200_000);
+    expect([0, 1, 2].flatMap((segmentId) => copies(segmentId))).toEqual(numbers(0, 20));
+  }
+});

@@ -73,9 +73,9 @@ const OF_MOVES: readonly Change[] = [
   },
   {
     what: 'a partition whose entries are all deleted waits for a new one before it starts',
-    file: 'runtime/segment/rebuilt-source.ts',
-    from: 'reportsGaps: true',
-    to: 'reportsGaps: false',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: 'reportsGaps: true };',
+    to: 'reportsGaps: false };',
     breaks: ['reports'],
   },
 ];

@@ -120,10 +120,11 @@ export class StepBackCheck {
       const step = stepBack('source', this.nowMs, record.settled, stranger);
       return own(afterSourceWentBack(record, step, true), { entry: 'gone' });
     }
-    if (lastCopies.length > 0) return new Map();
+    const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
+    // Before that, the evidence can be the last entry of a search and no copy, so it does not vouch for the parents.
+    if (lastCopies.length > 0 && isResent) return new Map();
     // The source can delete a parent after the step back was found, and before the parent is sent again.
-    const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to) && !record.losses;
-    const reported = isResent ? undefined : this.withDeletedParents(record);
+    const reported = isResent && !record.losses ? undefined : this.withDeletedParents(record);
     return reported === undefined ? this.ancestorsWithLostCopies(segmentId, new Set()) : own(reported);
   }
 

@@ -545,8 +545,14 @@ describe('a source with notes', () => {
     expect(outcome).toEqual({ copies: 3, reports: [RESTORED_REMOTE], wentBack: false });
   });
 
-  it.each(['', 'stop '])('a restored source is noticed although it keeps no entry: %srestore', async (before) => {
-    const outcome = await outcomeOf(`write backUp write ${before}restoreSource write`);
+  it.each([
+    'write backUp write restoreSource write',
+    'write backUp write stop restoreSource write',
+    'write roll backUp write restoreSource write',
+    'write roll backUp write stop restoreSource write',
+    'write roll backUp write stop restoreSource unload write',
+  ])('a restored source is noticed although it keeps no entry: %s', async (story) => {
+    const outcome = await outcomeOf(story);
     expect(outcome).toEqual({ copies: 9, reports: [], wentBack: true });
   });
 });
