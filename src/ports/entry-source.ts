@@ -109,7 +109,10 @@ export interface EntrySource {
   emptyAtMs?(segmentId: number, after: SourcePosition | undefined): number | undefined;
   /** @internal The notes are stored on the source, and go back in time with it. */
   readonly notes?:
-    | { load(): Promise<SourceNotes>; write(segmentId: number, record: CursorRecord): Promise<void> }
+    | {
+        load(): Promise<SourceNotes>;
+        write(segmentId: number, record: CursorRecord, before: CursorRecord): Promise<void>;
+      }
     | undefined;
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */
   backlog(segmentId: number): Promise<number>;

@@ -51,7 +51,7 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'the notes do not show that a restored destination lacks a deleted ledger',
     file: 'runtime/step-backs/gaps.ts',
-    from: 'first && isAfter(last, from) && hasReached(upTo, first)',
+    from: 'first && wasStored && isAfter(last, from) && hasReached(upTo, first)',
     to: 'false',
     test: 'adapters/pulsar/ledgers.test.ts',
   },

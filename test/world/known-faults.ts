@@ -13,17 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    // The note on the source is written before the cursor. It stays ahead if the cursor, which has passed an empty ledger, is not stored.
-    what: 'a cursor write that fails makes a deleted ledger look like a restore of the destination',
-    seed: 2090,
-    // A cut-over is refused while such a report stands.
-    rules: ['truth: false alarm', 'progress: cut-over'],
-    explains: (_, violations) =>
-      violations.some(({ rule, text }) => rule === 'truth: false alarm' && text.includes('has gone back in time')),
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

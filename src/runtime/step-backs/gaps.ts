@@ -103,8 +103,10 @@ export async function lossIn(
       if (notes === undefined) return from && side !== 'source' && isAfter(to, from) ? 'behind' : 'unknown';
       // The note of a restored source covers entries that were replicated before its cursor began again.
       if (from === undefined && side === 'source') return 'current';
-      const { first, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
-      return first && isAfter(last, from) && hasReached(upTo, first) ? 'behind' : 'current';
+      const { first, stored, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
+      // Only a stored cursor lets the subscription move, and so lets the source delete the entries before it.
+      const wasStored = isAfter(stored, from) || isResent || hasReached(upTo, last);
+      return first && wasStored && isAfter(last, from) && hasReached(upTo, first) ? 'behind' : 'current';
     },
   });
   return typeof loss === 'object' ? { ...loss, to: upTo } : loss;

@@ -67,7 +67,7 @@ export class StepBackGuard {
   async noted(record: CursorRecord): Promise<CursorRecord> {
     const { source, clock } = this.context;
     if (source.notes === undefined) return record;
-    const write = async () => source.notes?.write(this.segment.segmentId, record);
+    const write = async () => source.notes?.write(this.segment.segmentId, record, this.record());
     const result = await within(clock, NOTE_MS, write, this.ending).catch(() => 'late');
     const noted = result === 'late' ? earliest(this.record().noted, record.settled) : record.settled;
     return noted === undefined ? record : { ...record, noted };

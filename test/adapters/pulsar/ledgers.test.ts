@@ -1,6 +1,14 @@
 /** Runs a replicator with Pulsar's source on the model of a broker, which ends and deletes ledgers, on a virtual clock. */
 
-import { type Clock, createLayout, createReplicator, type Replicator, readEntry, type SourcePosition } from 'isthmus';
+import {
+  type Clock,
+  type CursorStore,
+  createLayout,
+  createReplicator,
+  type Replicator,
+  readEntry,
+  type SourcePosition,
+} from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, splitSegment } from 'isthmus/core';
 import { seededRandom } from 'isthmus/testing';
@@ -56,6 +64,7 @@ class World {
   /** The restores of the last `backUp`. */
   private backups = { source: (): void => undefined, destination: (): void => undefined };
   private areLimitsHidden = false;
+  private areCursorsRefused = false;
 
   /** With `hasNotes`, the source has a state topic, as it has under a supervisor. */
   constructor(private readonly hasNotes = false) {
@@ -127,6 +136,12 @@ class World {
     },
     restoreSource: () => this.backups.source(),
     restoreDestination: () => this.backups.destination(),
+    refuseCursors: () => {
+      this.areCursorsRefused = true;
+    },
+    storeCursors: () => {
+      this.areCursorsRefused = false;
+    },
     hideLimits: () => {
       this.areLimitsHidden = true;
     },
@@ -278,7 +293,10 @@ class World {
         },
       },
     });
-    const ports = { source, remote: this.remote, cursors: destination.cursors('a'), clock };
+    const { load, write } = destination.cursors('a');
+    const refuse = () => Promise.reject(new Error('the cursors cannot be written'));
+    const cursors: CursorStore = { load, write: (changes) => (this.areCursorsRefused ? refuse() : write(changes)) };
+    const ports = { source, remote: this.remote, cursors, clock };
     const replicator = createReplicator(ports, {
       codecs: {},
       startAt: this.startAt,
@@ -517,6 +535,7 @@ describe('a source with notes', () => {
     ['an unload after an idle time that is longer than the time to live', 'write longTtl 70min unload write', 6],
     ['a restart after such an idle time', 'write longTtl 70min stop unload write', 6],
     ['a brief stop while the limits cannot be read', 'write hideLimits stop unload write', 6],
+    ['a cursor that is noted, but never stored', 'write refuseCursors roll write stop 1min storeCursors unload', 6],
     ['a subscription that is deleted after a rollover', 'retain write roll stop unsubscribe', 3],
   ])('nothing is reported after %s', async (_, story, copies) => {
     expect(await outcomeOf(story)).toEqual({ copies, reports: [], wentBack: false });

@@ -112,8 +112,8 @@ class TopicSource implements PulsarSource {
     this.subscription = new SourceSubscription({ ...options, topics: this.topics });
     this.notes = notes && {
       load: () => notes.load(),
-      write: (segmentId, { session, createdAtMs = 0, settled: last }) =>
-        notes.write({ segmentId, session, createdAtMs, first: this.claims.lock(segmentId)?.first, last }),
+      write: (segmentId, { session, createdAtMs = 0, settled: last }, { settled: stored }) =>
+        notes.write({ segmentId, session, createdAtMs, first: this.claims.lock(segmentId)?.first, stored, last }),
     };
     this.claims = new Claims({
       clock,

@@ -17,7 +17,7 @@ const NOTE = versioned(
   1,
   record<Stored>({
     ...{ segmentId: integer, session: integer, createdAtMs: integer },
-    ...{ first: optional(position), last: optional(position) },
+    ...{ first: optional(position), stored: optional(position), last: optional(position) },
   }),
 );
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
@@ -42,7 +42,10 @@ export class StateNotes {
     const known = noteOf(others, segmentId, note.createdAtMs);
     if (known !== undefined && hasReached(known.last, note.last)) return;
     const first = known?.first && note.first ? earliest(known.first, note.first) : (known?.first ?? note.first);
-    await this.append(keyOf(note), NOTE.format({ ...note, first, last: later(known?.last, note.last) }));
+    await this.append(
+      keyOf(note),
+      NOTE.format({ ...note, first, stored: later(known?.stored, note.stored), last: later(known?.last, note.last) }),
+    );
     this.deleteSoon(others.filter((one) => one.session < session));
   }
 

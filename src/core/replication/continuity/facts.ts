@@ -83,6 +83,8 @@ export interface SourceNote {
   /** The first entry that was read, and the furthest position of the cursor. */
   readonly first?: SourcePosition | undefined;
   readonly last?: SourcePosition | undefined;
+  /** The position of the cursor that was stored before. The write of the one at `last` may have failed. */
+  readonly stored?: SourcePosition | undefined;
 }
 
 /** A segment id can have several notes, of several processes or topics. */
