@@ -68,12 +68,14 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a restored source doubles a segment that was pruned after the backup',
     mutants: ['restore: a pruned segment that a backup brings back has no cursor, with dedup by readBack'],
     rules: ['messages: duplicate'],
+    seed: 31,
     needs: (plan) => isStory(plan.seed) && hasOn(plan, 'restore', 'a') && hasWithin(plan, ['restore'], SEALS),
   },
   {
     what: 'messages are never sent after restores of the source and of the destination',
     mutants: ['restore: an empty backlog proves a drained cursor'],
     rules: ['progress: stuck', 'truth: green'],
+    seed: 7_243,
     needs: (plan) =>
       isStory(plan.seed) &&
       retains(plan) &&

@@ -34,7 +34,7 @@ const FEATURES = {
   smallDestination: { share: 0.2, fits: (mix, has) => replicates(mix) && has('commands') && !has('compression') },
   resets: { share: 0.35, fits: (mix, has) => replicates(mix) && has('commands') && !has('smallDestination') },
   resetsToEnd: { share: 0.4, fits: (_, has) => has('resets') },
-  startsAtEnd: { share: 0.15, fits: (mix, has) => replicates(mix) && !has('resets') },
+  startsAtEnd: { share: 0.15, fits: (mix, has) => replicates(mix) && !mix.follows && !has('resets') },
   /** isthmus merges cold segments, and keeps the lowest cap. */
   scaling: { share: 0.3, fits: ({ convergeLayouts }) => convergeLayouts },
   /** The policies of the clusters name the directions, and a pattern selects the namespace. */
