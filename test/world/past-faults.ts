@@ -47,7 +47,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a sleeping topic hides a loss',
     mutants: ['supervisor: sleep: a topic rests before its reader has judged the gap'],
     rules: ['truth: silent loss'],
-    seed: 17_521,
+    seed: 57_598,
     needs: (plan) =>
       sleeps(plan) &&
       !sendsAtEnd(plan.seed) &&
