@@ -463,3 +463,19 @@ it('a second restore of the remote brings the parent again, although the child h
     expect([0, 1, 2].flatMap((segmentId) => copies(segmentId))).toEqual(numbers(0, 20));
   }
 });
+
+it('an acknowledgement that fails after a drained segment has no backlog any more is no failure', async () => {
+  const { a, start, write, split, pass, clock } = world('readBack', 'b');
+  write(0, 5);
+  split();
+  let calls = 0;
+  const acknowledge: EntrySource['acknowledge'] = async (...args) => {
+    if (calls++ > 0) return a.source('b').acknowledge(...args);
+    await clock.sleep(2_000, new AbortController().signal);
+    throw new Error('the consumer is closed');
+  };
+  const replicator = start({ ...GETS_CLAIMS, acknowledge });
+  await pass(10_000);
+  expect(calls).toBeGreaterThan(1);
+  expect(replicator.status().segments.flatMap(({ failure }) => failure ?? [])).toEqual([]);
+});

@@ -130,7 +130,7 @@ export class World {
       },
       onDeleted(entries) {
         for (const payload of entries.flatMap(({ payloads }) => payloads)) {
-          record.messages.get(payload)?.deletedAtMs.set(name, loop.nowMs);
+          record.messages.get(payload)?.deletions.push({ cluster: name, atMs: loop.nowMs });
         }
       },
     });

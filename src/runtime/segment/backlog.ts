@@ -3,7 +3,7 @@ import { comparePositions, hasReached, parseEntry, type SourcePosition } from '.
 import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
 import type { Evidence, SegmentReport } from '../../core/replication/index.js';
-import { after, orAborted, orUndefined, timeOfDay, withSignals } from '../../platform/index.js';
+import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { Clock, EntrySource, StoredEntry } from '../../ports/index.js';
 
 /** The measured backlog of one source segment. */
@@ -144,7 +144,8 @@ export class BacklogWatch {
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
     } catch (error) {
-      return segment.onAcknowledged({ error });
+      // The backlog of a drained segment can be 0 first. Its claim is then released, which fails a call that is on its way.
+      return segment.onAcknowledged(this.isAcknowledged ? undefined : { error });
     }
     const isCaughtUp = this.unacknowledged === undefined && segment.report().unsettledEntries === 0;
     if (isCaughtUp && this.entries !== undefined && this.entries > 0) await this.count();
@@ -160,6 +161,7 @@ export class BacklogWatch {
     if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
     await this.count();
     this.isAcknowledged = isFinal && this.entries === 0;
+    if (this.isAcknowledged) this.segment.onAcknowledged();
     await this.followSubscription();
     await this.peek();
   }
@@ -232,14 +234,9 @@ export class BacklogWatch {
     const isPaused = waitingFor.for === 'operator' && waitingFor.reason === 'paused';
     const isAgeKnown = spanEntries > 0 || (this.readPublishedAtMs ?? this.figures().completeAgoMs) !== undefined;
     if (!isPaused || !this.entries || isAgeKnown) return;
-    const late = new AbortController();
-    const cancel = after(this.clock, PEEK_MS, () => late.abort());
     const read = (signal: AbortSignal) => this.source.read(segmentId, settled, { maxEntries: 1, maxBytes: 1, signal });
-    const result = await orUndefined(() =>
-      withSignals([ending, late.signal], (signal) => orAborted(read(signal), signal)),
-    );
-    cancel();
-    this.delivered(result?.entries ?? []);
+    const result = await orUndefined(() => within(this.clock, PEEK_MS, read, ending));
+    if (typeof result === 'object') this.delivered(result.entries);
   }
 
   /**

@@ -195,8 +195,8 @@ export class StepBackCheck {
   private async strangeWatermark(copies: Copies, { settled }: CursorRecord): Promise<SourcePosition | undefined> {
     const { source, remote } = this.ports;
     if (remote.supports.dedup !== 'window') return undefined;
-    for (const { segmentId } of copies.touched) {
-      const watermark = await copies.watermarkIn(segmentId);
+    const all = copies.touched.map(async ({ segmentId }) => [segmentId, await copies.watermarkIn(segmentId)] as const);
+    for (const [segmentId, watermark] of await Promise.all(all)) {
       if (typeof watermark !== 'object') continue;
       const { ledgerId, entryId } = watermark.position;
       const entry: Evidence = { position: { ledgerId, entryId }, checksum: watermark.checksum };

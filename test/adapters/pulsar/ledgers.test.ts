@@ -65,6 +65,7 @@ class World {
   private backups = { source: (): void => undefined, destination: (): void => undefined };
   private areLimitsHidden = false;
   private areCursorsRefused = false;
+  registrations = 0;
 
   /** With `hasNotes`, the source has a state topic, as it has under a supervisor. */
   constructor(private readonly hasNotes = false) {
@@ -270,7 +271,10 @@ class World {
     const requests: TopicRequests = {
       identity: async () => undefined,
       hasSubscription: async (name) => broker.has(SEGMENT, name),
-      ensureSubscription: async () => void broker.subscribe(SEGMENT, SUBSCRIPTION),
+      ensureSubscription: async () => {
+        this.registrations++;
+        broker.subscribe(SEGMENT, SUBSCRIPTION);
+      },
       deleteSubscription: async () => undefined,
       backlog: async () => broker.backlog(SEGMENT, SUBSCRIPTION),
     };
@@ -577,6 +581,16 @@ describe('a source with notes', () => {
 });
 
 describe('the proof that lets a topic sleep', () => {
+  it('registers the subscription again, as an awake topic does every eight minutes', async () => {
+    const world = new World(true);
+    await world.play('start write 7min');
+    expect(world.registrations).toBe(1);
+    await world.play('2min');
+    expect(world.registrations).toBe(2);
+    expect([await world.restsOrReports(), world.registrations]).toEqual([true, 3]);
+    await world.play('stop');
+  });
+
   it('waits for a slow reader, which finds that entries are lost', async () => {
     const world = new World();
     await world.play('shortTtl start write stop write expire unload unload slowReaders start');

@@ -1,6 +1,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CONTINUITY, type ContinuityFacts, continuity, type FactName } from '../../../src/core/replication/index.js';
+import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
+import {
+  CONTINUITY,
+  type ContinuityFacts,
+  continuity,
+  type FactName,
+  layoutVerdict,
+} from '../../../src/core/replication/index.js';
 import { ask } from '../../../src/runtime/step-backs/ask.js';
 
 const VALUES = {
@@ -57,4 +64,12 @@ it('asking fact by fact gives the verdict of all facts, and asks for no limit wi
       if (facts.gap === 'nothing') expect(asked).not.toContain('limit');
     }),
   );
+});
+
+it('new segments whose broker has a slow clock are no step back, but an old segment that returns is one', () => {
+  const split = (layout: Layout, segmentId: number, nowMs: number) => splitSegment(layout, segmentId, { nowMs });
+  const backup = split(createLayout({ segments: 1, nowMs: 1_000 }), 0, 2_000);
+  const known = pruneSegment(backup, 0);
+  expect(layoutVerdict(split(known, 1, 1_500), known).answer).toBe('continues');
+  expect(layoutVerdict(backup, known).answer).toBe('wentBack');
 });

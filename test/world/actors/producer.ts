@@ -92,7 +92,7 @@ export class Producer {
         payload,
         key: of,
         number,
-        deletedAtMs: new Map(),
+        deletions: [],
         drops: new Map(),
       });
       return { key: of, payload: payload.padStart(isLarge ? SMALL_BYTES : 0, PADDING) };

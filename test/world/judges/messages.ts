@@ -7,7 +7,8 @@ import type { Violation } from './violation.js';
 
 export function* judgeMessages(world: World): Iterable<Violation> {
   for (const { name, disk } of world.brokers) {
-    const seen = new Set<string>();
+    /** When the latest copy of each message was stored. */
+    const seen = new Map<string, number>();
     const latest = new Map<string, Message>();
     for (const { topic, entry, atMs } of disk.history) {
       for (const payload of entry.payloads) {
@@ -23,8 +24,12 @@ export function* judgeMessages(world: World): Iterable<Violation> {
         }
         const line = `${topic} ${message.origin} ${message.key}`;
         const before = latest.get(line);
-        if (seen.has(payload)) {
-          const wasDeleted = (message.deletedAtMs.get(name) ?? atMs) < atMs;
+        const seenAtMs = seen.get(payload);
+        seen.set(payload, atMs);
+        if (seenAtMs !== undefined) {
+          const wasDeleted = message.deletions.some(
+            (one) => one.cluster === name && one.atMs >= seenAtMs && one.atMs < atMs,
+          );
           const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
           const isExcused = wasDeleted && mayBeSentAgain(world, { topic, from: message.origin, to: name });
           if (!isExcused && !world.record.duplicates.has(`${name} ${payload} ${atMs}`)) {
@@ -36,7 +41,6 @@ export function* judgeMessages(world: World): Iterable<Violation> {
         if (before !== undefined && before.number > message.number && atMs < world.record.repairsFromMs) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
-        seen.add(payload);
         latest.set(line, message);
       }
     }

@@ -14,8 +14,8 @@ export interface Message {
   readonly publishedAtMs: number;
   /** The subscriptions that its topic had on the origin at that time, or had had since its creation. */
   readonly subscriptions: ReadonlySet<string>;
-  /** When each cluster last deleted it, or a copy of it. */
-  readonly deletedAtMs: Map<string, number>;
+  /** Each time that a cluster has deleted it, or a copy of it. */
+  readonly deletions: { readonly cluster: string; readonly atMs: number }[];
   /** Who has taken it out of the backlog of a subscription of isthmus, by the name of that. */
   readonly drops: Map<string, string>;
   /** The definition of its schema. */

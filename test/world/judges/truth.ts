@@ -95,7 +95,8 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
 /** The losses for which `limits.md` and `restoring.md` promise no report. */
 function mayBeSilent(world: World, direction: Direction, message: Missing, codes: readonly string[]): boolean {
   const { publishedAtMs } = message;
-  const deletedAtMs = message.deletedAtMs.get(direction.from) ?? Number.POSITIVE_INFINITY;
+  const deletedAtMs =
+    message.deletions.findLast(({ cluster }) => cluster === direction.from)?.atMs ?? Number.POSITIVE_INFINITY;
   const causes = world.record.causesOf(direction);
   const restores = causes.filter(({ kind }) => kind === 'restore');
   const hasBackupFromBeforeRestore = restores.some(

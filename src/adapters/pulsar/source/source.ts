@@ -233,7 +233,8 @@ class TopicSource implements PulsarSource {
   }
 
   async waitsAfter(segmentId: number, position: SourcePosition | undefined): Promise<boolean> {
-    return (await this.lock(segmentId)).waitsAfter(position);
+    const lock = await this.lock(segmentId);
+    return (await this.subscription.renewBeforeSleep()) && lock.waitsAfter(position);
   }
 
   async read(...[segmentId, after, options]: Parameters<EntrySource['read']>): ReturnType<EntrySource['read']> {

@@ -19,7 +19,11 @@ export interface SourceSubscriptionOptions {
   readonly notes?: StateNotes | undefined;
 }
 
+/** A topic that is only checked at a start falls asleep within this time, and needs no second request. In milliseconds. */
+const FRESH_MS = 3_000;
+
 export class SourceSubscription {
+  private registeredAtMs = Number.NEGATIVE_INFINITY;
   private creating: Promise<void> | undefined;
   private renewing: Promise<void> | undefined;
   private missingAtMs: number | undefined;
@@ -38,13 +42,25 @@ export class SourceSubscription {
   }
 
   private async create(startAt: 'earliest' | 'latest'): Promise<void> {
-    const { requests, subscription } = this.options;
     const [exists, isStarting] = await this.lookUp();
     if (!exists) await this.noteMissing();
     if (startAt === 'latest') await this.startAtEnd();
-    await requests.ensureSubscription(subscription);
+    await this.register();
     // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
     if (isStarting) await this.removeStartMark();
+  }
+
+  private async register(): Promise<void> {
+    const { requests, subscription, clock } = this.options;
+    await requests.ensureSubscription(subscription);
+    this.registeredAtMs = clock.now();
+  }
+
+  /** The watch of a sleeping topic would not notice a deletion from the time with consumers. False if the renewal has failed. */
+  async renewBeforeSleep(): Promise<boolean> {
+    if (this.renewing === undefined && this.options.clock.now() - this.registeredAtMs > FRESH_MS) this.renew();
+    await this.renewing;
+    return !this.isInDoubt;
   }
 
   /** The rule for a subscription that was found missing. Without the subscription, the broker kept no entries. */
@@ -79,9 +95,8 @@ export class SourceSubscription {
   /** Repeats a renewal that has failed. */
   retryRenewal(): void {
     if (!this.isInDoubt || this.isClosed || this.renewing !== undefined) return;
-    const { requests, subscription } = this.options;
     this.isInDoubt = false;
-    const renewed = this.noteIfMissing().then(() => requests.ensureSubscription(subscription));
+    const renewed = this.noteIfMissing().then(() => this.register());
     this.renewing = renewed.then(
       () => {
         this.renewing = undefined;

@@ -38,7 +38,10 @@ export function layoutVerdict(layout: Segments, before: Segments | undefined): V
 }
 
 function layoutFact(layout: Segments, before: Segments): Fact<'segment'> {
-  const oldestMs = ({ segments }: Segments) => Math.min(...Array.from(segments.values(), createdAtMsOf));
+  // A new segment can seem older too, because its time comes from the clock of another broker.
+  const lastId = Math.max(...before.segments.keys());
+  const oldestMs = ({ segments }: Segments) =>
+    Math.min(...[...segments.values()].filter(({ segmentId }) => segmentId <= lastId).map(createdAtMsOf));
   // Only a backup brings back a segment that is older than all known ones. The age of a legacy segment is unknown.
   if (oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)) return 'undone';
   if (isReplaced(before, layout)) return 'replaced';
