@@ -4,8 +4,10 @@
  * child segments. The children inherit the dedup state only up to `completeTo`, so that they do not drop the resent chunks as
  * duplicates. As an accepted side effect, other entries after `completeTo` can be stored twice.
  */
+
 import { comparePositions, isSameEntry } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { Send } from '../../ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';
@@ -95,11 +97,7 @@ export class Naming {
   accepted(log: SegmentLog, { position, completeTo }: Send): void {
     const entry = this.entryOf(position);
     if (entry === undefined) return;
-    let bySource = this.heldBack.get(log.segmentId);
-    if (bySource === undefined) {
-      bySource = new Map();
-      this.heldBack.set(log.segmentId, bySource);
-    }
+    const bySource = getOrCreate(this.heldBack, log.segmentId, () => new Map());
     if (completeTo === undefined) bySource.delete(entry.segmentId);
     else bySource.set(entry.segmentId, { after: completeTo, to: position });
   }

@@ -3,6 +3,7 @@
  * must match the original, be in the right segment and bucket, arrive in order, and never return to its origin cluster.
  * Duplicates are accepted only with a known cause, such as a resent chunked message.
  */
+
 import {
   type Codecs,
   type Entry,
@@ -15,6 +16,7 @@ import {
   type SourcePosition,
 } from '../../core/entry/index.js';
 import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../../core/ring/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import type { Keys } from '../moves/client-hashes.js';
@@ -170,12 +172,7 @@ export class Truth {
 
   inSegment(cluster: string, segmentId: number): SourceEntry[] {
     const key = `${cluster}/${segmentId}`;
-    let list = this.segments.get(key);
-    if (list === undefined) {
-      list = [];
-      this.segments.set(key, list);
-    }
-    return list;
+    return getOrCreate(this.segments, key, () => []);
   }
 
   at(cluster: string, position: SourcePosition): SourceEntry | undefined {

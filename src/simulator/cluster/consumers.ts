@@ -7,8 +7,9 @@ import type { SourcePosition } from '../../core/entry/index.js';
 import { planTransfer } from '../../runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { isSettled } from '../checks/settling.js';
-import { type HappeningType, happen, picked } from '../worlds/replication-happenings.js';
+import { type HappeningType, happen } from '../worlds/replication-happenings.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
+import { picked } from './producers.js';
 import { bitsOf, namesOn, Subscription } from './subscription.js';
 
 const MOVES = 4;

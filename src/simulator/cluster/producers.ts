@@ -145,14 +145,14 @@ export class LocalProducers {
       case 'unkeyed':
         return this.single(segment, {}, {});
       case 'ordered': {
-        const ordered = { ...key, orderingKey: pickedOf(ORDERING_KEYS, other) };
+        const ordered = { ...key, orderingKey: picked(ORDERING_KEYS, other) };
         return this.single(this.partitionOf(ordered) ?? segment, ordered, {});
       }
       case 'orderedBatch': {
         const keys = this.inSegment(segment, 3, pick);
         return this.batch(
           segment,
-          [...keys, ...keys].map((one, i) => ({ ...one, orderingKey: pickedOf(ORDERING_KEYS, i + other) })),
+          [...keys, ...keys].map((one, i) => ({ ...one, orderingKey: picked(ORDERING_KEYS, i + other) })),
           pick,
           isStamped,
         );
@@ -219,7 +219,7 @@ export class LocalProducers {
   private segmentOf(key: Key): Segment {
     const { layout } = this.topic;
     if (!isClassic(layout)) return findActiveSegment(layout, key.hash >>> 16);
-    return this.partitionOf(key) ?? pickedOf(layout.active, classicPartition(key.hash, layout.active.length));
+    return this.partitionOf(key) ?? picked(layout.active, classicPartition(key.hash, layout.active.length));
   }
 
   /** The partition that the hash of a move demands for a message; undefined if there is no such rule. */
@@ -232,13 +232,13 @@ export class LocalProducers {
   /** Picks `size` keys that belong to a segment, possibly with repeats. */
   private inSegment(segment: Segment, size: number, pick: number): Key[] {
     const keys = this.keys.filter((key) => this.segmentOf(key) === segment);
-    return keys.length === 0 ? [] : Array.from({ length: size }, (_, i) => pickedOf(keys, pick + i * 7));
+    return keys.length === 0 ? [] : Array.from({ length: size }, (_, i) => picked(keys, pick + i * 7));
   }
 
   private neighbours(segment: Segment, key: Key, size: number): Key[] {
     const bucketOf = ({ hash }: Key) => bucketIndex(segment.entryBucketSplits, hash & 0xffff);
     const keys = this.keys.filter((other) => this.segmentOf(other) === segment && bucketOf(other) === bucketOf(key));
-    return Array.from({ length: size }, (_, i) => (i === 0 ? key : pickedOf(keys, i * 3 + size)));
+    return Array.from({ length: size }, (_, i) => (i === 0 ? key : picked(keys, i * 3 + size)));
   }
 
   private zeroBatch(segment: Segment, pick: number): SourceEntry | undefined {
@@ -386,10 +386,10 @@ export class LocalProducers {
   }
 }
 
-function pickedOf<T>(list: readonly T[], pick: number): T {
+export function picked<T>(list: readonly T[], pick: number): T {
   return list[pick % list.length] as T;
 }
 
 function pickedOrNone<T>(list: readonly T[], pick: number): T | undefined {
-  return list.length === 0 ? undefined : pickedOf(list, pick);
+  return list.length === 0 ? undefined : picked(list, pick);
 }

@@ -1,10 +1,12 @@
 /**
  * The topic of one simulated cluster: its layout, segments, cursors, pins and dedup state. All of these survive process crashes.
  */
+
 import { DedupWindow } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { equalRanges, formatRange, type HashRange } from '../../core/ring/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { SegmentLog } from './log.js';
@@ -115,21 +117,11 @@ export class Topic {
   }
 
   toward(remote: string): RemoteState {
-    let state = this.remotes.get(remote);
-    if (state === undefined) {
-      state = { records: new Map(), acknowledged: new Map() };
-      this.remotes.set(remote, state);
-    }
-    return state;
+    return getOrCreate(this.remotes, remote, () => ({ records: new Map(), acknowledged: new Map() }));
   }
 
   pin(sourceCluster: string): Map<number, SourcePosition> {
-    let places = this.pins.get(sourceCluster);
-    if (places === undefined) {
-      places = new Map();
-      this.pins.set(sourceCluster, places);
-    }
-    return places;
+    return getOrCreate(this.pins, sourceCluster, () => new Map());
   }
 
   /** True if the segment is `ancestor` or descends from it. */

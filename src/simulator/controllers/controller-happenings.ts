@@ -3,8 +3,9 @@ import type { LocalPolicy, ManualOperation } from '../../core/convergence/index.
 import { IsthmusError } from '../../core/errors.js';
 import { type Segment, shapeOf, siblingBoundaries } from '../../core/layout/index.js';
 import { equalWidthSplits } from '../../core/ring/index.js';
+import { picked } from '../cluster/producers.js';
 import type { ClusterWorld } from '../worlds/cluster-world.js';
-import { clockStep, type Kind, picked } from '../worlds/replication-happenings.js';
+import { clockStep, type Kind } from '../worlds/replication-happenings.js';
 
 const LISTS = [1, 2, 3, 4, 6].map(equalWidthSplits);
 

@@ -1,8 +1,8 @@
 /** The activity around the commands of a cut-over: producers, consumers, retention, and faults of the replicator and the fence. */
 import type { Acknowledgement, CutoverRecord } from '../../ports/index.js';
-import type { EntryKind } from '../cluster/producers.js';
+import { type EntryKind, picked } from '../cluster/producers.js';
 import type { Topic } from '../cluster/topic.js';
-import { type HappeningType, happen, picked } from '../worlds/replication-happenings.js';
+import { type HappeningType, happen } from '../worlds/replication-happenings.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import { Application } from './application.js';
 import { Fence } from './fence.js';

@@ -2,6 +2,7 @@
 
 import type { SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
+import { getOrCreate } from '../../platform/index.js';
 import { createReplicator, type Replicator, type ReplicatorEvent } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';
 import type { SentMessages } from '../checks/naming.js';
@@ -58,12 +59,7 @@ export class Worker extends Process implements ReplicatorProcess {
   }
 
   sentOf(segmentId: number): SentMessages {
-    let sent = this.sent.get(segmentId);
-    if (sent === undefined) {
-      sent = { segmentId, messages: new Map() };
-      this.sent.set(segmentId, sent);
-    }
-    return sent;
+    return getOrCreate(this.sent, segmentId, () => ({ segmentId, messages: new Map() }));
   }
 
   private async watch(): Promise<void> {

@@ -8,7 +8,7 @@ import {
 } from '../../core/layout/index.js';
 import { equalWidthSplits } from '../../core/ring/index.js';
 import { hasLedgers } from '../cluster/ledgers.js';
-import type { EntryKind, MoveEntryKind } from '../cluster/producers.js';
+import { type EntryKind, type MoveEntryKind, picked } from '../cluster/producers.js';
 import type { OnceFault } from '../link/direction.js';
 import { dropBacklog } from '../link/drop-backlog.js';
 import type { SimulatedDirection } from '../link/link.js';
@@ -212,8 +212,4 @@ function replaceSegment(
 /** The size of a simulated clock jump in milliseconds: from 4 hours back to 6 hours forward. */
 export function clockStep(pick: number): number {
   return (pick - 40) * (pick % 2 === 0 ? 10 : 360_000);
-}
-
-export function picked<T>(list: readonly T[], pick: number): T {
-  return list[pick % list.length] as T;
 }
