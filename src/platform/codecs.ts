@@ -91,8 +91,8 @@ function snappyCodec(): Promise<Codec | undefined> {
       provider: 'snappy',
       compress: (input) => compressSync(asBuffer(input), { copyOutputData: true }),
       decompress(input, declaredSize, limit) {
-        const claimed = snappyLength(input);
-        if (claimed > (declaredSize ?? limit)) refuse(`is a snappy block that claims ${claimed} bytes`);
+        const statedSize = snappyLength(input);
+        if (statedSize > (declaredSize ?? limit)) refuse(`is a snappy block that claims ${statedSize} bytes`);
         return uncompressSync(asBuffer(input), { asBuffer: true, copyOutputData: true }) as Buffer;
       },
     };

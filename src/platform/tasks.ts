@@ -9,12 +9,12 @@ export class Tasks {
 
   /** Runs a background task, and passes its error to `failed`. Errors caused by `stop` are ignored. */
   run(task: Promise<void>, failed: (error: unknown) => void): void {
-    const guarded = task
+    const caught = task
       .catch((error: unknown) => {
         if (!this.signal.aborted) failed(error);
       })
-      .finally(() => this.running.delete(guarded));
-    this.running.add(guarded);
+      .finally(() => this.running.delete(caught));
+    this.running.add(caught);
   }
 
   /** Aborts the signal, and waits until all tasks have ended. */

@@ -4,7 +4,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, mergeSegments, parseEntry, pruneSegment, rebucketSegment, splitSegment } from 'isthmus/core';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CursorRecord, CursorStore, RemoteTopic } from '../../src/ports/index.js';
-import { claimIdOf, storeClaim } from '../../src/runtime/recovery/fencing.js';
+import { claimIdOf, storeClaim } from '../../src/runtime/recovery/sessions.js';
 import { until } from '../support/until.js';
 
 const codecs = await defaultCodecs();

@@ -5,7 +5,7 @@ import { encodeMessage, parseEntry, pruneSegment, splitSegment } from 'isthmus/c
 import { afterEach, expect, it } from 'vitest';
 import { resetChanges } from '../../src/core/replication/index.js';
 import type { EntrySource, SegmentClaim } from '../../src/ports/index.js';
-import { claimIdOf, storeClaim } from '../../src/runtime/recovery/fencing.js';
+import { claimIdOf, storeClaim } from '../../src/runtime/recovery/sessions.js';
 import { HandClock } from '../support/hand-clock.js';
 import { until } from '../support/until.js';
 

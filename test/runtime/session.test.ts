@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nextSession } from '../../src/runtime/recovery/fencing.js';
+import { nextSession } from '../../src/runtime/recovery/sessions.js';
 
 const recordOf = (session: number) => ({ session, drained: false, skipped: [], checkpoints: new Map() });
 

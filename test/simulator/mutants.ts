@@ -90,7 +90,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'replicators that start together choose the same session (R15, read-back)',
-    file: 'runtime/recovery/fencing.ts',
+    file: 'runtime/recovery/sessions.ts',
     from: ' + Math.floor(random.next() * MAX_SESSION_STEP)',
     to: '',
     breaks: ['progress', 'cursor', 'duplicates', 'checkpoint'],
@@ -98,7 +98,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a cursor that the store has refused is taken for stored',
-    file: 'runtime/recovery/fencing.ts',
+    file: 'runtime/recovery/sessions.ts',
     from: "if (result.type === 'fenced') return result.session;",
     to: '',
     breaks: ['cursor', 'order', 'progress'],

@@ -30,7 +30,7 @@ function sleeping(what: string, file: string, from: string, to: string): Mutant 
 
 export const SIMULATED_SUPERVISOR_MUTANTS: readonly Mutant[] = [
   sleeping('an entry does not wake its topic', 'table', 'this.work.add(row)', 'row'),
-  sleeping('a watch that reports nothing is believed', 'watches', 'guard?.watch?.isUnchanged()', 'true'),
+  sleeping('a watch that reports nothing is believed', 'watches', 'slot?.watch?.isUnchanged()', 'true'),
   sleeping('the share of a dead process stays', 'shares', 'return this.basis !== before;', 'return false;'),
   sleeping(
     'different layouts call no leader',

@@ -7,7 +7,7 @@ const CHANGES = [
   {
     what: 'a small backlog counts as proof although several consumers share the segment',
     file: TRACKER,
-    from: 'if (!this.isCumulativeSince(segmentId, segment, checkpoint)) return false;',
+    from: 'if (!this.isCumulativeSince(segmentId, segment, candidate)) return false;',
     to: '',
   },
   {

@@ -12,7 +12,7 @@ export const STORE_LIMIT = '`maxEntryBytes` of the broker on the destination';
 
 const SEALED = { type: 'sealed', reason: 'the segment takes no more writes' } as const;
 const RECREATED = { type: 'unavailable', reason: 'the topic was deleted and created again' } as const;
-const FENCED = { type: 'fenced', reason: 'another process writes from the same source segment' } as const;
+const OTHER_WRITER = { type: 'fenced', reason: 'another process writes from the same source segment' } as const;
 
 /** A placeholder for a deleted segment: sealed, with an empty dedup state. */
 const GONE: CopySegment = { sealed: true, window: { producers: {} } };
@@ -51,13 +51,13 @@ export class CopyReceiver {
     // With several receiving processes, this one may have missed the `close` of an earlier producer. So a producer that any of them
     // has opened may store here; `update` keeps its entries from being stored twice.
     if (call.type === 'store' && store.update !== undefined) this.producers.delete(place);
-    const refusal = sealed ? SEALED : this.claim(place, call.producer) ? undefined : FENCED;
+    const refusal = sealed ? SEALED : this.takeLane(place, call.producer) ? undefined : OTHER_WRITER;
     if (call.type === 'store')
       return refusal ? call.sends.map(() => refusal) : storeNew(store, segmentId, snapshot, name, call.sends);
     return refusal ?? { type: 'opened', ...watermarkOf(window.watermark(name)) };
   }
 
-  private claim(place: string, id: string): boolean {
+  private takeLane(place: string, id: string): boolean {
     const now = performance.now();
     // The map is in the order of the last requests, so the expired producers come first.
     for (const [other, { calledAt }] of this.producers) {

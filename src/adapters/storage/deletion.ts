@@ -6,7 +6,7 @@ import type { Transaction } from './records.js';
 import { clearOutdatedSequences } from './sequences.js';
 import { aheadKey, subscriptionKeys } from './subscription.js';
 import type { TopicStore } from './topic-store.js';
-import { guarded, trimLog } from './trim.js';
+import { trimLog, updateIf } from './trim.js';
 
 /** After this, the topic does not exist. Rejects with `invalidOperation` if it did not exist before. */
 export async function markDeleted(topic: TopicStore): Promise<void> {
@@ -18,7 +18,7 @@ export async function markDeleted(topic: TopicStore): Promise<void> {
       topic,
       layout.active.map(({ segmentId }) => segmentId),
     );
-    isDone = await guarded(
+    isDone = await updateIf(
       records,
       { key: keys.topic, text },
       [BROKER, keys.deleted, keys.sequences],
@@ -43,11 +43,11 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   const values = await records.read([keys.deleted]);
   const [record, text] = [values.get(keys.deleted), values.text(keys.deleted)];
   if (record === undefined || text === undefined) return;
-  // The guard protects a new topic of this name, also one that an earlier release has created without waiting for this function.
+  // The basis protects a new topic of this name, also one that an earlier release has created without waiting for this function.
   const marker = { key: keys.deleted, text };
-  const guard = { ...marker, absent: keys.topic };
+  const basis = { ...marker, absent: keys.topic };
   const segments = topic.segmentKeys(parseLayout(record.layout));
-  for (const key of segments) await trimLog(records, guard, key, Number.POSITIVE_INFINITY);
+  for (const key of segments) await trimLog(records, basis, key, Number.POSITIVE_INFINITY);
   await clearOutdatedSequences(records, keys);
   const all = [
     ...segments,
@@ -57,9 +57,9 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   ];
   while (all.length > 0) {
     const some = all.splice(0, keysPerStep(topic));
-    await guarded(records, guard, some, (transaction) => deleteAll(transaction, some));
+    await updateIf(records, basis, some, (transaction) => deleteAll(transaction, some));
   }
-  await guarded(records, marker, [BROKER], (transaction) => {
+  await updateIf(records, marker, [BROKER], (transaction) => {
     transaction.put(keys.deleted, undefined);
     changeLists(transaction, ({ deleting = [] }) => ({ deleting: deleting.filter((other) => other !== name) }));
   });

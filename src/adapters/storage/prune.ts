@@ -6,7 +6,7 @@ import type { Values } from './records.js';
 import { cursorsOf } from './source.js';
 import { subscriptionKeys } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
-import { guarded, trimLog } from './trim.js';
+import { trimLog, updateIf } from './trim.js';
 
 /** Returns the ids of the deleted segments. */
 export async function prune(topic: TopicStore): Promise<number[]> {
@@ -40,20 +40,20 @@ type Outcome = 'kept' | 'deleted' | 'changed';
 
 async function pruneOne(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Promise<Outcome> {
   const { keys, records } = topic;
-  const [key, guard] = [keys.segment(segmentId), { key: keys.topic, text: state.text }];
+  const [key, basis] = [keys.segment(segmentId), { key: keys.topic, text: state.text }];
   const [stored, segment] = [values.get(key), state.layout.segments.get(segmentId)];
   if (stored === undefined || segment === undefined) return 'kept';
   const positions = subscriptionKeys(topic, state).map(
     (subscription) => values.get(subscription)?.next[segmentId] ?? 0,
   );
   const needed = Math.max(stored.start, Math.min(stored.end, ...positions));
-  if (needed > stored.start && !(await trimLog(records, guard, key, needed))) return 'changed';
+  if (needed > stored.start && !(await trimLog(records, basis, key, needed))) return 'changed';
   // An acknowledgement of the last entry is not enough for a replicator: it must also have seen that the segment has ended.
   const drained = state.remotes.map(
     (remote) => recordOf(segment, cursorsOf(values.get(keys.cursors(remote))))?.drained,
   );
   if (!canPrune(segment, [stored.sealed, needed === stored.end, ...drained])) return 'kept';
-  const outcome = await guarded(records, guard, [key], (transaction): Outcome => {
+  const outcome = await updateIf(records, basis, [key], (transaction): Outcome => {
     replaceLayout(topic, transaction, state, pruneSegment(state.layout, segmentId));
     return 'deleted';
   });
@@ -65,7 +65,7 @@ async function forgetPruned(topic: TopicStore, state: TopicState, values: Values
   const isKept = ([segmentId]: readonly [string, number]) => state.layout.segments.has(Number(segmentId));
   for (const key of subscriptionKeys(topic, state)) {
     if (Object.entries(values.get(key)?.next ?? {}).every(isKept)) continue;
-    const isDone = await guarded(topic.records, { key: topic.keys.topic, text: state.text }, [key], (transaction) => {
+    const isDone = await updateIf(topic.records, { key: topic.keys.topic, text: state.text }, [key], (transaction) => {
       const stored = transaction.get(key);
       transaction.put(
         key,

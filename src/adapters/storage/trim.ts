@@ -8,20 +8,20 @@ const FIRST_STEP = 16;
 const STEP_MS = 100;
 
 /** A record that allows the deletion, and the value that it must still have. */
-export interface Guard {
+export interface Basis {
   readonly key: string;
   readonly text: string;
   /** A record that must not exist. */
   readonly absent?: string;
 }
 
-/** Deletes the entries before an index. Returns false as soon as the guard has changed. */
-export async function trimLog(records: Records, guard: Guard, key: Key<LogRecord>, before: number): Promise<boolean> {
+/** Deletes the entries before an index. Returns false as soon as the basis has changed. */
+export async function trimLog(records: Records, basis: Basis, key: Key<LogRecord>, before: number): Promise<boolean> {
   const { clock, limits } = records;
   for (let step = FIRST_STEP; ; ) {
     const count = Math.min(step, limits.trim);
     let lockedAtMs = 0;
-    const left = await guarded(records, guard, [key], (transaction) => {
+    const left = await updateIf(records, basis, [key], (transaction) => {
       lockedAtMs = clock.now();
       const log = transaction.get(key);
       if (log === undefined) return 0;
@@ -37,17 +37,17 @@ export async function trimLog(records: Records, guard: Guard, key: Key<LogRecord
   }
 }
 
-/** Runs a transaction, unless the guard has changed. */
-export function guarded<Result>(
+/** Runs a transaction, unless the basis has changed. */
+export function updateIf<Result>(
   records: Records,
-  guard: Guard,
+  basis: Basis,
   keys: readonly string[],
   work: (transaction: Transaction) => Result,
 ): Promise<Result | undefined> {
-  const absent = guard.absent === undefined ? [] : [guard.absent];
+  const absent = basis.absent === undefined ? [] : [basis.absent];
   const holds = (values: Values) =>
-    values.text(guard.key) === guard.text && absent.every((key) => values.text(key) === undefined);
-  return records.update([guard.key, ...absent, ...keys], (transaction) =>
+    values.text(basis.key) === basis.text && absent.every((key) => values.text(key) === undefined);
+  return records.update([basis.key, ...absent, ...keys], (transaction) =>
     holds(transaction) ? work(transaction) : undefined,
   );
 }

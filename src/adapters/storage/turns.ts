@@ -8,10 +8,10 @@ import type { Clock } from '../../ports/index.js';
 /** A transaction that has waited this long fails with the one before it. Otherwise, the time limits of a queue would add up. */
 const LONG_WAIT_MS = 1_000;
 /**
- * On an optimistic storage, a writer without a pause wins every conflict. So after this share of the transactions, their keys rest
+ * On an optimistic storage, a writer without a pause wins every conflict. So after this fraction of the transactions, their keys rest
  * for the time of three transactions, but at most for `maxMs`.
  */
-const REST = { share: 1 / 32, transactions: 3, maxMs: 200 };
+const REST = { fraction: 1 / 32, transactions: 3, maxMs: 200 };
 
 /** The transactions that use a key. */
 class KeyQueue extends Sequence {
@@ -44,7 +44,7 @@ export class Turns {
       if (failure !== undefined && startMs - askedAtMs >= LONG_WAIT_MS) throw failure.error;
       await transaction();
       const restMs = Math.min(REST.maxMs, REST.transactions * (clock.now() - startMs));
-      if (this.isOptimistic && restMs > 0 && systemRandom.next() < REST.share) after(clock, restMs, () => end());
+      if (this.isOptimistic && restMs > 0 && systemRandom.next() < REST.fraction) after(clock, restMs, () => end());
       else end();
     } catch (error) {
       end({ error });

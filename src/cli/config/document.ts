@@ -57,7 +57,7 @@ export interface ConfigDocument {
 
 /** Throws `ConfigError` if the text is not one document of YAML or JSON within the limits. */
 export function readDocument(text: string, file: string): ConfigDocument {
-  const source = maskVariables(text.replace(/\r(?!\n)/g, '\n').replace(FENCE, ''));
+  const source = maskVariables(text.replace(/\r(?!\n)/g, '\n').replace(CODE_BLOCK_MARK, ''));
   if (source.length > 2 * HEAD_LENGTH) {
     const { faults } = parse(source.slice(0, HEAD_LENGTH), file);
     if (faults.length > MAX_FAULTS) throw errorOf(file, [{ line: faults[0]?.line ?? 1, text: NOT_YAML }]);
@@ -79,7 +79,7 @@ export function readDocument(text: string, file: string): ConfigDocument {
 const NOT_YAML = 'the file is neither YAML nor JSON';
 
 /** The lines around a block of Markdown, which are often copied with it. */
-const FENCE = /^```\w*(?=\r?$)/gm;
+const CODE_BLOCK_MARK = /^```\w*(?=\r?$)/gm;
 
 /** Invisible or foreign characters that the YAML library reports as many other errors, or takes for a part of a key. */
 const PASTED: readonly { readonly form: RegExp; readonly text: string; readonly isAlways?: boolean }[] = [

@@ -27,7 +27,7 @@ export interface HashedBatch {
 }
 
 /** The messages of one part. `indexes` are their places in the batch, ascending. */
-export interface Share {
+export interface Portion {
   readonly segment: Segment;
   readonly rectangle: Rectangle;
   /** The part index. */
@@ -37,7 +37,7 @@ export interface Share {
 
 export interface Division {
   /** In the order of the remote segments and buckets. */
-  readonly shares: readonly Share[];
+  readonly portions: readonly Portion[];
   /** The bucket hash of each message of the batch. */
   readonly bucketHashes: Uint16Array;
 }
@@ -119,30 +119,34 @@ export function divide(
   }
   fillIndexes(groups, groupOf);
   groups.sort((a, b) => a.cell - b.cell || a.bucketHash - b.bucketHash);
-  const shares = groups.map((group) => shareOf(group.segment, rectangleOf(group, routes, source), group.indexes));
-  return { shares, bucketHashes };
+  const portions = groups.map((group) => portionOf(group.segment, rectangleOf(group, routes, source), group.indexes));
+  return { portions, bucketHashes };
 }
 
 /**
  * Offers a share to `take`, which accepts it or returns why it is too large. Such a share is halved by bucket hash, and both
  * halves are offered, the lower one first. Throws `tooLarge` if a share of one bucket hash is too large.
  */
-export function shrink(share: Share, bucketHashes: Uint16Array, take: (share: Share) => string | undefined): void {
-  const excess = take(share);
+export function shrink(
+  portion: Portion,
+  bucketHashes: Uint16Array,
+  take: (portion: Portion) => string | undefined,
+): void {
+  const excess = take(portion);
   if (excess === undefined) return;
-  const { segment, rectangle, indexes } = share;
+  const { segment, rectangle, indexes } = portion;
   const { buckets } = rectangle;
   if (buckets.start === buckets.end) {
     throw new IsthmusError('tooLarge', `${indexes.length} messages with bucket hash ${buckets.end} ${excess}`);
   }
   for (const half of cutRange(buckets, [midpoint(buckets)])) {
     const inHalf = indexes.filter((i) => contains(half, bucketHashes[i] as number));
-    if (inHalf.length > 0) shrink(shareOf(segment, { ...rectangle, buckets: half }, inHalf), bucketHashes, take);
+    if (inHalf.length > 0) shrink(portionOf(segment, { ...rectangle, buckets: half }, inHalf), bucketHashes, take);
   }
 }
 
 /** The part index depends only on hashes, so it means the same after the layout of the remote has changed. */
-function shareOf(segment: Segment, rectangle: Rectangle, indexes: Int32Array): Share {
+function portionOf(segment: Segment, rectangle: Rectangle, indexes: Int32Array): Portion {
   return { segment, rectangle, part: rectangle.buckets.end, indexes };
 }
 

@@ -53,10 +53,15 @@ export function planParts<Message extends MessageHashes>(
     const rule = 'they are chosen by the key, so only `rebatch` can divide a batch for them';
     throw new IsthmusError('invalidLayout', `${show(remote.cluster)} has partitions of a classic topic: ${rule}`);
   }
-  const { shares, bucketHashes } = divide(new GivenHashes(messages), sourceOfRange(sourceRange), routes, options.done);
+  const { portions, bucketHashes } = divide(
+    new GivenHashes(messages),
+    sourceOfRange(sourceRange),
+    routes,
+    options.done,
+  );
   const parts: PlannedPart<Message>[] = [];
-  for (const share of shares) {
-    shrink(share, bucketHashes, ({ segment, rectangle, part, indexes }) => {
+  for (const portion of portions) {
+    shrink(portion, bucketHashes, ({ segment, rectangle, part, indexes }) => {
       const chosen: Message[] = [];
       let lowestHash = RING_END;
       for (const i of indexes) {

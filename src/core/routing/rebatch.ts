@@ -11,7 +11,7 @@ import {
 import { IsthmusError, show } from '../errors.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import type { PartitionHash } from '../ring/index.js';
-import { divide, type HashedBatch, type Share, shrink } from './division.js';
+import { divide, type HashedBatch, type Portion, shrink } from './division.js';
 import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
 import { messagePartitionHash } from './partitions.js';
 import type { Rectangle, Residue } from './rectangle.js';
@@ -63,21 +63,21 @@ export function rebatch(
   }
   const routes = routesOf(remote);
   const table = openBatch(entry, options.codecs, options.limits);
-  const { shares, bucketHashes } = divide(new TableHashes(table, source), source, routes, done, only);
+  const { portions, bucketHashes } = divide(new TableHashes(table, source), source, routes, done, only);
   const encoder = new PartEncoder(entry, table, bucketHashes, options);
   const base = wholePosition(options.stamp.sourcePosition);
   const parts: Part[] = [];
   let partition: Uint8Array | undefined;
   let previous: Segment | undefined;
-  for (const share of shares) {
-    if (share.segment !== previous && isLegacy(share.segment))
-      partition = partitionProperty(share.rectangle.residue ?? ALL_KEYS);
-    previous = share.segment;
-    shrink(share, bucketHashes, write);
+  for (const portion of portions) {
+    if (portion.segment !== previous && isLegacy(portion.segment))
+      partition = partitionProperty(portion.rectangle.residue ?? ALL_KEYS);
+    previous = portion.segment;
+    shrink(portion, bucketHashes, write);
   }
   return parts;
 
-  function write({ segment, rectangle, part, indexes }: Share): string | undefined {
+  function write({ segment, rectangle, part, indexes }: Portion): string | undefined {
     const position = { ...base, part };
     const { length, lowestHash, buffers } = encoder.encode(indexes, position, partition);
     if (length > maxEntryBytes) return `need one entry of ${length} bytes; the limit is ${maxEntryBytes}`;

@@ -1,7 +1,7 @@
 /**
  * Follows a subscription whose consumers are running, and finds the newest position that is safe on a standby cluster.
  *
- * A checkpoint pairs a position on the standby with a later snapshot of the source. The position is safe when the subscription
+ * A candidate pairs a position on the standby with a later snapshot of the source. The position is safe when the subscription
  * has acknowledged the whole snapshot. Each segment needs one of three proofs, from an observation made after the snapshot:
  *
  * - The backlog is empty.
@@ -46,7 +46,7 @@ export interface ObservedSegment {
 /** By segment id. A segment that lacks the subscription is absent. */
 export type ObservedSegments = ReadonlyMap<number, ObservedSegment>;
 
-export interface StandbyCheckpoint {
+export interface StandbyCandidate {
   /** Everything that is counted here is on the standby, at or before `standby`. */
   readonly before: SegmentTallies;
   readonly standby: StandbyPosition;
@@ -54,24 +54,24 @@ export interface StandbyCheckpoint {
   readonly snapshot: SegmentTallies;
 }
 
-interface Numbered extends StandbyCheckpoint {
+interface Numbered extends StandbyCandidate {
   readonly number: number;
 }
 
-/** Above this number of unproven checkpoints, every other one is dropped. */
-const MAX_CHECKPOINTS = 1_000;
+/** Above this number of unproven candidates, every other one is dropped. */
+const MAX_CANDIDATES = 1_000;
 const NOTHING: SegmentTally = { entries: 0, messages: 0, hidden: 0 };
 
 /** Calls must be sequential: take a snapshot and `add` it, or fetch an observation and `observe` it, but never both at once. */
 export class StandbyTracker {
   private added = 0;
-  /** The newest checkpoint that is proven in all its segments. */
+  /** The newest candidate that is proven in all its segments. */
   private proven: Numbered | undefined;
-  /** The checkpoints after `proven`, oldest first. */
+  /** The candidates after `proven`, oldest first. */
   private open: Numbered[] = [];
-  /** For each segment, the number of the newest checkpoint that is proven in it. This also proves all older ones. */
+  /** For each segment, the number of the newest candidate that is proven in it. This also proves all older ones. */
   private readonly provenIn = new Map<number, number>();
-  /** The cumulative consumer of each segment, and the number of the first checkpoint taken after it was seen. */
+  /** The cumulative consumer of each segment, and the number of the first candidate taken after it was seen. */
   private readonly consumers = new Map<number, { readonly id: string; readonly since: number }>();
   private observed: ObservedSegments = new Map();
 
@@ -80,9 +80,9 @@ export class StandbyTracker {
     return this.proven?.standby;
   }
 
-  add(checkpoint: StandbyCheckpoint): void {
-    this.open.push({ ...checkpoint, number: ++this.added });
-    if (this.open.length > MAX_CHECKPOINTS) this.open = this.open.filter((_, index) => index % 2 === 0);
+  add(candidate: StandbyCandidate): void {
+    this.open.push({ ...candidate, number: ++this.added });
+    if (this.open.length > MAX_CANDIDATES) this.open = this.open.filter((_, index) => index % 2 === 0);
   }
 
   /**
@@ -133,12 +133,12 @@ export class StandbyTracker {
     return repeats;
   }
 
-  private proves(segmentId: number, segment: ObservedSegment, checkpoint: Numbered, counted: SegmentTallies): boolean {
+  private proves(segmentId: number, segment: ObservedSegment, candidate: Numbered, counted: SegmentTallies): boolean {
     const { backlog, acknowledgedUpTo } = segment;
-    const { entries, last } = checkpoint.snapshot.get(segmentId) ?? NOTHING;
+    const { entries, last } = candidate.snapshot.get(segmentId) ?? NOTHING;
     if (backlog === 0 || last === undefined) return true;
     if (acknowledgedUpTo !== undefined) return comparePositions(acknowledgedUpTo, last) >= 0;
-    if (!this.isCumulativeSince(segmentId, segment, checkpoint)) return false;
+    if (!this.isCumulativeSince(segmentId, segment, candidate)) return false;
     return backlog <= (counted.get(segmentId)?.entries ?? 0) - entries;
   }
 

@@ -75,12 +75,12 @@ export class Stretches {
   /** Joins the neighbours that are the smallest share of all entries from them on. */
   private joinTwo(): void {
     const { all } = this;
-    let [best, bestShare, later] = [0, Number.POSITIVE_INFINITY, 0];
+    let [best, bestFraction, later] = [0, Number.POSITIVE_INFINITY, 0];
     for (let index = all.length - 2; index >= 0; index--) {
       const [first, second] = [all[index]?.entries ?? 0, all[index + 1]?.entries ?? 0];
       later += second;
-      const share = (first + second) / (first + later);
-      if (share <= bestShare) [best, bestShare] = [index, share];
+      const fraction = (first + second) / (first + later);
+      if (fraction <= bestFraction) [best, bestFraction] = [index, fraction];
     }
     const [[older], newer] = [all.splice(best, 1), all[best]];
     if (older === undefined || newer === undefined) return;

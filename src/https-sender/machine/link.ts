@@ -3,7 +3,7 @@ import { LinkCounters } from './counters.js';
 import type { Hub } from './hub.js';
 import type { StoredLink } from './ports.js';
 import type { Runnable } from './remote-health.js';
-import type { RemoteShare } from './remote-share.js';
+import type { SharedRemote } from './shared-remote.js';
 import { TargetCheck } from './target-check.js';
 
 export interface LinkSender extends Runnable {
@@ -19,7 +19,7 @@ export class Link {
 
   constructor(
     public record: StoredLink,
-    readonly remote: RemoteShare,
+    readonly remote: SharedRemote,
     hub: Hub,
   ) {
     const onChecked = (hasResumed: boolean) => {

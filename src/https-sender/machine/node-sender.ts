@@ -15,7 +15,7 @@ import { PartitionSender } from './partition-sender.js';
 import type { Jitter, RemoteLookup, StoredLink } from './ports.js';
 import type { RefusedRecord } from './refused-record.js';
 import type { Runnable } from './remote-health.js';
-import { RemoteShare } from './remote-share.js';
+import { SharedRemote } from './shared-remote.js';
 
 const DEFAULT_HELD_BYTES = 268_435_456;
 
@@ -51,7 +51,7 @@ export interface NodeReport {
 
 export class NodeSender {
   private readonly hub: Hub;
-  private readonly remotes = new Map<string, RemoteShare>();
+  private readonly remotes = new Map<string, SharedRemote>();
   private readonly links = new Map<string, Link>();
   private readonly senders = new Map<string, PartitionSender>();
   private wakeAtMs: number | undefined;
@@ -123,7 +123,7 @@ export class NodeSender {
   }
 
   private setRemote(name: string, lookup: RemoteLookup): void {
-    const remote = this.remotes.get(name) ?? new RemoteShare(name, this.hub);
+    const remote = this.remotes.get(name) ?? new SharedRemote(name, this.hub);
     this.remotes.set(name, remote);
     remote.update(lookup);
     for (const link of this.links.values()) if (link.remote === remote) link.changed();
@@ -184,7 +184,7 @@ export class NodeSender {
     this.hub.emit({ type: 'wake', atMs });
   }
 
-  private reportRemote(remote: RemoteShare): RemoteReport {
+  private reportRemote(remote: SharedRemote): RemoteReport {
     const queues = [...this.senders.values()]
       .filter(({ link }) => link.remote === remote)
       .flatMap(({ queues }) => queues);

@@ -232,12 +232,12 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
 
   private distribute(records: readonly SourceRecord[]): void {
     const { queues } = this;
-    const shares: SourceRecord[][] = queues.map(() => []);
+    const portions: SourceRecord[][] = queues.map(() => []);
     for (const record of records) {
       const index = queueOf(record, queues.length);
-      if (record.offset > (queues[index]?.mark ?? -1)) shares[index]?.push(record);
+      if (record.offset > (queues[index]?.mark ?? -1)) portions[index]?.push(record);
     }
-    for (const [index, queue] of queues.entries()) queue.load(shares[index] ?? []);
+    for (const [index, queue] of queues.entries()) queue.load(portions[index] ?? []);
   }
 
   end(): void {

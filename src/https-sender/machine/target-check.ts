@@ -15,7 +15,7 @@ import { count, type LinkCounters } from './counters.js';
 import type { Hub } from './hub.js';
 import type { HttpOutcome, StoredLink } from './ports.js';
 import type { FailedAnswer, Runnable } from './remote-health.js';
-import type { RemoteShare } from './remote-share.js';
+import type { SharedRemote } from './shared-remote.js';
 import { type Condition, stateOfClass } from './states.js';
 
 export const STOP_RETRY_MS = 30_000;
@@ -65,7 +65,7 @@ export class TargetCheck {
 
   constructor(
     private readonly hub: Hub,
-    private readonly remote: RemoteShare,
+    private readonly remote: SharedRemote,
     private readonly link: () => StoredLink,
     private readonly counters: LinkCounters,
     private readonly onChecked: (hasResumed: boolean) => void,

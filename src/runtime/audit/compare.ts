@@ -49,8 +49,8 @@ export interface DifferingEntry {
   readonly difference: Difference;
 }
 
-/** The pause between two looks at the cursors is a share of the time waited so far, so it prolongs a wait only by that share. */
-const CURSOR_POLL = { minMs: 200, maxMs: 5_000, share: 0.2 };
+/** The pause between two looks at the cursors is a fraction of the time waited so far, so it prolongs a wait only by that fraction. */
+const CURSOR_POLL = { minMs: 200, maxMs: 5_000, fraction: 0.2 };
 
 /** While a slice lacks copies, it reads this many entries further in each segment, and then four times as many. */
 const FIRST_OVERRUN = 1_000;
@@ -152,8 +152,8 @@ export class Compare {
         return false;
       }
       onStep?.({ step: 'replication', done: 0, segments: 0 });
-      const { minMs, maxMs, share } = CURSOR_POLL;
-      await clock.sleep(Math.min(maxMs, Math.max(minMs, Math.round((clock.now() - begunAtMs) * share))), signal);
+      const { minMs, maxMs, fraction } = CURSOR_POLL;
+      await clock.sleep(Math.min(maxMs, Math.max(minMs, Math.round((clock.now() - begunAtMs) * fraction))), signal);
     }
     return true;
   }

@@ -16,7 +16,7 @@ import { messageOf } from '../../core/errors.js';
 import { integer, record } from '../../core/forms/index.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
-import { CHECKPOINT, type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from './checkpoint.js';
+import { BOOKMARK, type Bookmark, checkStepBack, whyOutdated, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
@@ -67,33 +67,33 @@ export interface VerifyResult extends ComparisonSummary {
 export const SLICE_ENTRIES = 1_000_000;
 /** An interrupted verification is continued for this time. A later one is a new question. */
 const RESUME_MS = 24 * 3_600_000;
-const INTERRUPTED = record<{ atMs: number; checkpoint: Checkpoint }>({ atMs: integer, checkpoint: CHECKPOINT });
+const INTERRUPTED = record<{ atMs: number; checkpoint: Bookmark }>({ atMs: integer, checkpoint: BOOKMARK });
 
 /** Continues an interrupted call. Rejects if a cluster cannot be read before any difference is known. */
 export async function verifyDirection(ports: VerifyPorts, options: VerifyOptions): Promise<VerifyResult> {
   const { clock, sinceMs, onNote = () => undefined } = options;
   const store = new ProgressStore(sinceMs === undefined ? ports.verifyStore : undefined, INTERRUPTED, onNote);
-  const stored = await store.load(async ({ atMs, checkpoint }) =>
+  const stored = await store.load(async ({ atMs, checkpoint: bookmark }) =>
     timeOfDay(clock) > atMs + RESUME_MS
       ? 'the earlier run was interrupted more than a day ago'
-      : whyOutdated(ports, checkpoint, { ...options, needsCopies: false }),
+      : whyOutdated(ports, bookmark, { ...options, needsCopies: false }),
   );
   let isStored = stored !== undefined;
   const { result } = await verifyAfter(ports, options, stored === 'outdated' ? undefined : stored?.checkpoint, {
     findDoubt: doubtAboutSource,
-    onCheckpoint(checkpoint) {
+    onBookmark(bookmark) {
       isStored = true;
-      return store.save({ atMs: timeOfDay(clock), checkpoint });
+      return store.save({ atMs: timeOfDay(clock), checkpoint: bookmark });
     },
   });
   if (isStored) await store.save(undefined);
   return result;
 }
 
-/** A checkpoint, or only its marks. */
-export type Start = Partial<Checkpoint> & { readonly marks: VerifyMarks };
+/** A bookmark, or only its marks. */
+export type Start = Partial<Bookmark> & { readonly marks: VerifyMarks };
 
-/** Compares the entries after an earlier call, or all. The result includes the counts of a checkpoint. */
+/** Compares the entries after an earlier call, or all. The result includes the counts of a bookmark. */
 export async function verifyAfter(
   ports: VerifyPorts,
   given: VerifyOptions,
@@ -102,22 +102,22 @@ export async function verifyAfter(
     /** Without it, a source without entries counts as equal. */
     readonly findDoubt?: typeof doubtAboutSource;
     /** Called between two slices, while nothing differs and nothing is pending. */
-    readonly onCheckpoint?: (checkpoint: Checkpoint) => Promise<void>;
+    readonly onBookmark?: (bookmark: Bookmark) => Promise<void>;
   } = {},
-): Promise<{ readonly result: VerifyResult; readonly checkpoint: Checkpoint }> {
+): Promise<{ readonly result: VerifyResult; readonly bookmark: Bookmark }> {
   const progress = new Progress([ports.source, ports.destination], given.clock, given.onProgress, start?.readBytes);
   const pace = async (page: readonly StoredEntry[]) => {
     await progress.add(page);
     await given.pace?.(page);
   };
   const options = { ...given, pace };
-  // The marks of a checkpoint can be after copies that were deleted before they were read.
+  // The marks of a bookmark can be after copies that were deleted before they were read.
   const copiesAfter = start?.slices === undefined ? start?.marks.destination : undefined;
   let done: Sliced | undefined;
   let doubt: string | undefined;
   do {
     try {
-      done = await compareSlice(ports, options, done?.checkpoint ?? start, copiesAfter, done);
+      done = await compareSlice(ports, options, done?.bookmark ?? start, copiesAfter, done);
       doubt = done.doubt;
     } catch (error) {
       if (done === undefined || !hasDifferences(done.summary)) throw error;
@@ -126,7 +126,7 @@ export async function verifyAfter(
     const isPending = done.summary.notCompared.some(({ reason }) => reason === 'pending');
     if (isPending) options.patienceMs = 0;
     else if (!done.isLast && !hasDifferences(done.summary))
-      await hooks.onCheckpoint?.({ ...done.checkpoint, readBytes: progress.readBytes });
+      await hooks.onBookmark?.({ ...done.bookmark, readBytes: progress.readBytes });
   } while (!done.isLast && doubt === undefined);
   const { compare, summary, repaired } = done;
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
@@ -137,7 +137,7 @@ export async function verifyAfter(
   const result = isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell';
   return {
     result: { result, ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) },
-    checkpoint: { ...done.checkpoint, readBytes: progress.readBytes },
+    bookmark: { ...done.bookmark, readBytes: progress.readBytes },
   };
 }
 
@@ -148,7 +148,7 @@ interface Sliced {
   readonly repaired: number;
   readonly doubt: string | undefined;
   readonly isLast: boolean;
-  readonly checkpoint: Omit<Checkpoint, 'readBytes'>;
+  readonly bookmark: Omit<Bookmark, 'readBytes'>;
 }
 
 async function compareSlice(
@@ -199,7 +199,7 @@ async function compareSlice(
   const { resume, slices } = slice.finish(seen, ends, isReplicated);
   return {
     ...{ compare, summary, doubt, isLast: slice.isLast, repaired: (before?.repaired ?? 0) + (repair?.sent ?? 0) },
-    checkpoint: {
+    bookmark: {
       ...{ marks: { source, destination: resume }, slices, counts: summary, stepBackMs },
       source: withWitnesses(start?.source, readers.source),
       destination: withWitnesses(start?.destination, readers.destination),

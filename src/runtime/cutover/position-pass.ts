@@ -25,7 +25,7 @@ import { MAX_BOUNDS } from './preparation.js';
 import type { CutoverRun, MoveCursors } from './run.js';
 
 /** Shares of a slice: the fewest entries that a pass skips, the entries of a new stretch, and the margin of a guess. */
-const SHARES = { skipped: 0.0002, stretch: 0.0001, margin: 0.0002 };
+const RATIOS = { skipped: 0.0002, stretch: 0.0001, margin: 0.0002 };
 /**
  * A topic is wide if its subscriptions times its partitions exceed this. A broker creates a ledger at the first acknowledgement of
  * each, and lists each lock in its statistics. So only one partition stays locked, which refuses a consumer of the whole topic.
@@ -62,7 +62,7 @@ export class Pass {
     phase: 'preparing' | 'stopping',
   ): Promise<Pass> {
     const counted = ports.source instanceof CountedCursors ? ports.source : undefined;
-    const margin = Math.floor((run.options.sliceEntries ?? SLICE_ENTRIES) * SHARES.margin);
+    const margin = Math.floor((run.options.sliceEntries ?? SLICE_ENTRIES) * RATIOS.margin);
     const destination = await ports.destination.cursors(names);
     const source = await (counted && phase === 'preparing'
       ? counted.guess(names, margin)
@@ -106,10 +106,10 @@ export class Pass {
     const from = run.ports.source.cluster;
     const arrivals = new Map([[from, forgottenIn(this.records)]]);
     const stretchLimits = {
-      entries: sliceEntries * SHARES.stretch,
+      entries: sliceEntries * RATIOS.stretch,
       bounds: MAX_BOUNDS / this.cursors.destination.size,
     };
-    const shared = { positions, partitionOf, from, arrivals, stretchLimits, minSkipped: sliceEntries * SHARES.skipped };
+    const shared = { positions, partitionOf, from, arrivals, stretchLimits, minSkipped: sliceEntries * RATIOS.skipped };
     const surveys = new Map(run.positions.surveys);
     let { readBytes } = run.positions;
     let added = 0;

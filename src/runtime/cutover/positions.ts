@@ -11,7 +11,7 @@ import type { CutoverRun, MoveCursors } from './run.js';
 
 /**
  * A preparation acknowledges nothing, so that a subscription can still be moved back on the source. The exceptions would prolong
- * the stop: a wide topic, and a subscription with more single acknowledgements than this share of a slice.
+ * the stop: a wide topic, and a subscription with more single acknowledgements than this fraction of a slice.
  */
 const MAX_SINGLES = 0.05;
 /** How many subscriptions are worked on at once. Each sends a request for every partition. */

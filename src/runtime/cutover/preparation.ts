@@ -2,7 +2,7 @@
 
 import { entry, type Form, integer, list, map, nullable, record, text, tuple } from '../../core/forms/index.js';
 import type { PartitionSurvey, PreparedPosition, Stretch } from '../../core/subscriptions/index.js';
-import { CHECKPOINT, type Checkpoint } from '../audit/checkpoint.js';
+import { BOOKMARK, type Bookmark } from '../audit/bookmark.js';
 
 export interface PreparedPositions {
   /** By partition of the destination. */
@@ -14,7 +14,7 @@ export interface PreparedPositions {
 
 export interface Preparation {
   /** Its witnesses also cover the entries that were read for the positions. */
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: Bookmark;
   readonly positions: PreparedPositions;
 }
 
@@ -58,6 +58,6 @@ const survey = record<PartitionSurvey>({
 });
 
 export const PREPARATION = record<Preparation>({
-  checkpoint: CHECKPOINT,
+  checkpoint: BOOKMARK,
   positions: record({ surveys: map(integer, survey), subscriptions, readBytes: integer }),
 });

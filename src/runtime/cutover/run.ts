@@ -11,7 +11,7 @@ import type {
   TopicPositions,
   VerifyMarks,
 } from '../../ports/index.js';
-import { type Checkpoint, checkStepBack, whyOutdated, withWitnesses } from '../audit/checkpoint.js';
+import { type Bookmark, checkStepBack, whyOutdated, withWitnesses } from '../audit/bookmark.js';
 import { ProgressStore } from '../audit/progress-store.js';
 import type { TopicReader } from '../audit/reader.js';
 import { type Start, verifyAfter } from '../audit/verify.js';
@@ -38,7 +38,7 @@ export class CutoverRun {
   /** Undefined without the port `positions`. */
   readonly cursors: MoveCursors | undefined;
   /** The end of the preparation's comparison. */
-  private checkpoint: Checkpoint | undefined;
+  private bookmark: Bookmark | undefined;
   private isStorable = true;
   private step = '';
   private readonly retried = new Set<string>();
@@ -110,37 +110,37 @@ export class CutoverRun {
   /** The first comparison. It continues a stored one, or else after the marks of an interrupted fence. */
   async prepare(after?: VerifyMarks): Promise<VerifyMarks> {
     const { ports, options } = this;
-    const stored = await this.store.load(({ checkpoint }) =>
-      whyOutdated(ports.compared, checkpoint, { ...options, needsCopies: true }),
+    const stored = await this.store.load(({ checkpoint: bookmark }) =>
+      whyOutdated(ports.compared, bookmark, { ...options, needsCopies: true }),
     );
     if (typeof stored === 'object') this.positions = stored.positions;
     const start = stored === 'outdated' ? undefined : (stored?.checkpoint ?? (after && { marks: after }));
-    const keep = async (checkpoint: Checkpoint) => {
-      this.checkpoint = checkpoint;
+    const keep = async (bookmark: Bookmark) => {
+      this.bookmark = bookmark;
       // Bare marks have no witnesses, so a later run could not check them.
       this.isStorable &&= stored !== undefined || after === undefined;
       await this.save();
     };
-    const { checkpoint } = await this.compare(start, options.isDryRun ? 0 : Number.POSITIVE_INFINITY, keep);
-    await keep(checkpoint);
-    return checkpoint.marks;
+    const { bookmark } = await this.compare(start, options.isDryRun ? 0 : Number.POSITIVE_INFINITY, keep);
+    await keep(bookmark);
+    return bookmark.marks;
   }
 
   /** Compares the messages after the marks with their copies. Waits at most `patienceMs` for a move that makes progress. */
   async verify(after: VerifyMarks | undefined, patienceMs: number): Promise<{ marks: VerifyMarks; compared: number }> {
-    const start = after && { marks: after, ...(this.checkpoint && { stepBackMs: this.checkpoint.stepBackMs }) };
-    const { checkpoint, compared } = await this.compare(start, patienceMs);
-    return { marks: checkpoint.marks, compared };
+    const start = after && { marks: after, ...(this.bookmark && { stepBackMs: this.bookmark.stepBackMs }) };
+    const { bookmark, compared } = await this.compare(start, patienceMs);
+    return { marks: bookmark.marks, compared };
   }
 
   checkStepBack(cursors: ReadonlyMap<number, CursorRecord>): void {
-    checkStepBack(this.checkpoint, cursors);
+    checkStepBack(this.bookmark, cursors);
   }
 
   /** `reader` has read the destination for these positions. */
   setPositions(positions: PreparedPositions, reader: TopicReader): void {
     this.positions = positions;
-    this.checkpoint &&= { ...this.checkpoint, destination: withWitnesses(this.checkpoint.destination, reader) };
+    this.bookmark &&= { ...this.bookmark, destination: withWitnesses(this.bookmark.destination, reader) };
   }
 
   /** Throws, unless the cut-over is forced. */
@@ -151,9 +151,9 @@ export class CutoverRun {
 
   /** Stores nothing after an objection was overridden, because a later run has to raise it again. */
   async save(): Promise<void> {
-    const { checkpoint, positions } = this;
-    if (checkpoint === undefined || !this.isStorable || this.options.isDryRun || this.overridden.length > 0) return;
-    await this.store.save({ checkpoint, positions });
+    const { bookmark, positions } = this;
+    if (bookmark === undefined || !this.isStorable || this.options.isDryRun || this.overridden.length > 0) return;
+    await this.store.save({ checkpoint: bookmark, positions });
   }
 
   private get store() {
@@ -163,17 +163,17 @@ export class CutoverRun {
   private async compare(
     start: Start | undefined,
     patienceMs: number,
-    onCheckpoint?: (checkpoint: Checkpoint) => Promise<void>,
+    onBookmark?: (bookmark: Bookmark) => Promise<void>,
   ) {
     const { clock, signal, codecs, isDryRun, sliceEntries } = this.options;
     // Only the preparation knows how much was read before it.
-    const onProgress = onCheckpoint && ((text: string) => this.report(`comparing: ${text}`));
+    const onProgress = onBookmark && ((text: string) => this.report(`comparing: ${text}`));
     const options = { clock, signal, codecs, patienceMs, sliceEntries, onProgress, maxStallMs: MAX_STALL_MS };
-    const { result, checkpoint } = await verifyAfter(
+    const { result, bookmark } = await verifyAfter(
       this.ports.compared,
       { ...options, ttlMs: 0, senders: [], onEvent: () => undefined },
       start,
-      onCheckpoint && { onCheckpoint },
+      onBookmark && { onBookmark },
     );
     const { compared, doubt, notCompared } = result;
     const pending = notCompared.find(({ reason }) => reason === 'pending');
@@ -195,6 +195,6 @@ export class CutoverRun {
     this.compared += compared;
     // Single chunks cannot be compared, but they show that the source is not quiet.
     const chunks = notCompared.find(({ reason }) => reason === 'incomplete')?.messages ?? 0;
-    return { checkpoint, compared: compared + chunks };
+    return { bookmark, compared: compared + chunks };
   }
 }

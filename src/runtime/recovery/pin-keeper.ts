@@ -7,8 +7,8 @@ import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/e
 import type { Layout, Segment } from '../../core/layout/index.js';
 import { isPinUnused, pinPlan } from '../../core/replication/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
-import { finalRecords } from './fencing.js';
 import { endWithoutSearch } from './search.js';
+import { finalRecords } from './sessions.js';
 
 export class PinKeeper {
   /**

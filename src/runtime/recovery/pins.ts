@@ -4,8 +4,8 @@ import { isPinUnused } from '../../core/replication/index.js';
 import { getOrCreate, orUndefined } from '../../platform/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from '../replicator/ownership.js';
-import { finalRecords } from './fencing.js';
 import { PinKeeper } from './pin-keeper.js';
+import { finalRecords } from './sessions.js';
 
 export interface PinHost
   extends Pick<OwnershipHost, 'clock' | 'records' | 'drivers' | 'pacing' | 'signal' | 'sourceLayout'> {

@@ -22,7 +22,7 @@ import type {
   RemoteTopicLayout,
   StoredEntry,
 } from '../../ports/index.js';
-import type { StepBackGuard } from '../step-backs/guard.js';
+import type { StepBackChecker } from '../step-backs/checker.js';
 import { EarlySearches } from './early-searches.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 
@@ -47,7 +47,7 @@ export interface SearchOwner {
   readonly mayRest: boolean;
   /** Aborts when replication of the segment has ended. */
   readonly ending: AbortSignal;
-  readonly guard: StepBackGuard;
+  readonly checker: StepBackChecker;
   dispatch(event: SegmentEvent): void;
 }
 
@@ -120,10 +120,10 @@ export class SegmentSearches {
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
       const known = later(watermark, await this.underFirstName(segmentId));
-      await this.owner.guard.checkBoth();
+      await this.owner.checker.checkBoth();
       return { type: 'opened', laneId, watermark: known, lastPosition };
     }
-    await this.owner.guard.checkBoth();
+    await this.owner.checker.checkBoth();
     const found = await this.readBack(effect, producer);
     if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
     return 'failure' in found
@@ -182,7 +182,7 @@ export class SegmentSearches {
     const sourceSegmentId = this.owner.identity.segmentId;
     const laterSession = () => this.context.laterSession(sourceSegmentId, session);
     const { settled } = this.owner.machine.report();
-    const onRead = (entry: StoredEntry) => this.owner.guard.evidence.readBack(segmentId, entry);
+    const onRead = (entry: StoredEntry) => this.owner.checker.evidence.readBack(segmentId, entry);
     return readBackSegment(
       { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
       { ...request, segment, settled, signal: this.owner.ending, onRead },
@@ -197,7 +197,7 @@ export class SegmentSearches {
       if (remote.supports.dedup === 'window') {
         const known = await remote.watermark(this.owner.identity, segmentId);
         const older = await this.underFirstName(segmentId);
-        await this.owner.guard.checkBoth();
+        await this.owner.checker.checkBoth();
         if (known.type === 'known') return { type: 'watermark', watermark: later(known.watermark, older) };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
@@ -205,7 +205,7 @@ export class SegmentSearches {
       const isUntouched = effect.knowsCopies && effect.checkpoint === undefined && !this.reached.has(segmentId);
       if (isUntouched && this.owner.mayRest)
         return { type: 'copies', copies: [], end: undefined, lastPosition: undefined };
-      await this.owner.guard.checkBoth();
+      await this.owner.checker.checkBoth();
       const chunks: FoundCopy[] = [];
       const found = await this.readBack(effect, undefined, chunks);
       if (found === undefined) return { type: 'pruned' };

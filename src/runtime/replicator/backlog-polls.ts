@@ -86,7 +86,7 @@ export class BacklogPolls {
       this.begunAtMs ??= askedAtMs;
       const unclaimed = this.unclaimed();
       for (const id of this.others.keys()) if (!unclaimed.includes(id)) this.others.delete(id);
-      for (const driver of drivers.values()) driver.guard.poll();
+      for (const driver of drivers.values()) driver.checker.poll();
       const own = Array.from(drivers.values(), (driver) => driver.backlog.refresh());
       await Promise.all([...own, ...unclaimed.map((id) => this.askOther(id))]);
       // A late answer describes the past, so ask again at once. An idle topic does that only once. Otherwise, thousands of topics

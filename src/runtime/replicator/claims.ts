@@ -8,7 +8,7 @@ import type { Layout, Segment } from '../../core/layout/index.js';
 import { deletedAt, hasStartedChild, recordAfter, recordOf, resetSessionOf } from '../../core/replication/index.js';
 import { Backoff, orAborted, orUndefined, RETRY, withSignals } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
-import { storeClaim } from '../recovery/fencing.js';
+import { storeClaim } from '../recovery/sessions.js';
 import type { SegmentDriver } from '../segment/driver.js';
 
 export interface ClaimHost {

@@ -13,7 +13,7 @@ import {
   withLoss,
 } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import { claimIdOf } from '../recovery/fencing.js';
+import { claimIdOf } from '../recovery/sessions.js';
 import { type GapPorts, judgeGap } from '../step-backs/gaps.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 

@@ -3,7 +3,7 @@ import type { Segment } from '../../core/layout/index.js';
 import { ACCEPTED_ID, hasStartedChild, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
-import { claimedSessionOf, claimIdOf } from '../recovery/fencing.js';
+import { claimedSessionOf, claimIdOf } from '../recovery/sessions.js';
 import { type ClaimHost, shareSegment } from './claims.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 

@@ -2,7 +2,7 @@
 import type { Layout, Segment } from '../../core/layout/index.js';
 import { newRecord, recordAfter, recordOf } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import { OwnedCursors } from '../recovery/fencing.js';
+import { OwnedCursors } from '../recovery/sessions.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 export class SoleOwnership implements Ownership {

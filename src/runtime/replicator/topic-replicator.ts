@@ -27,11 +27,11 @@ import {
   withSignals,
 } from '../../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
-import { laterSessionOf } from '../recovery/fencing.js';
 import { keepPin } from '../recovery/pins.js';
+import { laterSessionOf } from '../recovery/sessions.js';
 import { type SegmentContext, SegmentDriver } from '../segment/driver.js';
 import type { Rewinds } from '../step-backs/check.js';
-import { POLL_MS } from '../step-backs/guard.js';
+import { POLL_MS } from '../step-backs/checker.js';
 import { dropCheckpoints } from '../step-backs/stale-checkpoints.js';
 import { WatchedCursors } from '../step-backs/watched-cursors.js';
 import { BacklogPolls } from './backlog-polls.js';
@@ -308,7 +308,7 @@ export class TopicReplicator implements Run {
   private async pollWindows(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.pacing.interval(POLL_MS.window, signal, undefined, IDLE_POLL_FACTOR);
-      for (const driver of this.segments.values()) driver.guard.poll(false);
+      for (const driver of this.segments.values()) driver.checker.poll(false);
     }
   }
 
@@ -483,7 +483,7 @@ export class TopicReplicator implements Run {
   private async retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const failed = (error: unknown) => {
       if (!this.failures.has(what)) this.context.failed(undefined, error);
-      for (const driver of this.segments.values()) driver.guard.doubt();
+      for (const driver of this.segments.values()) driver.checker.doubt();
       this.failures.set(what, `${what}: ${messageOf(error)}`);
     };
     const result = await retry(work, RETRY.call, { clock: this.clock, random: this.host.random, signal, failed });

@@ -22,10 +22,10 @@ import {
 import type { SourceSegment } from '../../core/routing/index.js';
 import { after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
-import { ConfirmedCursors } from '../recovery/fencing.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
+import { ConfirmedCursors } from '../recovery/sessions.js';
 import type { SharedLimit } from '../shared-limit.js';
-import { type GuardContext, StepBackGuard } from '../step-backs/guard.js';
+import { type CheckerContext, StepBackChecker } from '../step-backs/checker.js';
 import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
@@ -34,7 +34,7 @@ import { SegmentProducers } from './producers.js';
 import { SegmentReads } from './reads.js';
 import { segmentStart } from './start.js';
 
-export interface SegmentContext extends SearchContext, PermitContext, Omit<GuardContext, 'options'> {
+export interface SegmentContext extends SearchContext, PermitContext, Omit<CheckerContext, 'options'> {
   readonly schemas: SchemaTranslator | undefined;
   readonly rate: SharedLimit | undefined;
   readonly counters: ReplicatorCounters;
@@ -89,7 +89,7 @@ export class SegmentDriver {
   private readonly producers: SegmentProducers;
   readonly backlog: BacklogWatch;
   readonly searches: SegmentSearches;
-  readonly guard: StepBackGuard;
+  readonly checker: StepBackChecker;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
   isUnchecked: boolean;
   private readonly ending = sharedAbortController();
@@ -118,14 +118,14 @@ export class SegmentDriver {
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.isUnchecked = source.holds !== undefined;
-    this.guard = new StepBackGuard(
+    this.checker = new StepBackChecker(
       context,
       segment,
       () => this.latestRecord,
       this.ending.signal,
       (facts, rewound) => this.trace?.wentBack(facts, rewound),
     );
-    const witnessed = { pin: remote.pin, open: witnessedOpen(remote, this.guard.evidence) } as RemoteTopic;
+    const witnessed = { pin: remote.pin, open: witnessedOpen(remote, this.checker.evidence) } as RemoteTopic;
     this.producers = new SegmentProducers(
       witnessed,
       this.identity,
@@ -140,7 +140,7 @@ export class SegmentDriver {
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       isIdle: () => this.isIdle,
-      checkSource: () => this.guard.checkSource().then(() => this.guard.evidence.lastRead),
+      checkSource: () => this.checker.checkSource().then(() => this.checker.evidence.lastRead),
       onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
       onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
     });
@@ -150,7 +150,7 @@ export class SegmentDriver {
     const laterSession = (session: number) => context.laterSession(segment.segmentId, session);
     this.cursors = new ConfirmedCursors(context.cursors, segment.segmentId, laterSession, restMs !== undefined);
     this.reads = new SegmentReads(context, segment.segmentId, {
-      guard: this.guard,
+      checker: this.checker,
       backlog: this.backlog,
       latestRecord: () => this.latestRecord,
       onOutcome: (failure) => this.noteOutcome('read', failure),
@@ -184,7 +184,7 @@ export class SegmentDriver {
       machine: this.machine,
       mayRest: restMs !== undefined,
       ending: this.ending.signal,
-      guard: this.guard,
+      checker: this.checker,
       dispatch: (event) => this.dispatch(event),
     });
     const { trace } = context;
@@ -231,7 +231,7 @@ export class SegmentDriver {
     if (this.isDrained) return this.backlog.isEmptyNow();
     const [read, stored] = [this.reads.pending, readFromOf(this.latestRecord)];
     if (read === undefined || !hasReached(stored, read.after)) return false;
-    const [isEmpty] = await Promise.all([this.backlog.isEmptyNow(), this.guard.checkBoth()]);
+    const [isEmpty] = await Promise.all([this.backlog.isEmptyNow(), this.checker.checkBoth()]);
     const waits = isEmpty && (await this.context.source.waitsAfter?.(this.segment.segmentId, stored)) !== false;
     return waits && this.reads.pending === read && !this.ending.signal.aborted;
   }
@@ -271,15 +271,15 @@ export class SegmentDriver {
     const { signal } = this.ending;
     if (signal.aborted) return;
     try {
-      if (this.isUnchecked) await this.guard.checkSource();
+      if (this.isUnchecked) await this.checker.checkSource();
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
       const { event, resendsUpTo, skipsTo, wentBack } = await segmentStart(context, segment, record, signal);
-      if (skipsTo !== undefined) this.guard.evidence.skipped(skipsTo);
+      if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
       if (wentBack && !signal.aborted) {
         const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);
-        this.guard.evidence.stepBack = step;
+        this.checker.evidence.stepBack = step;
         context.notice(segment.segmentId, { type: 'wentBack', ...step });
       }
       this.dispatch(event);
@@ -371,7 +371,7 @@ export class SegmentDriver {
       case 'release':
         return this.permits.release();
       case 'write':
-        void this.write(this.withCatchUp(this.guard.evidence.addTo(effect.record)));
+        void this.write(this.withCatchUp(this.checker.evidence.addTo(effect.record)));
         return;
       case 'acknowledge':
         void this.backlog.acknowledge(effect.position);
@@ -437,8 +437,8 @@ export class SegmentDriver {
     const { segmentId } = this.segment;
     try {
       // No later check covers a drained segment.
-      if (given.drained) await this.guard.checkBoth();
-      const record = this.context.source.notes === undefined ? given : await this.guard.noted(given);
+      if (given.drained) await this.checker.checkBoth();
+      const record = this.context.source.notes === undefined ? given : await this.checker.noted(given);
       if (this.ending.signal.aborted) return;
       const later = await this.cursors.write(record);
       if (later !== undefined) return this.dispatch({ type: 'writeFenced', session: later });

@@ -4,12 +4,12 @@ import { messageOf } from '../../core/errors.js';
 import type { Amount, SegmentEffect, SegmentEvent } from '../../core/replication/index.js';
 import type { CursorRecord, StoredEntry } from '../../ports/index.js';
 import type { SharedLimit } from '../shared-limit.js';
+import type { StepBackChecker } from '../step-backs/checker.js';
 import { type GapPorts, lossIn } from '../step-backs/gaps.js';
-import type { StepBackGuard } from '../step-backs/guard.js';
 import type { BacklogWatch } from './backlog.js';
 
 interface ReadOwner {
-  readonly guard: StepBackGuard;
+  readonly checker: StepBackChecker;
   readonly backlog: BacklogWatch;
   latestRecord(): CursorRecord;
   onOutcome(failure: { readonly error: unknown } | undefined): void;
@@ -51,7 +51,7 @@ export class SegmentReads {
     };
     try {
       const { entries, ended, gap } = await source.read(segmentId, after, limits);
-      if (source.holds !== undefined) await owner.guard.checkSource();
+      if (source.holds !== undefined) await owner.checker.checkSource();
       const place = { segmentId, record: owner.latestRecord(), from: after, signal };
       const judged = gap && (await lossIn(this.context, place, gap, owner.backlog.isResent));
       const loss = judged === 'passed' ? undefined : judged;
@@ -59,7 +59,7 @@ export class SegmentReads {
       owner.onOutcome(undefined);
       if (judged === 'passed') owner.onPassed();
       owner.backlog.delivered(entries);
-      owner.guard.evidence.read(entries);
+      owner.checker.evidence.read(entries);
       const arrived = () => {
         this.rateLimited = undefined;
         this.pending = undefined;
@@ -73,7 +73,7 @@ export class SegmentReads {
       if (signal.aborted) return;
       this.pending = undefined;
       owner.onOutcome({ error });
-      owner.guard.poll();
+      owner.checker.poll();
       owner.dispatch({ type: 'readFailed', readId, reason: messageOf(error) });
     }
   }

@@ -4,7 +4,7 @@ import type { Layout } from '../../core/layout/index.js';
 import { lastStepBackMs } from '../../core/replication/index.js';
 import {
   formatStandbyPosition,
-  type StandbyCheckpoint,
+  type StandbyCandidate,
   type StandbyPosition,
   StandbyTracker,
 } from '../../core/subscriptions/index.js';
@@ -17,7 +17,7 @@ import { layoutOf } from './layout.js';
 import { cursorsOf } from './stale-cursors.js';
 
 /** The steps that can fail independently. */
-const STEPS = ['session', 'consumers', 'observe', 'checkpoint', 'advance'] as const;
+const STEPS = ['session', 'consumers', 'observe', 'candidate', 'advance'] as const;
 export type FollowerStep = (typeof STEPS)[number];
 
 interface SessionOptions {
@@ -66,8 +66,8 @@ export class FollowerSession {
   private readonly followed: readonly Followed[];
   /** The layout of the source at the last snapshot. */
   private layout: Layout | undefined;
-  /** A checkpoint that waits for its snapshot. */
-  private prepared: Omit<StandbyCheckpoint, 'snapshot'> | undefined;
+  /** A candidate that waits for its snapshot. */
+  private prepared: Omit<StandbyCandidate, 'snapshot'> | undefined;
 
   constructor(private readonly options: SessionOptions) {
     this.from = clusterOf(options.topic, options.from);
@@ -119,7 +119,7 @@ export class FollowerSession {
     }
   }
 
-  /** Prepares a checkpoint whenever the source has changed. It runs beside `follow`, because replication may take long. */
+  /** Prepares a candidate whenever the source has changed. It runs beside `follow`, because replication may take long. */
   private async prepare(signal: AbortSignal): Promise<void> {
     const { topic, clock } = this.options;
     for (let covered = ''; ; await clock.sleep(POLL_MS, signal)) {
@@ -140,10 +140,10 @@ export class FollowerSession {
         const arrivals = await waitForArrivals(this.from.cluster, { ...waiting, judged: this.to.cluster });
         this.prepared = { before, standby: { ends, createdAtMs, arrivals, ...(stepBackMs > 0 && { stepBackMs }) } };
         covered = version;
-        this.reportAll('checkpoint', undefined);
+        this.reportAll('candidate', undefined);
       } catch (error) {
         signal.throwIfAborted();
-        this.reportAll('checkpoint', messageOf(error));
+        this.reportAll('candidate', messageOf(error));
       }
     }
   }

@@ -224,8 +224,8 @@ export class Direction implements DirectionControl {
     for await (const event of replicator) {
       this.context.emit({ type: 'replicator', ...this.place, event });
       // The last write of an earlier leader can arrive after this one has read the cursors.
-      const isFenced = event.type === 'stoppedBy' && event.reason === 'fenced';
-      if (isFenced && !replaced.aborted && this.owner.isSoleLeader?.()) this.restart();
+      const isTakenOver = event.type === 'stoppedBy' && event.reason === 'fenced';
+      if (isTakenOver && !replaced.aborted && this.owner.isSoleLeader?.()) this.restart();
     }
     const { recreatedOn } = replicator.status();
     if (recreatedOn !== undefined && !replaced.aborted) this.owner.onRecreated(recreatedOn);

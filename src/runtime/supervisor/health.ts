@@ -19,8 +19,8 @@ import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus, TopicPag
 const JUDGE_MS = 5_000;
 /** The least time between two judgements, however many events there are. */
 const PAUSE_MS = 500;
-/** With very many topics, the monitor waits longer, so that it uses at most this share of the time. */
-const MAX_SHARE = 0.005;
+/** With very many topics, the monitor waits longer, so that it uses at most this fraction of the time. */
+const MAX_FRACTION = 0.005;
 const MAX_PAUSE_MS = 30_000;
 /** The periodic check lets other work run after this number of topics. A leader that is blocked for long loses its lease. */
 const SLICE_TOPICS = 250;
@@ -57,7 +57,7 @@ export class HealthMonitor {
       this.hasNews = false;
       const begunAtMs = clock.now();
       if (!stopping.aborted) await callHost('the status', () => this.check())?.catch(() => undefined);
-      pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_SHARE));
+      pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_FRACTION));
     }
   }
 

@@ -152,12 +152,12 @@ export class LinkChecks implements DirectionChecks {
     // Fencing the newest replicator process is a bug, unless an older process wrote a cursor late or a claim was revoked.
     const isAllowed =
       !this.isPresent(process) || incidents.hasOldWritten || incidents.hasLostClaim || incidents.hasReset;
-    const isFenced = notice.reason === 'fenced' && !isAllowed;
+    const isTakenOver = notice.reason === 'fenced' && !isAllowed;
     // Stopping with `pinLost` is legitimate only if a fault or a quota moved the pin, or if the process still replicates a deleted topic.
     const isPinKept = notice.reason === 'pinLost' && !incidents.hasLostPin && !this.hasGivenWay && !process.isOutdated;
     // Stopping with `sourceWentBackwards` is legitimate only if a topic was recreated while the replicator process was running.
     const isRebuilt = notice.reason === 'sourceWentBackwards' && !process.isOutdated;
-    if (!isFenced && !isPinKept && !isRebuilt) return;
+    if (!isTakenOver && !isPinKept && !isRebuilt) return;
     link.broken(`progress: ${process.name} stops: ${notice.message}`);
   }
 

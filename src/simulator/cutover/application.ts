@@ -43,14 +43,14 @@ export class Application {
     if (end === undefined || subscription === undefined) return;
     const consumed = this.consumed[end];
     const deliveries = subscription.deliveries().filter(({ left }) => left.length > 0);
-    const share = world.random();
+    const fraction = world.random();
     for (const { entry, left } of deliveries) {
       const original =
         world.truth.copyAt(subscription.cluster, entry.position) ??
         world.truth.at(subscription.cluster, entry.position);
       // Consumers get a chunked message only after its last chunk.
       if (original?.messages.some(({ place }) => place < 0)) continue;
-      for (const name of left) if (world.random() < share) consumed.add(name);
+      for (const name of left) if (world.random() < fraction) consumed.add(name);
     }
     for (const { entry, names } of deliveries) subscription.keep(entry, bitsOf(names, consumed));
   }

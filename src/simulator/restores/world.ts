@@ -127,8 +127,8 @@ export class RestoreWorld implements ProcessHost {
       );
       this.judge.heard(event);
       // The first write of a process that has just died can arrive late, and fence a sole successor. An operator restarts that one.
-      const isFenced = event.type === 'stoppedBy' && event.reason === 'fenced' && this.schedule.processes === 1;
-      if (!isFenced || this.nowMs() - this.crashedAtMs > LATE_WRITE_MS) continue;
+      const isTakenOver = event.type === 'stoppedBy' && event.reason === 'fenced' && this.schedule.processes === 1;
+      if (!isTakenOver || this.nowMs() - this.crashedAtMs > LATE_WRITE_MS) continue;
       this.crash();
       this.begin();
     }

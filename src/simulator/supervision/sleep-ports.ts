@@ -3,7 +3,7 @@ import type { MeetProcesses, SupervisedCluster, WatchIdle } from '../../ports/in
 import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 
-/** The share of the watches that report nothing, like a reader that the broker has forgotten. */
+/** The fraction of the watches that report nothing, like a reader that the broker has forgotten. */
 const DEAF = 0.4;
 const HEARTBEAT_MS = 2_000;
 

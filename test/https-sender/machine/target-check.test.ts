@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Hub } from '../../../src/https-sender/machine/hub.js';
 import { foldLink, type HttpOutcome, type SenderRequest } from '../../../src/https-sender/machine/index.js';
-import { RemoteShare } from '../../../src/https-sender/machine/remote-share.js';
+import { SharedRemote } from '../../../src/https-sender/machine/shared-remote.js';
 import { judgeTarget } from '../../../src/https-sender/machine/target-check.js';
 import { edge, failure } from './target.js';
 import { manyRecords, READY, recordOf, World } from './world.js';
@@ -425,7 +425,7 @@ describe('the capabilities of a target server', () => {
 
   function remote(compression: 'none' | 'zstd' = 'none') {
     const hub = new Hub({ next: () => 0 }, 0, (body) => body);
-    const share = new RemoteShare('b', hub);
+    const share = new SharedRemote('b', hub);
     share.update({ ...READY, limits: { ...READY.limits, compression } });
     const ask = (...answers: readonly HttpOutcome[]) => {
       share.takes('orders', () => undefined);

@@ -24,8 +24,8 @@ interface Waiter {
 const INTERVAL_MS = 60_000;
 /** A report lists all topics of a broker, so it is large. It is requested only if at least this many topics are watched. */
 const MIN_TOPICS = 20;
-/** More than this share of the reported topics must be watched. Otherwise, polling them is cheaper. */
-const MIN_SHARE = 0.05;
+/** More than this fraction of the reported topics must be watched. Otherwise, polling them is cheaper. */
+const MIN_FRACTION = 0.05;
 /** The delay before the next request, if the reports were refused or contained too few watched topics. */
 const PAUSE_MS = 15 * 60_000;
 
@@ -70,7 +70,7 @@ export class IdleWatch {
     const isWanted = this.watched.size >= MIN_TOPICS && systemClock.now() >= this.pausedUntilMs;
     this.report = isWanted ? await this.read() : new Map();
     const used = [...this.watched].filter((topic) => this.report.has(topic)).length;
-    const isUseful = used > this.report.size * MIN_SHARE;
+    const isUseful = used > this.report.size * MIN_FRACTION;
     // One report that fails, for example by a timeout, must not make all topics poll for the whole pause.
     if (isWanted && !isUseful && !this.wasUseful) this.pausedUntilMs = systemClock.now() + PAUSE_MS;
     this.wasUseful = isUseful;

@@ -20,8 +20,8 @@ import { type FoundTopic, firstPages, segmentStatistics } from './topics.js';
 type Fault = Pick<Finding, 'what' | 'remedy'>;
 type Quota = Omit<BacklogQuota, 'policy'>;
 
-/** The history may fill this share of a quota. The rest is for the messages that come while the copying begins. */
-const QUOTA_SHARE = 0.9;
+/** The history may fill this fraction of a quota. The rest is for the messages that come while the copying begins. */
+const QUOTA_FRACTION = 0.9;
 
 /** The faults of a move that has not subscribed to its source yet. */
 export async function sourceFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
@@ -65,7 +65,7 @@ export async function quotaFaults(cluster: AuditedCluster, source: FoundTopic, r
     { size: bytes, limit: quota.bytes, unit: 'bytes' },
     { size: seconds, limit: quota.seconds, unit: 's' },
   ].flatMap(({ size, limit, unit }) => {
-    if (limit === 0 || size < limit * QUOTA_SHARE) return [];
+    if (limit === 0 || size < limit * QUOTA_FRACTION) return [];
     return {
       what: `a ${place} of the source has ${size} ${unit} of history, and a backlog quota of ${limit} ${unit}. The history would be the backlog of the move, so the brokers would refuse producers or drop it`,
       remedy: `lift the quota, or raise it to ${2 * size} ${unit}, until the move is up to date`,

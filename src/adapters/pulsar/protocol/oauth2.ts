@@ -26,7 +26,7 @@ export interface OAuth2Credentials {
 const TIMEOUT_MS = 10_000;
 /** The assumed lifetime of a token if the OAuth2 server does not report one. */
 const DEFAULT_LIFETIME_MS = 60_000;
-/** A token is replaced when this share of its lifetime has passed. */
+/** A token is replaced when this fraction of its lifetime has passed. */
 const RENEW_AFTER = 0.8;
 /** The delay after a failed renewal in the background, and the least age at which a refused token is replaced. */
 const MIN_INTERVAL_MS = 5_000;

@@ -37,8 +37,8 @@ export interface FeedOptions {
   readonly readerName: string;
   /** Maximum number of prefetched bytes. */
   readonly bufferBytes: number;
-  /** The share of them that the reader may ask for now; default 1. */
-  readonly bufferShare?: () => number;
+  /** The fraction of them that the reader may ask for now; default 1. */
+  readonly bufferRatio?: () => number;
   /** True if the layout shows the segment as sealed. Only then is its last position final. */
   isSealed(): Promise<boolean>;
   /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
@@ -46,7 +46,7 @@ export interface FeedOptions {
 }
 
 /** Finds the entries that a reader misses. The deletion of a ledger moves a reader without any message. */
-export interface FeedGuard {
+export interface GapFinder {
   /** Returns the range that a new reader has passed. It should resume after `after`, and the broker has put it at `start`. */
   gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined>;
   /** True if the broker may have moved the reader past entries after `position`. `wasFull`: it had no flow permits there. */
@@ -90,7 +90,7 @@ export class Feed {
   private patienceMs: number;
   /** The range after `at` that the next read reports instead of entries. */
   private gap: SourceGap | undefined;
-  /** True until the reader has returned an entry. The guard has checked its start, so it has missed nothing before that. */
+  /** True until the reader has returned an entry. The gap finder has checked its start, so it has missed nothing before that. */
   private isNew = false;
   /** True if the reader may have missed entries after `at`, and has to be replaced. */
   private isMoved = false;
@@ -105,10 +105,10 @@ export class Feed {
 
   constructor(
     private readonly options: FeedOptions,
-    private readonly guard?: FeedGuard,
+    private readonly gapFinder?: GapFinder,
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
-    this.buffer = new Prefetch(options.bufferBytes, options.bufferShare);
+    this.buffer = new Prefetch(options.bufferBytes, options.bufferRatio);
     this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
 
@@ -264,19 +264,19 @@ export class Feed {
 
   /** Returns how many of the first `count` buffered entries follow `at` without a missed entry between them. */
   private async safeCount(count: number): Promise<number> {
-    if (this.guard === undefined) return count;
+    if (this.gapFinder === undefined) return count;
     for (let i = this.isNew ? 1 : 0; i < count; i++) {
       const before = i === 0 ? this.at : this.buffer.entries[i - 1]?.position;
       if (isNext(before, (this.buffer.entries[i] as StoredEntry).position)) continue;
       // One question is enough: a subscription that has not passed this position has not passed the later ones.
-      return (await this.guard.wasMoved(before, this.wasFull(before))) ? i : count;
+      return (await this.gapFinder.wasMoved(before, this.wasFull(before))) ? i : count;
     }
     return count;
   }
 
   /** True if the broker may have moved the reader past entries after a position. */
   async wasMoved(position: SourcePosition | undefined): Promise<boolean> {
-    return !this.isNew && (await this.guard?.wasMoved(position, this.wasFull(position))) === true;
+    return !this.isNew && (await this.gapFinder?.wasMoved(position, this.wasFull(position))) === true;
   }
 
   private wasFull(position: SourcePosition | undefined): boolean {
@@ -318,7 +318,7 @@ export class Feed {
     if (result.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(result)}`);
     const { consumer } = result;
     try {
-      if (this.guard !== undefined) this.gap = await this.gapOf(consumer, this.guard, after);
+      if (this.gapFinder !== undefined) this.gap = await this.gapOf(consumer, this.gapFinder, after);
     } catch (error) {
       await consumer.close();
       throw error;
@@ -330,12 +330,12 @@ export class Feed {
 
   private async gapOf(
     reader: Consumer,
-    guard: FeedGuard,
+    gapFinder: GapFinder,
     after: SourcePosition | undefined,
   ): Promise<SourceGap | undefined> {
     const start = await reader.lastMessageId();
     if (start.type !== 'answered') throw new Error(`reading ${this.options.topic}: ${reasonOf(start)}`);
-    return guard.gapOf(after, start.markDelete);
+    return gapFinder.gapOf(after, start.markDelete);
   }
 
   private receive({ ledgerId, entryId, bytes }: ReceivedEntry): void {
@@ -346,7 +346,7 @@ export class Feed {
     else this.reader?.ack('cumulative', [position]);
     if (hasRoom) {
       this.grant();
-      if (!this.buffer.hasPermits && this.guard !== undefined) this.fullAt.add(position);
+      if (!this.buffer.hasPermits && this.gapFinder !== undefined) this.fullAt.add(position);
       return;
     }
     // The prefetch buffer is overfull. Flow permits cannot be revoked, so close the reader; the next read opens a new one.
@@ -404,7 +404,7 @@ export class Feed {
     this.isNew = false;
     const last = entries.at(-1);
     this.at = last?.position;
-    if (last && this.guard)
+    if (last && this.gapFinder)
       this.wasEmpty = {
         after: last.position,
         atMs: Math.min(publishTimeOf(last.bytes), timeOfDay(this.options.clock)),

@@ -6,7 +6,7 @@ import type { StoredEntry } from '../../../ports/index.js';
 const FIRST_PERMITS = 16;
 /** Brokers count permits in a 32-bit number. This limit stays far below an overflow. */
 const MAX_PERMITS = 1_000_000;
-/** The broker gets new flow permits only while at most this share of the buffer is in use. */
+/** The broker gets new flow permits only while at most this fraction of the buffer is in use. */
 const REFILL_BELOW = 0.75;
 
 export class Prefetch {
@@ -19,8 +19,8 @@ export class Prefetch {
 
   constructor(
     private readonly maxBytes: number,
-    /** The share of the buffer that permits may fill now. */
-    private readonly share = () => 1,
+    /** The fraction of the buffer that permits may fill now. */
+    private readonly fraction = () => 1,
   ) {}
 
   get isEmpty(): boolean {
@@ -73,6 +73,6 @@ export class Prefetch {
   }
 
   private get usableBytes(): number {
-    return this.maxBytes * this.share();
+    return this.maxBytes * this.fraction();
   }
 }

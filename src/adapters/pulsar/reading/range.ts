@@ -34,8 +34,8 @@ type Range = Parameters<RemoteTopic['readBack']>[1];
 /** Prefetch limits of a read-back. */
 const BUFFER_BYTES = 8 * 1024 * 1024;
 const READ_ENTRIES = 1_000;
-/** The read-backs of a client share this many buffers, and each gets at least a fixed share of one. */
-const SHARED = { buffers: 3, leastShare: 1 / 64 };
+/** The read-backs of a client share this many buffers, and each gets at least a fixed fraction of one. */
+const SHARED = { buffers: 3, leastRatio: 1 / 64 };
 const RUNNING = new WeakMap<PulsarClient, { count: number }>();
 
 /** Yields the entries of a remote segment in the position range `(after, through]`. Throws if it cannot read them all. */
@@ -49,9 +49,9 @@ export async function* readBack(
   if (isPast(after)) return;
   const running = RUNNING.get(place.client) ?? { count: 0 };
   RUNNING.set(place.client, running);
-  const bufferShare = () => Math.max(SHARED.leastShare, Math.min(1, SHARED.buffers / running.count));
+  const bufferRatio = () => Math.max(SHARED.leastRatio, Math.min(1, SHARED.buffers / running.count));
   // The caller asks for the end only of a segment that the layout shows as sealed.
-  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, bufferShare, isSealed: async () => through === 'end' });
+  const feed = new Feed({ ...place, bufferBytes: BUFFER_BYTES, bufferRatio, isSealed: async () => through === 'end' });
   const limits = { maxEntries: READ_ENTRIES, maxBytes: BUFFER_BYTES, signal };
   running.count++;
   try {

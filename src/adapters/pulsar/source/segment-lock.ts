@@ -19,9 +19,9 @@ import {
   entryIn,
   entryUpTo,
   Feed,
-  type FeedGuard,
   type FeedOptions,
   firstEntry,
+  type GapFinder,
   lastPositionOf,
   type Read,
 } from '../reading/index.js';
@@ -48,7 +48,7 @@ export async function lockSegment(options: SegmentLockOptions): Promise<SegmentL
   return result.type === 'subscribed' ? new SegmentLock(result.consumer, lost, options) : result;
 }
 
-export class SegmentLock implements FeedGuard {
+export class SegmentLock implements GapFinder {
   readonly feed: Feed;
   /** The first entry that this lock has returned. */
   first: SourcePosition | undefined;

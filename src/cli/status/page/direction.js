@@ -3,15 +3,15 @@ function directionCard({ topic, lags, audits }, direction) {
   const { from, to, state, failure, counters, segments } = direction;
   const here = (all) => all.filter((one) => one.from === from && one.to === to);
   const total = counters.verbatimEntries + counters.rebatchedEntries;
-  const share = total === 0 ? 0 : counters.verbatimEntries / total;
+  const fraction = total === 0 ? 0 : counters.verbatimEntries / total;
   const rate = rates.get(directionKey(topic, direction));
   return el('section', { class: 'direction', 'aria-label': `${from} to ${to}` },
     el('h3', {}, from, el('span', { class: 'arrow', 'aria-label': 'to' }, '→'), to,
       state === 'running' ? undefined : chip(state, 'warn'),
       el('span', { class: 'tail num' }, rate === undefined ? '' : `${count(rate.entries)} entries/s, ${bytes(rate.bytes)}/s`)),
     failure === undefined ? undefined : el('p', { class: 'failure' }, `does not continue: ${failure}`),
-    el('div', { class: 'paths', role: 'img', 'aria-label': total === 0 ? 'nothing replicated yet' : `${Math.round(share * 100)} % verbatim, the rest re-batched` },
-      total === 0 ? [] : [el('span', { class: 'verbatim', style: { width: `${share * 100}%` } }), el('span', { class: 'rebatched', style: { width: `${(1 - share) * 100}%` } })]),
+    el('div', { class: 'paths', role: 'img', 'aria-label': total === 0 ? 'nothing replicated yet' : `${Math.round(fraction * 100)} % verbatim, the rest re-batched` },
+      total === 0 ? [] : [el('span', { class: 'verbatim', style: { width: `${fraction * 100}%` } }), el('span', { class: 'rebatched', style: { width: `${(1 - fraction) * 100}%` } })]),
     figures(direction, here(lags), here(audits)),
     segments.length === 0 ? undefined : segmentTable(direction),
   );

@@ -76,8 +76,8 @@ export class SendResults {
   private takePartial(lane: Lane, send: LaneSend, partial: number): void {
     const { record, rectangle } = send;
     record.done ??= [];
-    const share = rectangle ?? { range: lane.range, buckets: { start: 0, end: partial }, unkeyed: true };
-    record.done.push({ ...share, buckets: { start: share.buckets.start, end: partial } });
+    const portion = rectangle ?? { range: lane.range, buckets: { start: 0, end: partial }, unkeyed: true };
+    record.done.push({ ...portion, buckets: { start: portion.buckets.start, end: partial } });
     this.state.replan(send);
     this.beginAnew(lane);
   }

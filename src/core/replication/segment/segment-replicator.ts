@@ -288,7 +288,7 @@ export class SegmentReplicator {
       this.lanes.copies.settledTo?.(settled);
     }
     const isAtEnd = this.reading.ended && this.state.window.size === 0 && this.lanes.isIdle;
-    if (isAtEnd && this.state.phase === 'running' && (!this.state.mustFence || this.isFenced()))
+    if (isAtEnd && this.state.phase === 'running' && (!this.state.mustSupersede || this.hasSuperseded()))
       this.state.cursor.drain();
   }
 
@@ -296,7 +296,7 @@ export class SegmentReplicator {
    * True if previous processes are fenced: this process has the exclusive producer on every remote segment that it may send to.
    * A previous process then cannot deliver an entry that this process has skipped.
    */
-  private isFenced(): boolean {
+  private hasSuperseded(): boolean {
     const { remote, lanes } = this;
     if (remote === undefined) return false;
     const first = remote.active.find((segment) => {

@@ -53,7 +53,7 @@ export class SegmentState {
   /** The index of the next source entry to route to remote segments. */
   planFrom = 0;
   /** True if a previous process may still send an entry that this process has skipped. */
-  mustFence = false;
+  mustSupersede = false;
   /** See `SegmentReport.expiredAtMs`. */
   expiredAtMs: number | undefined;
   /** The latest event `limit`, or else the start. */
@@ -92,7 +92,7 @@ export class SegmentState {
 
   /** Call this when skipping an entry. Requests fencing of old producers if one of them could still deliver the entry. */
   passedOver(record?: EntryRecord): void {
-    this.mustFence ||= this.start.record.session > 1 || record?.repeated !== undefined;
+    this.mustSupersede ||= this.start.record.session > 1 || record?.repeated !== undefined;
   }
 
   expired(position: SourcePosition): void {

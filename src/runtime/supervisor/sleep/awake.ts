@@ -191,17 +191,17 @@ export class AwakeTopic {
     const { row, host } = this;
     const { plan, share } = row;
     const replicators = this.replicators();
-    const areNew = !this.isChecking || share?.guards.some((guard) => guard?.watch === undefined);
-    const guards = await host.watches.openAll(row, (cluster) => this.watchOf(cluster, activities));
-    if (share === undefined || guards === undefined || !(await this.scaling) || signal.aborted) return;
+    const areNew = !this.isChecking || share?.slots.some((slot) => slot?.watch === undefined);
+    const slots = await host.watches.openAll(row, (cluster) => this.watchOf(cluster, activities));
+    if (share === undefined || slots === undefined || !(await this.scaling) || signal.aborted) return;
     const prove = async () => (await Promise.all(replicators.map((one) => one?.proveRest?.()))).every(Boolean);
     const askedAtMs = this.nowMs;
     // An adapter can answer the first question from a request that began before the watches.
     if (areNew && !(await prove())) return;
     if (!(await prove()) || signal.aborted || this.isTogether) return;
-    const isWatched = guards.every((guard, i) => guard === row.share?.guards[i]);
+    const isWatched = slots.every((slot, i) => slot === row.share?.slots[i]);
     if (!isWatched || this.replicators().some((one, i) => one !== replicators[i])) return;
-    const stampOn = (cluster: string) => guards[plan.watched.indexOf(cluster)]?.stamp;
+    const stampOn = (cluster: string) => slots[plan.watched.indexOf(cluster)]?.stamp;
     const drained = new Map<string, readonly number[]>();
     for (const [i, [from, to]] of plan.running.entries()) {
       const now = replicators[i]?.activity?.();

@@ -31,7 +31,7 @@ export interface Plan {
 
 export interface Share {
   /** In the order of `Plan.watched`. */
-  readonly guards: (Guard | undefined)[];
+  readonly slots: (WatchSlot | undefined)[];
   /** All entries from before this time are replicated, and no watch has ended since. Undefined if that is not proven. */
   provenAtMs: number | undefined;
   /** Since when the topic has had a proof, or has lacked one. */
@@ -41,7 +41,7 @@ export interface Share {
 }
 
 /** The watch of one cluster. It has no members while it opens. */
-export interface Guard {
+export interface WatchSlot {
   watch: IdleWatch | undefined;
   stamp: number | undefined;
 }

@@ -217,7 +217,7 @@ export class TopicTable implements AwakeHost {
   private newShare({ watched }: Plan): Row['share'] {
     if (watched.length === 0) return undefined;
     return {
-      guards: watched.map(() => undefined),
+      slots: watched.map(() => undefined),
       provenAtMs: undefined,
       sinceMs: this.context.clock.now(),
       drained: undefined,

@@ -3,7 +3,7 @@ import { messageOf } from '../../../core/errors.js';
 import { callHost, getOrCreate, orUndefined, sleepOrAbort, WorkQueue } from '../../../platform/index.js';
 import type { WatchIdle } from '../../../ports/index.js';
 import type { Context } from '../context.js';
-import { type Guard, type Row, type Share, stampOf } from './row.js';
+import { type Row, type Share, stampOf, type WatchSlot } from './row.js';
 
 const AT_ONCE = 64;
 const RETRY_MS = 1_000;
@@ -44,23 +44,26 @@ export class Watches {
   }
 
   /** Opens the missing watches at once. `ofRemote` watches the clusters that have no port for that. Returns all, if all are open. */
-  async openAll(row: Row, ofRemote: (cluster: string) => WatchIdle | undefined): Promise<readonly Guard[] | undefined> {
+  async openAll(
+    row: Row,
+    ofRemote: (cluster: string) => WatchIdle | undefined,
+  ): Promise<readonly WatchSlot[] | undefined> {
     const opening = row.plan.watched.map((name) =>
       orUndefined(() => this.open(row, name, this.context.clusters.get(name)?.isRemote ? ofRemote(name) : undefined)),
     );
     await Promise.all(opening);
-    const open = row.share?.guards.flatMap((guard) => (guard?.watch ? guard : []));
+    const open = row.share?.slots.flatMap((slot) => (slot?.watch ? slot : []));
     return open?.length === row.plan.watched.length ? open : undefined;
   }
 
   closeAll({ share }: Row): void {
     if (share === undefined) return;
-    for (const index of share.guards.keys()) close(share, index);
+    for (const index of share.slots.keys()) close(share, index);
     this.disprove(share);
   }
 
   private lacking({ plan, share }: Row): readonly string[] {
-    return plan.watched.filter((name, i) => !share?.guards[i]?.watch && !this.context.clusters.get(name)?.isRemote);
+    return plan.watched.filter((name, i) => !share?.slots[i]?.watch && !this.context.clusters.get(name)?.isRemote);
   }
 
   private disprove(share: Share): void {
@@ -93,30 +96,30 @@ export class Watches {
   private async open(row: Row, name: string, given?: WatchIdle): Promise<'idle' | 'backlog' | 'refused' | 'unneeded'> {
     const { share, plan } = row;
     const index = plan.watched.indexOf(name);
-    if (share === undefined || index < 0 || share.guards[index] !== undefined) return 'unneeded';
-    const guard: Guard = { watch: undefined, stamp: undefined };
-    share.guards[index] = guard;
+    if (share === undefined || index < 0 || share.slots[index] !== undefined) return 'unneeded';
+    const slot: WatchSlot = { watch: undefined, stamp: undefined };
+    share.slots[index] = slot;
     const { clusters } = this.context;
     const context = {
       destinations: plan.running.flatMap(([from, to]) => (from === name && clusters.get(to)) || []),
-      onChange: this.changed.bind(this, row, guard),
+      onChange: this.changed.bind(this, row, slot),
     };
     try {
       const opened = await (given ? given(row.name, context) : clusters.get(name)?.watchIdle?.(row.name, context));
-      if (share.guards[index] !== guard) {
+      if (share.slots[index] !== slot) {
         opened?.watch.close(false);
         return 'unneeded';
       }
       if (opened === undefined) return 'refused';
-      [guard.watch, guard.stamp] = [opened.watch, stampOf(opened.layout)];
+      [slot.watch, slot.stamp] = [opened.watch, stampOf(opened.layout)];
       return opened.hasBacklog ? 'backlog' : 'idle';
     } finally {
-      if (guard.watch === undefined && share.guards[index] === guard) share.guards[index] = undefined;
+      if (slot.watch === undefined && share.slots[index] === slot) share.slots[index] = undefined;
     }
   }
 
-  private changed(row: Row, guard: Guard | undefined, reason: 'work' | 'doubt'): void {
-    const index = row.share?.guards.indexOf(guard) ?? -1;
+  private changed(row: Row, slot: WatchSlot | undefined, reason: 'work' | 'doubt'): void {
+    const index = row.share?.slots.indexOf(slot) ?? -1;
     if (row.share === undefined || index < 0) return;
     if (reason === 'work') {
       this.closeAll(row);
@@ -130,12 +133,12 @@ export class Watches {
     const { share } = row;
     const [before, askedAtMs] = [share?.provenAtMs, this.context.clock.now()];
     if (share === undefined || before === undefined) return;
-    const answers = share.guards.map(async (guard) => {
-      const isUnchanged = await orUndefined(async () => guard?.watch?.isUnchanged());
-      if (isUnchanged || !share.guards.includes(guard)) return;
+    const answers = share.slots.map(async (slot) => {
+      const isUnchanged = await orUndefined(async () => slot?.watch?.isUnchanged());
+      if (isUnchanged || !share.slots.includes(slot)) return;
       // A watch that has missed something must not be closed as an idle one. A failed request counts as a lost connection.
       if (isUnchanged === false) this.disprove(share);
-      this.changed(row, guard, 'doubt');
+      this.changed(row, slot, 'doubt');
     });
     await Promise.all(answers);
     if (share.provenAtMs === before) share.provenAtMs = askedAtMs;
@@ -143,7 +146,7 @@ export class Watches {
 }
 
 function close(share: Share, index: number): void {
-  const watch = share.guards[index]?.watch;
-  share.guards[index] = undefined;
+  const watch = share.slots[index]?.watch;
+  share.slots[index] = undefined;
   callHost('closing a watch', () => watch?.close(share.provenAtMs !== undefined));
 }

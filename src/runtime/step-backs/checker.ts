@@ -8,7 +8,7 @@ import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
 
-export interface GuardContext extends CheckPorts {
+export interface CheckerContext extends CheckPorts {
   /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */
   wentBack(segmentId: number, rewinds: Rewinds): void;
 }
@@ -18,14 +18,14 @@ export const POLL_MS = { window: 10_000, readBack: 60_000 };
 
 const NOTE_MS = 2_000;
 
-export class StepBackGuard {
+export class StepBackChecker {
   readonly evidence: SegmentEvidence;
   private readonly check: StepBackCheck;
   private isPolling = false;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly context: GuardContext,
+    private readonly context: CheckerContext,
     private readonly segment: SourceSegment,
     private readonly record: () => CursorRecord,
     private readonly ending: AbortSignal,

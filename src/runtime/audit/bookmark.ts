@@ -25,7 +25,7 @@ interface Witness extends SegmentMark {
 
 export type Witnesses = ReadonlyMap<number, Witness>;
 
-export interface Checkpoint {
+export interface Bookmark {
   readonly marks: VerifyMarks;
   readonly slices: readonly FinishedSlice[];
   readonly counts: Pick<ComparisonSummary, 'compared' | 'sentAgain' | 'notCompared'>;
@@ -39,7 +39,7 @@ export interface Checkpoint {
 const places = map(integer, nullable(or(entry, 'end')));
 const witnesses = map(integer, record<Witness>({ createdAtMs: integer, first: entry, last: entry, checksum: integer }));
 
-export const CHECKPOINT = record<Checkpoint>({
+export const BOOKMARK = record<Bookmark>({
   marks: record({ source: places, destination: places }),
   slices: list(
     record<FinishedSlice>({
@@ -79,11 +79,8 @@ export function withWitnesses(before: Witnesses | undefined, { extents }: TopicR
   return all;
 }
 
-/** Throws if a cluster has gone back in time since a checkpoint was made. */
-export function checkStepBack(
-  since: Partial<Checkpoint> | undefined,
-  cursors: ReadonlyMap<number, CursorRecord>,
-): void {
+/** Throws if a cluster has gone back in time since a bookmark was made. */
+export function checkStepBack(since: Partial<Bookmark> | undefined, cursors: ReadonlyMap<number, CursorRecord>): void {
   if (since?.stepBackMs !== undefined && lastStepBackMs(cursors) > since.stepBackMs)
     throw new IsthmusError(
       'invalidOperation',
@@ -91,16 +88,16 @@ export function checkStepBack(
     );
 }
 
-/** Returns why a checkpoint cannot be trusted. With `needsCopies`, the destination must still have all that was compared. */
+/** Returns why a bookmark cannot be trusted. With `needsCopies`, the destination must still have all that was compared. */
 export async function whyOutdated(
   ports: ComparedPorts,
-  checkpoint: Checkpoint,
+  bookmark: Bookmark,
   options: ReaderOptions & { readonly needsCopies: boolean },
 ): Promise<string | undefined> {
-  if (lastStepBackMs(await ports.cursors.load()) !== checkpoint.stepBackMs) return 'a cluster has gone back in time';
+  if (lastStepBackMs(await ports.cursors.load()) !== bookmark.stepBackMs) return 'a cluster has gone back in time';
   for (const side of ['source', 'destination'] as const) {
     const mayDelete = side === 'source' || !options.needsCopies;
-    if (!(await holds(ports[side], checkpoint[side], mayDelete, options)))
+    if (!(await holds(ports[side], bookmark[side], mayDelete, options)))
       return `${ports[side].cluster} no longer has entries that were compared`;
   }
   return undefined;

@@ -16,7 +16,7 @@ import { Slots } from './slots.js';
 
 const INCONCLUSIVE_RETRY_MS = 30_000;
 
-export class RemoteShare {
+export class SharedRemote {
   lookup: RemoteLookup = { state: 'remote_missing' };
   limits = DEFAULT_LIMITS;
   /** Identifies the credential in use by remote ID and credential version. Empty until a credential is available. */

@@ -46,7 +46,7 @@ export function claimedSessionOf(records: ReadonlyMap<number, CursorRecord>, seg
   return Math.max(records.get(claimIdOf(segmentId))?.session ?? 0, records.get(TOPIC_ID)?.session ?? 0);
 }
 
-export interface Claim {
+export interface ClaimedSession {
   readonly session: number;
   /** True if every earlier owner that can still write the cursor confirms its new checkpoints. Earlier releases do not. */
   readonly isTrusted: boolean;
@@ -56,7 +56,7 @@ export interface Claim {
  * Chooses and stores the session number for a claimed segment. Call this before you read the segment's cursor. In the record of a
  * claim, `readBack` stands for `isTrusted`.
  */
-export async function storeClaim(segment: Segment, cursors: CursorStore, random: Random): Promise<Claim> {
+export async function storeClaim(segment: Segment, cursors: CursorStore, random: Random): Promise<ClaimedSession> {
   const { segmentId } = segment;
   for (;;) {
     const records = await cursors.load();
