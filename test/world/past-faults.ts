@@ -40,7 +40,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a switch acknowledges messages that the old cluster has lost with its topic',
     mutants: ['the messages of a deleted topic count as stored on its cluster'],
     rules: ['consumers: unprocessed'],
-    seed: 528,
+    seed: 966,
     needs: (plan) => hasOn(plan, 'recreateTopic', 'a') && has(plan, 'switch', 'failOver'),
   },
   {
