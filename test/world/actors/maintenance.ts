@@ -9,6 +9,7 @@ import type { World } from '../world.js';
 export class Maintenance {
   /** The commands that may run only once at a time, each with its topic. */
   private readonly busy = new Set<string>();
+  private readonly everPaused = new Set<Direction>();
 
   constructor(private readonly world: World) {}
 
@@ -35,16 +36,17 @@ export class Maintenance {
       directions.filter(({ topic }) => topic === happening.topic),
     );
     if (direction === undefined || !this.take(`pause ${direction.topic}`)) return;
-    const setting = (action: 'pause' | 'resume') => async (process: string) => {
-      const { state, store } = this.recordsOf(direction, process);
-      await state[action](store, undefined);
-      return {};
-    };
-    operator.insist('pause', setting('pause'), (isDone) => {
+    this.everPaused.add(direction);
+    operator.insist('pause', this.setting('pause', direction), (isDone) => {
       const pause = { ...direction, fromMs: loop.nowMs, untilMs: loop.nowMs + happening.ms };
       if (isDone) record.pauses.push(pause);
-      operator.later(happening.ms, () => this.resume(direction, setting('resume')));
+      operator.later(happening.ms, () => this.resume(direction));
     });
+  }
+
+  /** The manual: a restored destination has the pauses of its backup again. */
+  resumeAfterRestore(cluster: string): void {
+    for (const direction of this.everPaused) if (direction.to === cluster) this.resume(direction);
   }
 
   /** Asks the processes to skip the entries that they hold. */
@@ -120,12 +122,20 @@ export class Maintenance {
   }
 
   /** A direction between two sound clusters must go on, even if another part is broken. */
-  private resume(direction: Direction, work: (process: string) => Promise<object>): void {
+  private resume(direction: Direction): void {
     const { operator, broken } = this.world;
-    operator.insist('resume', work, (isDone) => {
+    operator.insist('resume', this.setting('resume', direction), (isDone) => {
       if (isDone || broken.size === 0 || broken.has(direction.to)) this.busy.delete(`pause ${direction.topic}`);
-      else operator.later(15_000, () => this.resume(direction, work));
+      else operator.later(15_000, () => this.resume(direction));
     });
+  }
+
+  private setting(action: 'pause' | 'resume', direction: Direction) {
+    return async (process: string) => {
+      const { state, store } = this.recordsOf(direction, process);
+      await state[action](store, undefined);
+      return {};
+    };
   }
 
   /** No report is demanded any more for the messages that are lost by now. */

@@ -77,6 +77,7 @@ export const LOSSES = {
         world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
         broker.disk = backup;
         liftBlocks(broker);
+        world.maintenance.resumeAfterRestore(cluster);
       });
     },
   },
