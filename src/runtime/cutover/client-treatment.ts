@@ -28,7 +28,7 @@ export interface ClientTreatment {
   readonly limits: { readonly copiesMs: number; readonly stepMs: number };
   /** Throws if a client must not be treated this way. Changes nothing. */
   plan(member: MemberRun): Promise<void>;
-  /** Notes in the member which clients `sendTo` will wait for. */
+  /** Notes in the member which clients `awaitArrival` will wait for. */
   count(member: LoadedMember): Promise<void>;
   /** Resolves when no consumer uses a source. */
   takeOff(group: StoppedGroup): Promise<void>;

@@ -1,7 +1,7 @@
 /** How a move prepares the namespace and the schema numbers of its destination, and what a refusal of rights says. */
 import { describe, expect, it } from 'vitest';
-import { PulsarAdmin } from '../../../src/adapters/pulsar/admin/index.js';
-import { AdminWithRoles, clientWithRoles } from '../../../src/adapters/pulsar/connection/roles.js';
+import { PulsarAdmin, pulsarTopicAdmin } from '../../../src/adapters/pulsar/admin/index.js';
+import { adminWithRoles, clientWithRoles } from '../../../src/adapters/pulsar/connection/roles.js';
 import type { End } from '../../../src/adapters/pulsar/move/inventory/index.js';
 import { prepareNamespace } from '../../../src/adapters/pulsar/move/inventory/namespace.js';
 import { alignSchemas, schemaNumbers } from '../../../src/adapters/pulsar/move/inventory/schema-numbers.js';
@@ -163,8 +163,19 @@ describe('a refusal of rights', () => {
     ],
   ])('by the admin REST says that %s', async (text, tokens, ask) => {
     const urls = [await urlOf(() => [401, { reason: 'Unauthorized' }])];
-    const result = await ask(new AdminWithRoles({ urls, name: 'old', ...tokens }));
+    const result = await ask(new PulsarAdmin(adminWithRoles({ urls, name: 'old', ...tokens })));
     expect(result).toEqual({ type: 'unauthorized', reason: `on cluster old, ${text} (Unauthorized)` });
+  });
+
+  it('at the creation of a topic names the role too', async () => {
+    const urls = [await urlOf(() => [403, { reason: 'Forbidden' }])];
+    const topic = { tenant: 't', namespace: 'n', name: 'x' };
+    const admin = pulsarTopicAdmin(adminWithRoles({ urls, ...BOTH }));
+    expect(await admin.create(topic, { type: 'createPlain' }, new AbortController().signal)).toEqual({
+      type: 'refused',
+      reason:
+        '403 on cluster old, the role owner of the setting layoutToken needs to be an admin of the tenant t (Forbidden)',
+    });
   });
 
   it('by a broker names the right that the request needs', async () => {

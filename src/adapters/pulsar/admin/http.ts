@@ -70,7 +70,9 @@ export class AdminHttp {
       try {
         const { status, text } = await this.redirects.follow(origin, call, limit);
         this.first = this.origins.indexOf(origin);
-        return { type: 'answered', status, text };
+        const result = resultOf({ status, text });
+        const reason = result.type === 'unauthorized' && (await this.options.explainRefusal?.(call, result.reason));
+        return { type: 'answered', status, text: reason ? JSON.stringify({ reason }) : text };
       } catch (error) {
         if (call.signal?.aborted) throw error;
         last = { type: 'unanswered', reason: `${origin.host}: ${messageOf(error)}`, isLate: limit.aborted };

@@ -19,6 +19,8 @@ export interface AdminOptions {
   readonly layoutToken?: TokenProvider;
   /** Time limit of one request with its redirects, in milliseconds; default 20,000. */
   readonly timeoutMs?: number;
+  /** @internal Returns the text for a refusal of rights. */
+  readonly explainRefusal?: (call: AdminCall, said: string) => Promise<string>;
 }
 
 /** A failed call of the admin REST. */

@@ -2,7 +2,7 @@
 
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicTopics, TopicAdmin } from '../../../ports/index.js';
-import { classicTopics, type PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import { classicTopics, PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
@@ -13,7 +13,7 @@ import {
 import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
 import { askBrokerName } from './names.js';
-import { AdminWithRoles, clientWithRoles } from './roles.js';
+import { adminWithRoles, clientWithRoles } from './roles.js';
 
 /** The name, the addresses and the credentials of a Pulsar cluster. */
 export interface PulsarConnectionOptions extends PulsarClientOptions {
@@ -60,17 +60,17 @@ export class PulsarConnection {
     this.adminUrls = options.adminUrls;
     this.stateNamespace = stateNamespace;
     this.subscriptionPrefix = subscriptionPrefix;
-    const adminOptions = {
+    const credentials = {
+      name: options.name,
       urls: options.adminUrls,
       ...(token && { token }),
       ...(layoutToken && { layoutToken }),
       ...tls,
     };
-    const credentials = { ...adminOptions, name: options.name };
     this.client = clientWithRoles(createPulsarClient(options), credentials);
-    this.admin = new AdminWithRoles(credentials);
+    this.admin = new PulsarAdmin(adminWithRoles(credentials));
     this.classicTopics = classicTopics(this.admin);
-    this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...adminOptions, subscriptionPrefix }), this);
+    this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...adminWithRoles(credentials), subscriptionPrefix }), this);
     this.stateTopic = `persistent://${stateNamespace}/state`;
     this.lockTopic = `persistent://${stateNamespace}/lock`;
     this.state = new StateTopic({

@@ -1,5 +1,5 @@
 /** Adds to each refusal of rights what a broker leaves out: the cluster, the role, the setting with its token, and the right. */
-import { type AdminOptions, type AdminReply, type AdminResult, PulsarAdmin, valuesOf } from '../admin/index.js';
+import { type AdminOptions, valuesOf } from '../admin/index.js';
 import { type PulsarClient, type Refusal, SERVER_ERROR, type TokenProvider } from '../protocol/index.js';
 
 interface Credentials extends Pick<AdminOptions, 'token' | 'layoutToken' | 'certificate'> {
@@ -9,31 +9,13 @@ interface Credentials extends Pick<AdminOptions, 'token' | 'layoutToken' | 'cert
 /** Only a super-user may send these requests. */
 const OF_SUPER_USER = /^(tenants|brokers|broker-stats|clusters|segments)(\/|$)/;
 
-export class AdminWithRoles extends PulsarAdmin {
-  constructor(private readonly credentials: AdminOptions & Credentials) {
-    super(credentials);
-  }
-
-  override async done(...call: Parameters<PulsarAdmin['done']>): AdminReply<void> {
-    return this.explained(await super.done(...call), call[1], call[2]?.as ?? 'layout');
-  }
-
-  override async read<T>(
-    path: string,
-    parse: (value: unknown) => T,
-    signal?: AbortSignal,
-    as: 'data' | 'layout' = 'data',
-  ): AdminReply<T> {
-    return this.explained(await super.read(path, parse, signal, as), path, as);
-  }
-
-  private async explained<T>(result: AdminResult<T>, path: string, as: 'data' | 'layout'): AdminReply<T> {
-    if (result.type !== 'unauthorized') return result;
+export function adminWithRoles(credentials: AdminOptions & Credentials): AdminOptions {
+  const explainRefusal: AdminOptions['explainRefusal'] = ({ path, as = 'data' }, said) => {
     const [, tenant, namespace] = path.split(/[/?]/);
     const admin = OF_SUPER_USER.test(path) ? 'to be a super-user' : `to be an admin of the tenant ${tenant}`;
-    const need = as === 'data' ? `produce and consume on ${tenant}/${namespace}` : admin;
-    return { ...result, reason: await refusalText(this.credentials, as, need, result.reason) };
-  }
+    return refusalText(credentials, as, as === 'data' ? `produce and consume on ${tenant}/${namespace}` : admin, said);
+  };
+  return { ...credentials, explainRefusal };
 }
 
 export function clientWithRoles(client: PulsarClient, credentials: Credentials): PulsarClient {
