@@ -98,6 +98,6 @@ export function noteOf(notes: SourceNotes, segmentId: number, createdAtMs: numbe
   return own.reduce<SourceNote | undefined>((a, b) => (a && !isAfter(b.last, a.last) ? a : b), undefined);
 }
 
-export function noteFact(notes: SourceNotes, segmentId: number, { createdAtMs, noted }: CursorRecord): Fact<'note'> {
-  return hasReached(noteOf(notes, segmentId, createdAtMs)?.last, noted) ? 'same' : 'earlier';
+export function noteFact(notes: SourceNotes, segmentId: number, record: CursorRecord): Fact<'note'> {
+  return hasReached(noteOf(notes, segmentId, record.createdAtMs)?.last, record.noted) ? 'same' : 'earlier';
 }
