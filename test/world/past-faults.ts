@@ -91,7 +91,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       'adapter: a connection on which a request keeps failing is not replaced',
     ],
     rules: STOPS,
-    seed: 549,
+    seed: 147,
     needs: (plan) =>
       plan.happenings.some(({ kind, trigger }) => kind.startsWith('unload') && trigger === 'subscribe') &&
       !destroys(plan),
@@ -129,7 +129,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'unloads and restarts make isthmus report that messages may be lost, although nothing can delete one',
     mutants: ['a deleted ledger is reported although nothing can have deleted a message'],
     rules: ['truth: false alarm'],
-    seed: 2,
+    seed: 33,
     needs: (plan) => !destroys(plan) && has(plan, ...NEW_LEDGERS) && has(plan, ...PROCESS_ENDS),
   },
   {
