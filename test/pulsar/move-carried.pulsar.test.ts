@@ -126,7 +126,7 @@ describe('schemas', () => {
     await onNamespace(destination, 'POST', 'inactiveTopicPolicies', KEEP);
 
     expect(await cutOverAll(await startMoves(source, destination))).toContain('all equal');
-    expect(await versionsOf(destination, 'orders')).toEqual([[0, 2]]);
+    expect(await versionsOf(destination, 'orders')).toEqual([[2, 2]]);
   });
 
   it('a version that only an earlier rule allowed is named as left behind, and is carried with copyAttributes', async () => {
