@@ -110,7 +110,6 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a restored destination lacks messages that the source has deleted, and only the restore is reported',
     mutants: ['the notes do not show that a restored destination lacks a deleted ledger'],
     rules: ['truth: loss shown as a mere restore'],
-    seed: 7,
     needs: (plan) => has(plan, 'restore'),
   },
   {
