@@ -3,6 +3,7 @@
  * carries out its decisions through the ports, and regularly asks the policy whether segments should be split or merged because
  * of their load.
  */
+
 import {
   type ControllerEffect,
   type ControllerEvent,
@@ -21,6 +22,7 @@ import {
 } from '../core/convergence/index.js';
 import { IsthmusError, show } from '../core/errors.js';
 import { hasShape, type Layout } from '../core/layout/index.js';
+import { layoutVerdict } from '../core/replication/index.js';
 import { EventStream, Notifier, RETRY, retry, systemClock, systemRandom, Tasks, Timer } from '../platform/index.js';
 import type { Clock, Random } from '../ports/index.js';
 import { commitLayout, healSegments } from './layout-change.js';
@@ -313,9 +315,13 @@ class TopicController implements LayoutController {
   }
 
   private watch(signal: AbortSignal): Promise<void> {
+    let before: Layout | undefined;
     return this.retrying(async () => {
       for await (const layout of this.ports.host.store.watch(signal)) {
-        this.takeLayout(layout, false);
+        // A lower epoch is ignored as outdated, unless it is reloaded.
+        if (layoutVerdict(layout, before).answer === 'wentBack') await this.reload();
+        else this.takeLayout(layout, false);
+        before = layout;
       }
     });
   }

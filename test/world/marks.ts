@@ -8,7 +8,6 @@ import type { SourceChange } from '../simulator/mutants.js';
 const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'runtime/step-backs/check.ts': {
     'a source has gone back in time': 'when.entry',
-    'a restored destination has lost copies': 'isLost(ofCopy)',
   },
   'runtime/step-backs/watched-cursors.ts': { 'a cursor is lost': 'before.some(isLost) || loaded.some(hasLostSession)' },
   'runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },

@@ -69,6 +69,9 @@ export class RestartedClients implements ClientTreatment {
     const lately = member.subscriptions.flatMap(({ name }) =>
       run.isLatelyLeft(name) && !silent?.includes(name) ? name : [],
     );
-    return { used: '', mayReturn: (await unusedAmong(lately)).length > 0 };
+    if (lately.length === 0) return { used: '', mayReturn: false };
+    // A consumer that has returned between the two requests has used its subscription, so only a third one shows it.
+    const isBack = async () => (await run.subscriptions()).some(({ consumers }) => consumers > 0);
+    return { used: '', mayReturn: (await unusedAmong(lately)).length > 0 || (await isBack()) };
   }
 }

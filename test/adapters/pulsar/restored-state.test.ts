@@ -16,21 +16,29 @@ function cursor(settled: string, drained = false): Map<number, CursorRecord> {
   return new Map([[0, record]]);
 }
 
-it('after a restore, a session cannot continue from a lost cursor, but can close the cursor that is stored', () =>
+it('after a restore, a session cannot continue from a lost cursor, but can close the cursor of a deleted segment', () =>
   onModel(async (broker) => {
     broker.disk.namespaces.set('public/isthmus', { compactionThreshold: 1 });
     broker.createTopic(TOPIC);
     const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
     const store = new StateTopic({ client, topic: TOPIC, clock: systemClock }).cursors({ topic: 't', remote: 'b>a' });
+    const empty = structuredClone(broker.disk);
     await store.write(cursor('7:1'));
     const backup = structuredClone(broker.disk);
     await store.write(cursor('7:5'));
-    broker.end('killed');
-    broker.disk = backup;
-    broker.start();
-    await pause(1_000);
+    const restore = (disk: typeof backup) => {
+      broker.end('killed');
+      broker.disk = structuredClone(disk);
+      broker.start();
+      return pause(1_000);
+    };
+    await restore(backup);
     await expect(store.write(cursor('7:6'))).rejects.toThrow('has lost a stored cursor');
     expect(await store.write(cursor('7:1', true))).toEqual({ type: 'written' });
+    for (const disk of [backup, empty]) {
+      await restore(disk);
+      expect(await store.write(cursor('7:1', true))).toEqual({ type: 'written' });
+    }
   }));
 
 it('a cluster that answers is not called unreachable while the other cluster of its topics is down', () =>

@@ -118,7 +118,9 @@ export class Maintenance {
       await supervisor.end(topic, { lost, isDryRun: true });
       return supervisor.end(topic, { lost });
     };
-    operator.insist('end', work, () => undefined);
+    // A process that cannot store its cursor needs 30 s to stop, and `end` then says to try again.
+    const again = () => operator.insist('end', work, () => undefined);
+    operator.insist('end', work, (result) => result ?? operator.later(45_000, again));
   }
 
   /** A direction between two sound clusters must go on, even if another part is broken. */

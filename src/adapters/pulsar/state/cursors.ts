@@ -75,6 +75,8 @@ export class StateCursors implements CursorStore {
     if (last !== undefined && isEarlierRecord(record, last)) return;
     const records = last?.session === session ? this.present.records() : undefined;
     if (last === undefined || records === undefined || session < resetSessionOf(records)) return;
+    // The cursor of a deleted segment is closed again if its end, or all of it, is lost. Otherwise its direction would be blocked.
+    if (record.drained && (last.drained || !records.has(segmentId))) return;
     if (isEarlierRecord(records.get(segmentId), last)) throw new Error('the state topic has lost a stored cursor');
   }
 

@@ -93,7 +93,7 @@ export class Group implements PausableMembers {
     for (const [process, member] of members) {
       if (process !== this.process && member.groups.has(this.name) && !isSilent(member, nowMs)) others.push(member);
     }
-    [this.isCutOff, this.hasOthers] = [false, others.length > 0];
+    [this.isCutOff, this.hasOthers] = [false, this.hasOthers || others.length > 0];
     const { live, standsBy } = this.divide(others);
     const isSame = paused.size === this.paused.size && [...paused].every((segmentId) => this.paused.has(segmentId));
     if (live === this.live && standsBy === this.standsBy && isSame) return;

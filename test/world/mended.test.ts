@@ -1,0 +1,10 @@
+/** Seeds in which judges have found a fault that is mended. A change can shift their timing, so they prove less than a plan. */
+import { expect, it } from 'vitest';
+import { drawPlan, runWorld } from './search.js';
+
+it.for([
+  [700_123, 'a layout controller follows a restore that its leader outlasts'],
+  [700_064, 'a process that is cut off gives up its segments, although the other one was dead at that time'],
+] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
+  expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
+});
