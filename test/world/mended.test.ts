@@ -5,6 +5,7 @@ import { drawPlan, runWorld } from './search.js';
 it.for([
   [700_123, 'a layout controller follows a restore that its leader outlasts'],
   [700_064, 'a process that is cut off gives up its segments, although the other one was dead at that time'],
+  [810_064, 'a restored segment that is sealed again has new entries after a deleted ledger'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -186,9 +186,14 @@ export class StepBackCheck {
     const isActive = () => sourceLayout()?.segments.get(segmentId)?.state === 'active';
     const after = readFromOf(record);
     if (!isActive() && hasReached(after, await source.lastPosition(segmentId))) return true;
-    const read = (signal: AbortSignal) => source.read(segmentId, after, { ...ONE_ENTRY, signal });
-    const next = await within(clock, LAYOUT_WAIT_MS, read, this.signal);
-    return next === 'late' ? !isActive() : next.entries.length === 0 && !(next.gap && isActive());
+    const endsAfter = async (from: SourcePosition | undefined, signal: AbortSignal): Promise<boolean> => {
+      const { entries, ended, gap } = await source.read(segmentId, from, { ...ONE_ENTRY, signal });
+      if (entries.length > 0 || (gap && isActive())) return false;
+      // A segment that was sealed again can have new entries after a deleted ledger.
+      return ended || gap === undefined || endsAfter(gap.upTo, signal);
+    };
+    const ends = await within(clock, LAYOUT_WAIT_MS, (signal) => endsAfter(after, signal), this.signal);
+    return ends === 'late' ? !isActive() : ends;
   }
 
   /** Returns a watermark after the cursor whose entry the source lacks. The cursors may have gone back with the source. */

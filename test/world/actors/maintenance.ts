@@ -13,8 +13,8 @@ export class Maintenance {
 
   constructor(private readonly world: World) {}
 
-  /** With `mustBeReady`, it may find no fault. */
-  check(mustBeReady = false): void {
+  /** With `mustBeReady`, it may find no fault. A broker whose tasks stall does so for ever, so it gets a second attempt. */
+  check(mustBeReady = false, mayRepeat = this.world.mix.broker.stallShare !== undefined): void {
     const { world } = this;
     world.operator.run(
       'check',
@@ -22,6 +22,7 @@ export class Maintenance {
       (result, error) => {
         if (result !== undefined) world.record.count(`check:${result.isReady ? 'ready' : 'faults'}`);
         if (!mustBeReady || result?.isReady) return;
+        if (mayRepeat) return this.check(true, false);
         const faults = result?.findings.flatMap(({ severity, what }) => (severity === 'fault' ? what : []));
         world.report([{ rule: 'truth: false fault', text: `check finds ${faults?.join('; ') ?? error}` }]);
       },

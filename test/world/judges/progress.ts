@@ -37,7 +37,8 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   }
   for (const { code, cause, place } of problems) {
     if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
-    const parts = [place.cluster, place.from, place.to, place.process];
+    // The problem of many sleeping topics has no place, and names the cluster in its cause.
+    const parts = [place.cluster ?? /cannot be checked: (\w+):/.exec(cause)?.[1], place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
     yield { rule: 'progress: problem stays', text: `${code} at ${Object.values(place).join(' ')}: ${cause}` };
   }
