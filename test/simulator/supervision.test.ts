@@ -5,7 +5,7 @@ import { simulateSupervisors } from '../../src/simulator/supervision/index.js';
 it('two supervisors keep all invariants while topics, settings, leases and processes change', {
   timeout: 300_000,
 }, async () => {
-  const { failure, counts } = await simulateSupervisors({ seeds: [1, 2, 3, 4] });
+  const { failure, counts } = await simulateSupervisors({ seeds: [1, 2, 3, 4, 9, 11] });
   expect(failure).toBeUndefined();
   const expected = [
     'event forgotten',

@@ -1,4 +1,5 @@
 /** The judge of leftovers: when all is replicated, no subscription of isthmus keeps a message. */
+import { segmentName } from '../broker/disk.js';
 import { showPosition } from '../broker/position.js';
 import type { World } from '../world.js';
 import type { Violation } from './violation.js';
@@ -25,8 +26,12 @@ export function* leftAfterEnd({ brokers, broken }: World): Iterable<Violation> {
     const registered = [...disk.scalables].flatMap(([topic, one]) =>
       Array.from(one.subscriptions.keys(), (key) => [topic, key]),
     );
-    for (const [topic, key] of [...cursors, ...registered]) {
-      if (key?.startsWith('isthmus'))
+    // A broker that is killed during a split leaves a segment that no layout names, with the subscriptions that it has inherited.
+    const named = [...disk.scalables].flatMap(([topic, one]) =>
+      Array.from(one.segments.values(), (of) => segmentName(topic, of)),
+    );
+    for (const [topic = '', key] of [...cursors, ...registered]) {
+      if (key?.startsWith('isthmus') && (!topic.startsWith('segment://') || named.includes(topic)))
         yield { rule: 'leftovers: after the end', text: `${topic} on ${name} has ${key}` };
     }
     for (const [topic, { autoScalePolicy }] of disk.scalables) {
