@@ -48,7 +48,7 @@ export interface CutoverPorts {
   readonly positions?: MovePositions;
   /** The subscriptions of the source. */
   subscriptions(): Promise<readonly MovedSubscription[]>;
-  /** The subscriptions on which no consumer has asked for messages since a broker loaded the source. @internal */
+  /** The subscriptions on which no consumer has requested messages since a broker loaded the source. @internal */
   unusedSinceLoad?(): Promise<readonly string[]>;
   /** Creates a subscription of the source on the destination, at its first message. An existing one keeps its position. */
   createSubscription(name: string): Promise<void>;

@@ -103,7 +103,7 @@ export class Unacknowledged {
     return missing;
   }
 
-  /** A cluster that has forgotten an entry can give its position to another one. The publish time tells them apart. */
+  /** A cluster that has forgotten an entry can give its position to another one. The publish time distinguishes them. */
   private keyOf(origin: Origin, publishTimeMs: number): string {
     const identity = identityOf(origin);
     const firstMs = this.rests.get(identity)?.publishTimeMs ?? publishTimeMs;

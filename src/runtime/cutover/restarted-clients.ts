@@ -13,7 +13,7 @@ export class RestartedClients implements ClientTreatment {
   readonly keepsClients = false;
   /** A step has no limit of its own, because it may have to read the backlogs of a scalable source. Each wait in it has one. */
   readonly limits = { copiesMs: MAX_STALL_MS, stepMs: Number.POSITIVE_INFINITY };
-  /** The subscriptions whose connected consumers have never asked for messages. For those, a stop looks like an unload. */
+  /** The subscriptions whose connected consumers have never requested messages. For those, a stop looks like an unload. */
   private readonly silent = new Map<MemberRun, readonly string[]>();
 
   constructor(private readonly onStep: ((text: string) => void) | undefined) {}

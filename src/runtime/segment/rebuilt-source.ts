@@ -4,7 +4,7 @@ import type { CursorRecord, EntrySource, StoredEntry } from '../../ports/index.j
 import { ONE_ENTRY } from '../step-backs/lost-copies.js';
 
 /**
- * What has become of the entry at the cursor of a classic partition. Cursors of the first releases have only its publish time.
+ * The present state of the entry at the cursor of a classic partition. Cursors of the first releases have only its publish time.
  * Rejects if the source cannot be read.
  */
 export async function entryAtCursor(

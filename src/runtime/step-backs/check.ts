@@ -51,7 +51,7 @@ export class StepBackCheck {
     private readonly onFound: (facts: ContinuityFacts, rewound: CursorRecord) => void,
   ) {}
 
-  /** What has become of the entry that was read last. Only a note that is missing makes it worth asking whether it is deleted. */
+  /** The present state of the entry that was read last. Its deletion is checked only if its note is missing. */
   private async sourceEntry(note: Fact<'note'>): Promise<Fact<'entry'>> {
     const [{ source }, { segmentId }, record] = [this.ports, this.segment, this.record()];
     const holds = async (upTo: SourcePosition | undefined) => {

@@ -67,7 +67,7 @@ export class Copies {
     return isRemoteReplaced(layout, { lastCopies }) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
   }
 
-  /** What has become of the last copy in a remote segment, and of that segment. */
+  /** The present state of the last copy in a remote segment, and of that segment. */
   async factsOf(copy: LastCopy): Promise<ContinuityFacts> {
     const { remote, clock } = this.ports;
     for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)

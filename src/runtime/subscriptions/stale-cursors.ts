@@ -41,7 +41,7 @@ export async function staleSegment(
   return (await allEnded(checks)).flat()[0];
 }
 
-/** What has become of an entry that a segment has had. `end` is undefined if the segment stores nothing. */
+/** The present state of an entry that a segment has had. `end` is undefined if the segment stores nothing. */
 export async function entryOn(
   from: SubscriptionCluster,
   segmentId: number,

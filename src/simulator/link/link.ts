@@ -267,7 +267,7 @@ export class SimulatedDirection implements Direction {
     }
   }
 
-  /** The manual says to stop a fenced process, to remove a checkpoint whose pin is lost, and to start anew on a new topic. */
+  /** The manual says to stop a fenced process, to remove a checkpoint whose pin is lost, and to start again on a new topic. */
   private mend(worker: Worker, segmentId: number, reason: StopReason): void {
     if (reason === 'pinLost') {
       const { records } = this.source.toward(this.remote.cluster);

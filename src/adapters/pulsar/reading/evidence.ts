@@ -38,7 +38,7 @@ export async function deliversEntry(
   return (await Promise.race([delivered, late]).finally(() => void consumer.close())) === true;
 }
 
-/** What has become of an entry that the topic has had. */
+/** The present state of an entry that the topic has had. */
 export async function entryIn(place: ProbePlace, evidence: Evidence): Promise<Fact<'entry'>> {
   const { position, checksum } = evidence;
   const end = await lastPositionOf(place.client, place.topic, place.readerName);

@@ -5,9 +5,9 @@
 
 /** A fact that is left out matches no row that names it. */
 export interface ContinuityFacts {
-  /** What has become of a remembered segment. `untimed`: it is a classic partition, which has no time of creation. */
+  /** The present state of a remembered segment. `untimed`: it is a classic partition, which has no time of creation. */
   readonly segment?: 'same' | 'pruned' | 'reopened' | 'undone' | 'replaced' | 'untimed';
-  /** What has become of a remembered entry. `shifted`: it is there, but the range after it is not empty as remembered. */
+  /** The present state of a remembered entry. `shifted`: it is there, but the range after it is not empty as remembered. */
   readonly entry?: 'same' | 'shifted' | 'deleted' | 'gone' | 'unknown';
   /** The note on the source, compared with the one that the cursor remembers. */
   readonly note?: 'same' | 'earlier' | 'unknown';

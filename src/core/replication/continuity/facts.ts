@@ -14,7 +14,7 @@ export function createdAtMsOf(segment: Segment): number {
   return isLegacy(segment) ? 0 : segment.createdAtMs;
 }
 
-/** What has become of the segment with this id and creation time. `undone` can also mean that the layout is outdated. */
+/** The present state of the segment with this id and creation time. `undone` can also mean that the layout is outdated. */
 export function segmentFact({ segments }: Segments, segmentId: number, createdAtMs: number): Fact<'segment'> {
   const [now, all] = [segments.get(segmentId), [...segments.values()]];
   if (now !== undefined && createdAtMsOf(now) === createdAtMs) return 'same';
@@ -78,7 +78,7 @@ export function entryFact({ position, checksum }: Evidence, found: StoredEntry |
 }
 
 /**
- * What isthmus has replicated of a segment, as it has noted that on the source. A restore of the source takes the note back, and a
+ * The replicated range of a segment, as isthmus has noted it on the source. A restore of the source takes the note back, and a
  * restore of the destination takes the cursor back. So each shows the restore of the other, even after all entries are deleted.
  */
 export interface SourceNote {
