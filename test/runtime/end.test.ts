@@ -19,3 +19,14 @@ it.for([
     steps.push(step.type);
   expect(steps).toEqual([type]);
 });
+
+it('without a subscription for the lost cluster, end fails if it cannot give the scaling back', async () => {
+  const operations = {
+    clusters: ['a'],
+    directionsToLost: async () => [],
+    allowAutomaticMerges: () => Promise.reject(new Error('a does not answer')),
+  } as unknown as DirectionOperations;
+  const selection = { topics: new Map(), clusters: ['a', 'b'], defaults: { directions: [] } } as unknown as Selection;
+  const steps = endTopic(operations, selection, { topic: 't/n/x', directions: [], lost: 'b', isDryRun: false });
+  await expect(steps.next()).rejects.toThrow('a does not answer');
+});

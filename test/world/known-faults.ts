@@ -3,7 +3,7 @@
  * and fails when it no longer shows the fault, so that its row is removed.
  */
 import type { Rule, Violation } from './judges/violation.js';
-import { has, type Plan } from './plan/plan.js';
+import type { Plan } from './plan/plan.js';
 
 export interface KnownFault {
   readonly what: string;
@@ -13,14 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'a leader that cannot reach the other cluster keeps its lease, and does not replace a terminated segment',
-    seed: 4_000_553,
-    rules: ['progress: terminated segment'],
-    explains: (plan) => has(plan, 'routeIsBlockedForEver'),
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

@@ -135,3 +135,25 @@ for (const ms of [300, 600, 900]) {
     ...(ms === 900 ? [at(1, 'produce', 'a')] : []),
   );
 }
+
+for (const process of ['p1', 'p2']) {
+  story(
+    `a terminated segment is replaced although ${process} starts again, and then reaches only that cluster`,
+    { processes: ['p1', 'p2'], directions: [['b', 'a']] },
+    at(10, 'routeIsBlockedForEver', 'b', { process }),
+    at(11, 'killProcess', 'a', { process, ms: 1_000 }),
+    at(20, 'killProcess', 'a', { process: process === 'p1' ? 'p2' : 'p1', ms: 10_000 }),
+    at(40, 'terminateSegment', 'a'),
+    at(45, 'produce', 'b'),
+  );
+}
+
+for (const convergeLayouts of [false, true]) {
+  story(
+    `a destination loses its last copies while the process hangs, and layouts ${convergeLayouts ? 'converge' : 'stay'}`,
+    { convergeLayouts, broker: { ...PLAIN.broker, entriesPerLedger: 20 } },
+    at(0, 'restore', 'b', { ms: 300, choice: 9_000 }),
+    at(0.05, 'produce', 'a', { ms: 10, choice: 2 }),
+    at(0.29, 'suspendProcess', 'a', { ms: 25_000 }),
+  );
+}

@@ -50,11 +50,6 @@ export async function* endTopic(
   const isChanged = await Promise.all(
     freed.map((cluster) => orUndefined(() => operations.allowAutomaticMerges(topic, cluster))),
   );
-  if (ended.length === 0 && !isChanged.includes(true)) {
-    const reason = lost === undefined ? STILL_SELECTED : `no cluster keeps messages for ${show(lost)}`;
-    yield { type: 'nothingToEnd', reason };
-    return;
-  }
   for (const direction of ended) {
     const stored = operations.direction(direction);
     const result = changed(direction, await stored.backlog());
@@ -62,7 +57,10 @@ export async function* endTopic(
     yield { type: 'removed', direction: result, isLost: direction.to === lost };
   }
   for (const [index, cluster] of freed.entries()) {
-    if (isChanged[index] ?? (await operations.allowAutomaticMerges(topic, cluster)))
-      yield { type: 'mergesAgain', cluster };
+    isChanged[index] ??= await operations.allowAutomaticMerges(topic, cluster);
+    if (isChanged[index]) yield { type: 'mergesAgain', cluster };
   }
+  if (ended.length > 0 || isChanged.includes(true)) return;
+  const reason = lost === undefined ? STILL_SELECTED : `no cluster keeps messages for ${show(lost)}`;
+  yield { type: 'nothingToEnd', reason };
 }

@@ -12,6 +12,7 @@ import {
   DELETED_PARENTS,
   type Evidence,
   type Fact,
+  hasCopy,
   noteFact,
   readFromOf,
   recordOf,
@@ -25,7 +26,7 @@ import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { decided } from './ask.js';
-import { hasCopy, type SegmentEvidence } from './evidence.js';
+import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
 

@@ -1,12 +1,12 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
 import { earliest } from '../../core/entry/index.js';
-import type { ContinuityFacts, LastCopy } from '../../core/replication/index.js';
+import { type ContinuityFacts, hasCopy, type LastCopy } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { within } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
-import { hasCopy, SegmentEvidence } from './evidence.js';
+import { SegmentEvidence } from './evidence.js';
 
 export interface CheckerContext extends CheckPorts {
   /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */

@@ -12,11 +12,6 @@ import {
 } from '../../core/replication/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 
-/** True if a cursor record contains this copy, or a later one in its remote segment. */
-export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position }: LastCopy): boolean {
-  return lastCopies.some((one) => one.segmentId === segmentId && hasReached(one.position, position));
-}
-
 export class SegmentEvidence {
   lastRead: CursorRecord['lastRead'];
   stepBack: StepBack | undefined;

@@ -30,6 +30,7 @@ export type SupervisorFacts = Omit<SupervisorStatus, keyof Health | 'topics'>;
 
 export class HealthMonitor {
   private state: HealthState = new Map();
+  private problems: readonly Problem[] = [];
   private isRunning = false;
   private hasNews = false;
   private judgements = 0;
@@ -66,6 +67,14 @@ export class HealthMonitor {
     if (event.type !== 'obstacle' && (event.type !== 'replicator' || event.event.type === 'drained')) return;
     this.hasNews = true;
     this.news.wake();
+  }
+
+  /** The clusters that this process has been unable to use for this time. */
+  unreachable(forMs: number): readonly string[] {
+    const untilMs = timeOfDay(this.context.clock) - forMs;
+    return this.problems.flatMap(({ code, place, sinceMs }) =>
+      (code === 'clusterUnreachable' || code === 'clusterUnusable') && sinceMs <= untilMs ? (place.cluster ?? []) : [],
+    );
   }
 
   /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
@@ -121,7 +130,7 @@ export class HealthMonitor {
     const topics = [...awake, ...(this.topics.sleeping?.incomplete() ?? [])];
     const all = { ...facts, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
     const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
-    this.state = state;
+    [this.state, this.problems] = [state, problems];
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
     for (const problem of began) emit({ type: 'problem', change: 'began', problem });
     return problems;

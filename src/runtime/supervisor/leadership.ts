@@ -1,7 +1,7 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
 
 import { checkInteger, messageOf } from '../../core/errors.js';
-import { Backoff, ConcurrencyLimit, deferred, orAborted, RETRY } from '../../platform/index.js';
+import { after, Backoff, ConcurrencyLimit, deferred, orAborted, RETRY } from '../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 
@@ -27,11 +27,15 @@ export interface Candidate {
   readonly handler: ExchangeHandler;
   /** Called when a leadership begins, and with undefined when it ends. Resolves when all that needed the last one has stopped. */
   onChange(leadership: Leadership | undefined): Promise<unknown>;
+  /** Returns another cluster that this process has failed to reach for this time, if another process could do its work. */
+  cutOffFrom(forMs: number): string | undefined;
 }
 
 /** The number of controller terms of one lease. Each start of a layout controller, of any topic, uses the next one. */
 const CONTROLLERS_PER_LEASE = 2 ** 20;
 const STARTS_AT_ONCE = 32;
+/** A leader that is cut off offers its lease after this time. Each offer doubles it, because in an outage no process does better. */
+const OFFER_MS = { first: 90_000, most: 3_600_000 };
 
 /** Leads the cluster whenever this process gets its lease, until the supervisor stops. Never rejects. */
 export async function competeFor(cluster: SupervisedCluster, candidate: Candidate, context: Context): Promise<void> {
@@ -42,6 +46,7 @@ export async function competeFor(cluster: SupervisedCluster, candidate: Candidat
     if (reason !== failure && !stopping.aborted) context.emit({ type: 'cannotLead', cluster: cluster.name, reason });
     failure = reason;
   };
+  const offer = { afterMs: OFFER_MS.first };
   if (cluster.lead === undefined) return leadAlone(candidate, context);
   while (!stopping.aborted) {
     let lease: ClusterLease | undefined;
@@ -50,7 +55,7 @@ export async function competeFor(cluster: SupervisedCluster, candidate: Candidat
       checkInteger('the term of the lease', lease.term, 1, 2 ** 32);
       failure = undefined;
       backoff.reset();
-      if (!stopping.aborted) await leadWith(lease, cluster.name, candidate, context);
+      if (!stopping.aborted) await leadWith(lease, cluster.name, candidate, offer, context);
     } catch (error) {
       onFailure(messageOf(error));
     }
@@ -76,7 +81,13 @@ async function leadAlone({ channel, onChange }: Candidate, { clock }: Context): 
 }
 
 /** Leads until the lease ends, and returns when everything that needed it has stopped. */
-async function leadWith(lease: ClusterLease, cluster: string, candidate: Candidate, context: Context): Promise<void> {
+async function leadWith(
+  lease: ClusterLease,
+  cluster: string,
+  candidate: Candidate,
+  offer: { afterMs: number },
+  context: Context,
+): Promise<void> {
   const { term } = lease;
   const { promise: ended, resolve: end } = deferred<string>();
   void lease.ended?.then(end, (error: unknown) => end(messageOf(error)));
@@ -86,6 +97,13 @@ async function leadWith(lease: ClusterLease, cluster: string, candidate: Candida
     if (controllers >= CONTROLLERS_PER_LEASE / 2) end('its controller terms are used up');
     return term * CONTROLLERS_PER_LEASE + controllers++;
   };
+  const offerIfCutOff = () => {
+    const other = candidate.cutOffFrom(OFFER_MS.first);
+    offer.afterMs = other === undefined ? OFFER_MS.first : Math.min(2 * offer.afterMs, OFFER_MS.most);
+    if (other === undefined) cancelOffer = after(context.clock, offer.afterMs, offerIfCutOff);
+    else end(`it cannot reach cluster ${other}, and lets another process try`);
+  };
+  let cancelOffer = after(context.clock, offer.afterMs, offerIfCutOff);
   let isOver = false;
   const holds = () => !isOver && (lease.holds?.() ?? true);
   const stopAnswering = lease.answerPeers?.(candidate.handler);
@@ -94,6 +112,7 @@ async function leadWith(lease: ClusterLease, cluster: string, candidate: Candida
   void candidate.onChange({ term, holds, channel: candidate.channel, starts, nextControllerTerm });
   const reason = await orAborted(ended, context.stopping).catch(() => undefined);
   isOver = true;
+  cancelOffer();
   const stopped = candidate.onChange(undefined);
   await reportFailure(context, { cluster }, () => stopAnswering?.());
   await stopped;

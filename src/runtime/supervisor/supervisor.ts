@@ -165,7 +165,9 @@ class RunningSupervisor implements Supervisor {
         ...this.topics.all().map((topic) => topic.leadershipChanged(cluster)),
       ]);
     };
-    const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange };
+    const cutOffFrom = (forMs: number) =>
+      cluster.sharesSegments ? this.monitor.unreachable(forMs).find((other) => other !== name) : undefined;
+    const candidate = { channel: this.channelFrom(name), handler: this.exchangeHandler(name), onChange, cutOffFrom };
     return competeFor(cluster, candidate, this.context);
   }
 

@@ -42,7 +42,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           continue;
         }
         const isLate = before !== undefined && before.number > message.number;
-        if (isLate && hasReturned) continue;
+        if (isLate && (hasReturned || isTakenUpAgain(world, message, name))) continue;
         if (isLate && atMs < world.record.repairsFromMs) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
@@ -67,4 +67,10 @@ function mayBeSentAgain({ record }: World, direction: Direction, atMs: number): 
     effects.some(({ kind, cluster }) => kind === 'restore' && cluster === direction.from) ||
     (effects.length > 0 && atMs >= record.repairsFromMs)
   );
+}
+
+/** The manual: a reset can send the messages that an earlier reset to the end has given up. */
+function isTakenUpAgain({ record }: World, { topic, origin: from, publishedAtMs }: Message, to: string): boolean {
+  const earlier = record.resets.filter((one) => isAt(one, { topic, from, to })).slice(0, -1);
+  return earlier.some(({ startAt, untilMs }) => startAt === 'latest' && publishedAtMs <= untilMs);
 }

@@ -4,7 +4,7 @@
  * that either all or none of them take effect. Then each segment gets its own record, and the bundle is deleted. If the process
  * dies before that, another one finishes the work.
  */
-import { formatCursor, isEarlierRecord, resetSessionOf } from '../../../core/replication/index.js';
+import { formatCursor, hasCopy, isEarlierRecord, resetSessionOf } from '../../../core/replication/index.js';
 import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
@@ -25,6 +25,8 @@ export class StateCursors implements CursorStore {
   private bundles = 0;
   /** By segment id: the last record that this process has stored alone. */
   private readonly written = new Map<number, CursorRecord>();
+  /** By segment id: the number of the connection that has carried its last write. */
+  private readonly connections = new Map<number, number>();
 
   constructor(
     private readonly store: string,
@@ -64,6 +66,7 @@ export class StateCursors implements CursorStore {
       await before;
       if (!this.log.isFollowing) await this.log.sync();
       this.checkLastWrite(segmentId, record);
+      this.checkConnection(segmentId, record);
       const verdict = await this.log.append(cursorKey(this.store, segmentId, session), value);
       if (verdict.type === 'written') this.written.set(segmentId, record);
       this.sweep(segmentId);
@@ -83,6 +86,15 @@ export class StateCursors implements CursorStore {
     // The cursor of a deleted segment is closed again if its end, or all of it, is lost. Otherwise its direction would be blocked.
     if (record.drained && (last.drained || !records.has(segmentId))) return;
     if (isEarlierRecord(records.get(segmentId), last)) throw new Error('the state topic has lost a stored cursor');
+  }
+
+  /** A restore may have removed only the copies since the last write. After a failed write, the replicator looks for those. */
+  private checkConnection(segmentId: number, { session, lastCopies = [] }: CursorRecord): void {
+    const [last, connection] = [this.written.get(segmentId), this.connections.get(segmentId)];
+    this.connections.set(segmentId, this.fold.resets);
+    if (connection === this.fold.resets || last?.session !== session) return;
+    if (lastCopies.some((copy) => !hasCopy(last, copy)))
+      throw new Error('the state topic has a new connection, so the latest copies are checked first');
   }
 
   private writeWhole(changes: Changes): Promise<CursorWrite> {

@@ -4,7 +4,7 @@
  */
 import { earliest, hasReached, type SourcePosition } from '../../entry/index.js';
 import type { Layout } from '../../layout/index.js';
-import type { CursorRecord, StepBack } from './cursor-record.js';
+import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 
 export function stepBack(
   side: StepBack['side'],
@@ -50,6 +50,11 @@ export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: Cur
   if (stored === undefined || stored.session < confirmed.session) return true;
   if (stored.session > confirmed.session) return false;
   return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
+}
+
+/** True if a cursor record contains this copy, or a later one in its remote segment. */
+export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position }: LastCopy): boolean {
+  return lastCopies.some((one) => one.segmentId === segmentId && hasReached(one.position, position));
 }
 
 /** How many cursors and notes of pruned segments are kept. */
