@@ -28,7 +28,11 @@ export async function run(
     },
     onChecked: (faults) => {
       program.refuseConfiguration(faults?.[0]);
-      if (faults !== undefined) log(`the changed configuration has errors and is not applied:\n${faults.join('\n')}`);
+      if (faults !== undefined)
+        log(`the changed configuration has errors and is not applied:\n${faults.join('\n')}`, {
+          level: 'warning',
+          code: 'program',
+        });
     },
   });
   // The signal is handled until the program has stopped, because Node would otherwise end the process at once.

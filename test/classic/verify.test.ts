@@ -200,7 +200,6 @@ it.each([
   ['an unknown topic', `verify ${TOPIC}s`, {}, /^Pulsar replicates no classic topic with the name geo\/shop\/orderss$/],
   ['a direction that Pulsar lacks', `verify ${TOPIC} --to a`, {}, /replicates no classic topic .* to a$/],
   ['a pattern over namespaces', 'verify --all', {}, /Name one namespace/],
-  ['a repair', `verify ${TOPIC} --repair`, {}, /--repair sends only what isthmus replicates/],
 ])('verify explains %s, and reports no difference', (_, line, as, text) =>
   onStage({}, async (stage) => {
     await stage.write('a', 1);
@@ -250,3 +249,13 @@ it('the versions whose copies lack the position are those before 3.0.11, 3.3.6 a
   const others = ['3.0.11', '3.3.6', '4.0.4', '4.0.10', '4.1.0', '5.0.0-M1', 'unknown', ''];
   expect([...old, ...others].filter(lacksPosition)).toEqual(old);
 });
+
+it('verify --repair of a classic topic is refused as a wrong call, and not with the code of a comparison', () =>
+  onStage({}, async (stage) => {
+    await stage.write('a', 1);
+    const refusal = {
+      command: 'verify',
+      message: expect.stringMatching(/--repair sends only what isthmus replicates/),
+    };
+    await expect(stage.call(`verify ${TOPIC} --repair`)).rejects.toMatchObject(refusal);
+  }));

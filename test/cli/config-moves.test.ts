@@ -155,12 +155,20 @@ describe('a wrong move', () => {
 });
 
 it.each([
-  ['no topics', TWO, 'topics: at least one topic is needed'],
-  ['an empty group of topics', `${TWO}topics: {}`, 'topics: at least one topic is needed'],
+  ['no topics', TWO, 'topics: at least one topic is needed; to replicate none, write topics: {}'],
+  [
+    'a key `topics` without a value',
+    `${TWO}topics:`,
+    'topics: at least one topic is needed; to replicate none, write topics: {}',
+  ],
   ['an empty list of topics', `${TWO}topics: []`, 'topics: an empty list is not a list with at least one element'],
   ['one cluster', `${ONE}topics: [t/n/x]`, 'clusters: at least 2 clusters are needed'],
 ])('a file without moves is refused if it has %s', (_, text, fault) => {
   expect(faults(text)).toEqual([fault]);
+});
+
+it('a file can say that it has no topics, so that the last one can be ended', () => {
+  expect(parseConfig(`${TWO}topics: {}`, 'isthmus.yaml').topics.size).toBe(0);
 });
 
 it('isthmus cutover takes either --undo or --terminate', () => {

@@ -300,7 +300,7 @@ describe('errors name the line, the setting, the value and the rule', () => {
       topics,
       ['2: clusters.east.token.oauth2: either clientId and clientSecret or a credentialsFile is needed'],
     ],
-    ['no topics', CLUSTERS, '', ['1: topics: at least one topic is needed']],
+    ['no topics', CLUSTERS, '', ['1: topics: at least one topic is needed; to replicate none, write topics: {}']],
     ['a pattern without quotes', CLUSTERS, 'topics:\n  */*/x:\n', ['5: a text that begins with * needs quotes']],
     [
       'a topic without its namespace',
@@ -361,7 +361,10 @@ describe('errors name the line, the setting, the value and the rule', () => {
       'an empty file',
       '',
       '',
-      ['1: clusters: at least 2 clusters are needed', '1: topics: at least one topic is needed'],
+      [
+        '1: clusters: at least 2 clusters are needed',
+        '1: topics: at least one topic is needed; to replicate none, write topics: {}',
+      ],
     ],
   ])(
     'a faulty configuration is refused, and the error names the line, the setting, the value and the rule: %s',

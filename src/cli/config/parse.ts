@@ -75,7 +75,8 @@ function read(
     clusters: Object.keys(isGroup(value.clusters) ? value.clusters : {}).map((name) => expand(name).text),
     hasMoves: isGroup(value.moves),
     hasClassic: isGroup(value.classicTopics),
-    needsTopics,
+    // A file that was cut off has no empty group, and must not stop all replication.
+    needsTopics: needsTopics && !isGroup(value.topics),
     warn: (hint) => hints.add(hint),
   });
   const { data, error } = schema.safeParse(value);

@@ -212,7 +212,7 @@ function topicsSchema(settings: ReturnType<typeof topicSchema>, warn: Warn) {
     z
       .preprocess((given, context) => (isList(given) ? given : refuse(context, OTHER_FORM)), several(name))
       .transform((names) => names.map((name, key): TopicEntry => ({ key, name, settings: {} }))),
-    table(name, settings, 1, 'at least one topic is needed').transform((entries) =>
+    table(name, settings, 1, 'at least one topic is needed; to replicate none, write topics: {}').transform((entries) =>
       Object.entries(entries).map(
         ([key, settings]): TopicEntry => ({ key, name: withoutScheme(expand(key).text), settings }),
       ),
@@ -272,7 +272,7 @@ export function configSchema(surroundings: Surroundings) {
     topics: required(hasMoves || hasClassic || !needsTopics ? z.union([NO_TOPICS, topics]) : topics, {
       about:
         'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
-      absent: 'required, unless there are moves or classic topics, or the command is `verify` or `switch`',
+      absent: '`run` and `check` need it, unless there are moves or classic topics. For none, write `topics: {}`',
     }),
     moves: optional(movesSchema(surroundings.clusters, surroundings.warn, RATE), {
       about:

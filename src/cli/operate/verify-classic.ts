@@ -1,10 +1,12 @@
 /** `verify` of the classic topics that Pulsar's own replicator copies. It needs no state topic, and changes nothing. */
+
 import { classicSettingsFor, isPattern, namespaceOf } from '../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
 import type { ReplicatedTopics } from '../../ports/index.js';
 import { withSpool } from '../../runtime/audit/index.js';
 import { classicNames, type ReplicatedTopic, replicationOf } from '../../runtime/index.js';
 import { verifyReplicated } from '../../runtime/operations/index.js';
+import { UsageError } from '../arguments.js';
 import type { Job } from '../jobs.js';
 import { namedAmong, namesPattern } from '../targets.js';
 import { Operator } from './operator.js';
@@ -13,6 +15,7 @@ import { verifyEach } from './verify.js';
 import { resultLines } from './verify-text.js';
 
 const AT_ONCE = 8;
+const NO_REPAIR = 'Pulsar replicates it itself, and --repair sends only what isthmus replicates';
 
 export interface ClassicJobs {
   readonly jobs: readonly Job[];
@@ -45,6 +48,7 @@ export async function classicJobs(session: Session, isListedOnly: boolean): Prom
     return { topic, run: (report) => verifyTopic(new Operator(session, topic, report), pairs, found, clusters) };
   };
   const jobs = (await Promise.all(namedAmong(call, listed.topics).map(jobOf))).flat();
+  if (call.repair && jobs.length > 0 && !namesPattern(call)) throw new UsageError(`${name}: ${NO_REPAIR}`, 'verify');
   const leftOut = [...failures].filter(([cluster]) => isSource(cluster));
   return { jobs, leftOut: leftOut.map(([from, why]) => `what Pulsar replicates from ${from} is left out: ${why}`) };
 }
@@ -56,7 +60,7 @@ async function verifyTopic(
   clusters: ReadonlyMap<string, ReplicatedTopics>,
 ): ReturnType<Job['run']> {
   const { topic, repair } = operator.operation;
-  if (repair) throw new Error('Pulsar replicates it itself, and --repair sends only what isthmus replicates');
+  if (repair) throw new Error(NO_REPAIR);
   const known = pairs.filter(({ to }) => clusters.has(to));
   for (const pair of pairs.filter((one) => !known.includes(one)))
     operator.report(pair, `not compared: the configuration has no cluster with the name ${pair.to}`);

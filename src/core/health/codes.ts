@@ -78,7 +78,10 @@ export const PROBLEM_KINDS = Object.freeze({
    * Do: Grant the rights that the remedy names, or repair the cluster.
    */
   namespaceUnreadable: critical('grant the rights on the namespace, or repair the cluster'),
-  /** The program is to create a topic on a cluster, and cannot do it. Do: Look up the reason with which the cause begins. */
+  /**
+   * The program is to create a topic on a cluster, and cannot do it. In `check`, it is only advice if the program will create it.
+   * Do: Look up the reason with which the cause begins.
+   */
   topicMissing: critical('create the topic, or remove it from the configuration', CAUSE),
   /**
    * A cluster lacks a selected topic, or the topic cannot be opened there.
@@ -175,7 +178,8 @@ export const PROBLEM_KINDS = Object.freeze({
    * limit, the loss of the subscription, or a restore of the destination. The problem names that cause, or says that the limits
    * cannot be read. It lasts until an operator accepts it.
    * Do: Raise the limit that the problem names, or give isthmus the right to read the limits. Let applications send the messages
-   * of that time again, if they need them. Then run `isthmus accept-loss TOPIC`.
+   * of that time again, if they need them; `verify` cannot compare what the source has deleted. Then run
+   * `isthmus accept-loss TOPIC`, which also takes a pattern or `--all`.
    */
   messagesMaybeLost: warning('remove the cause, and look for missing messages. Then accept the report'),
   /**
@@ -234,7 +238,7 @@ export const PROBLEM_KINDS = Object.freeze({
   progressNotStored: warning('repair the state topic of the destination, or the source; the call is repeated', EFFECT),
   /**
    * The configuration no longer selects a topic that was replicated, and no other process replicates it. The source keeps a
-   * growing backlog. A file that was cut off has this effect.
+   * growing backlog. A file that was cut off has this effect. `check` also reports the topics of other configurations.
    * Do: List the topic again, or run `isthmus end TOPIC`.
    */
   topicRemoved: warning('add the topic to the configuration again, or end its replication for good', {

@@ -25,7 +25,8 @@ export function explainCreation(topic: string, directions: readonly CheckedDirec
     const { type, reason, message } = decision;
     const place = { topic, cluster: reason.startsWith('local') ? from : to };
     const where = placeText(place);
-    const what = `${reason}: ${message}${answer === undefined ? '' : `; the last attempt to create it: ${answer}`}`;
+    const shapes = message.replace(/^local:(.*); remote:/, (_, shape: string) => `${from} has${shape}; ${to} has`);
+    const what = `${reason}: ${shapes}${answer === undefined ? '' : `; the last attempt to create it: ${answer}`}`;
     if (type === 'create' && answer === undefined) {
       return { step, place, severity: 'advice', where, what, remedy: 'the program creates it' };
     }

@@ -28,8 +28,8 @@ export async function leftovers(
         code: 'topicRemoved',
         place: { topic, from, to },
         where: `topic ${topic} from ${from} to ${to}`,
-        what: `it is not ${as === undefined ? 'replicated' : `moved to ${as}`} any more, but its subscriptions remain, and the clusters keep messages for them`,
-        remedy: 'select it in the configuration again, or remove them',
+        what: `this configuration does not ${as === undefined ? 'replicate it' : `move it to ${as}`}, but its subscriptions remain, and the clusters keep messages for them`,
+        remedy: 'select it again. If no process with another configuration needs them, remove them',
         command: ['end', topic],
       };
     });

@@ -85,7 +85,7 @@ function batchAcknowledgements(cluster: string, { broker }: Attributes): readonl
   const setting = 'acknowledgmentAtBatchIndexLevelEnabled';
   if (broker !== undefined && broker[setting] !== 'false') return [];
   const state = broker === undefined ? 'cannot be read, and is off by default on Pulsar 4.0' : 'is off';
-  const note = risk(`${setting} ${state}`, 'if it is off, consumers get a partly acknowledged batch again as a whole');
+  const note = risk(`${setting} ${state}`, 'without it, consumers get a partly acknowledged batch again as a whole');
   return [{ ...note, where: `cluster ${cluster}` }];
 }
 
