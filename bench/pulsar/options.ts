@@ -31,7 +31,7 @@ export function readOptions(args: readonly string[]): Options {
       compare: { type: 'string', multiple: true, default: [] },
     },
   });
-  const { only, plot, profile: profileFolder, compare: otherPrograms } = values;
+  const { only, plot, profile: profileFolder } = values;
   const parts = [...LOADS.map(({ name }) => name), CROSSING, ...DELAY_ROUND_TRIPS_MS.map(delaysName)];
   for (const text of only) {
     if (parts.some((part) => has(part, text))) continue;
@@ -40,8 +40,6 @@ export function readOptions(args: readonly string[]): Options {
   const isChosen = (part: string) => only.some((text) => has(part, text));
   const loads = LOADS.filter(({ name }) => isChosen(name));
   if (plot !== undefined && loads.length === 0) throw new Error(`--plot ${plot}: --only must select at least one rate`);
-  const missing = otherPrograms.find((file) => !existsSync(file));
-  if (missing !== undefined) throw new Error(`--compare ${missing}: expected the file cli/index.js of another build`);
   return {
     loads,
     hasCrossing: isChosen(CROSSING),
@@ -49,7 +47,7 @@ export function readOptions(args: readonly string[]): Options {
     rounds: count('rounds', values.rounds),
     mib: count('mib', values.mib),
     profileFolder,
-    otherPrograms,
+    otherPrograms: builds(values.compare),
     plot,
   };
 }
@@ -57,6 +55,13 @@ export function readOptions(args: readonly string[]): Options {
 /** True if a word of the name begins with the text. So `0 ms` does not select `80 ms`. */
 function has(name: string, text: string): boolean {
   return ` ${name}`.includes(` ${text}`);
+}
+
+/** Checks the values of `--compare`. */
+export function builds(files: readonly string[]): readonly string[] {
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) throw new Error(`--compare ${missing}: expected the file cli/index.js of another build`);
+  return files;
 }
 
 export function count(name: string, value: string): number {
