@@ -135,6 +135,10 @@ export interface EntrySource {
    * report, and the subscription is not after `position`. False while the read still opens. A topic sleeps only after true.
    */
   waitsAfter?(segmentId: number, position: SourcePosition | undefined): Promise<boolean>;
+  /** @internal Does ahead what `layouts` does first, such as creating the subscription at the first entry. */
+  prepare?(): Promise<void>;
+  /** @internal A hint: the first read of a claimed segment will probably begin after this position. */
+  readAhead?(segmentId: number, after: SourcePosition | undefined): void;
   /** @internal Registers the subscription again, unless that was done within `maxAgeMs`. False if it has failed. */
   renewSubscription?(maxAgeMs: number): Promise<boolean>;
   /**

@@ -1,15 +1,24 @@
 import { expect, it } from 'vitest';
-import { countRoundTrips, SITUATIONS } from './round-trips.js';
+import { countRoundTrips, requestsOfIdleTopic, SITUATIONS } from './round-trips.js';
 
-/** The table in docs/internals/performance.md has the same counts. */
+/** The tables in docs/internals/performance.md have the same counts. */
 it.for([
-  ['a first start', 44],
-  ['a restart', 36],
-  ['a restart after a crash', 36],
-  ['a takeover', 24],
-  ['a split', 25],
-  ['a waking', 22],
-] as const)('%s takes at most %i round trips until the first copy', async ([name, most]) => {
-  const { roundTrips, steps } = await countRoundTrips(SITUATIONS[name]);
-  expect(roundTrips, steps.join('\n')).toBeLessThanOrEqual(most);
+  ['a first start', 28, 16],
+  ['a restart', 21, 14],
+  ['a restart after a crash', 24, 14],
+  ['a takeover', 14, 6],
+  ['a split', 19, 29],
+  ['a waking', 13, 8],
+] as const)(
+  '%s takes at most %i round trips and %i admin requests until the first copy',
+  async ([name, most, requests]) => {
+    const { roundTrips, adminRequests, steps } = await countRoundTrips(SITUATIONS[name]);
+    expect(roundTrips, steps.join('\n')).toBeLessThanOrEqual(most);
+    expect(adminRequests, steps.join('\n')).toBeLessThanOrEqual(requests);
+  },
+);
+
+it('a topic without messages starts in both directions, and falls asleep, with 14 admin requests', async () => {
+  const requests = await requestsOfIdleTopic();
+  expect(requests, requests.join('\n')).toHaveLength(14);
 });

@@ -70,6 +70,33 @@ export const SITUATIONS = {
   },
 } satisfies Record<string, Situation>;
 
+const isAboutTopic = (line: string) => line.includes(' /admin/') && line.includes(TOPIC);
+
+/** Returns the requests to the admin interfaces with which a topic without messages starts in both directions, and falls asleep. */
+export async function requestsOfIdleTopic(): Promise<readonly string[]> {
+  const steps: string[] = [];
+  const directions = [
+    ['a', 'b'],
+    ['b', 'a'],
+  ] as const;
+  const mix = { directions, selectsByPattern: true, sleepAfterMs: 60_000 };
+  const world = distantWorld(new Loop(1, (line) => steps.push(line)), mix);
+  await withSimulatedNode(world.network, async () => {
+    world.program('p1').start();
+    await world.loop.run(20_000);
+  });
+  return steps.filter(isAboutTopic);
+}
+
+function distantWorld(loop: Loop, mix: Partial<Mix> | undefined): World {
+  const broker = { ...PLAIN.broker, entriesPerLedger: 50_000, workMs: 1 };
+  const world = new World(loop, { ...PLAIN, convergeLayouts: true, broker, ...mix });
+  for (const process of world.mix.processes) {
+    for (const cluster of world.mix.clusters) world.network.route(process, cluster).delayMs = () => ROUND_TRIP_MS / 2;
+  }
+  return world;
+}
+
 export interface Count {
   readonly roundTrips: number;
   /** The requests to the admin interfaces that name the topic. */
@@ -83,11 +110,7 @@ export async function countRoundTrips({ mix, begin }: Situation): Promise<Count>
   let fromMs = 0;
   const elapsed = () => (loop.nowMs - fromMs) / ROUND_TRIP_MS;
   const loop: Loop = new Loop(1, (line) => steps.push(`${elapsed().toFixed(1)} ${line.replace(/^ *\S+ /, '')}`));
-  const broker = { ...PLAIN.broker, entriesPerLedger: 50_000, workMs: 1 };
-  const world = new World(loop, { ...PLAIN, convergeLayouts: true, broker, ...mix });
-  for (const process of world.mix.processes) {
-    for (const cluster of world.mix.clusters) world.network.route(process, cluster).delayMs = () => ROUND_TRIP_MS / 2;
-  }
+  const world = distantWorld(loop, mix);
   const copies = () => world.broker('b').disk.history.flatMap(({ entry }) => entry.payloads).length;
   await withSimulatedNode(world.network, async () => {
     await begin(world);
@@ -96,6 +119,6 @@ export async function countRoundTrips({ mix, begin }: Situation): Promise<Count>
     send(world);
     await loop.run(LIMIT_MS, () => copies() > before);
   });
-  const adminRequests = steps.filter((line) => line.includes(' /admin/') && line.includes(TOPIC)).length;
+  const adminRequests = steps.filter(isAboutTopic).length;
   return { roundTrips: Math.round(elapsed()), adminRequests, steps };
 }

@@ -124,7 +124,9 @@ export class SegmentSearches {
       return { type: 'opened', laneId, watermark: known, lastPosition };
     }
     const { identity, checker } = this.owner;
-    const [position] = await Promise.all([source.lastPosition(identity.segmentId), checker.checkBoth()]);
+    // The end of the source only bounds a search.
+    const asking = effect.knowsCopies ? undefined : source.lastPosition(identity.segmentId);
+    const [position] = await Promise.all([asking, checker.checkBoth()]);
     const found = await this.readBack(effect, { producer, sourceEnd: { position } });
     if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
     return 'failure' in found

@@ -4,10 +4,11 @@
  */
 
 import { hasReached } from '../../core/entry/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import {
   deletedAt,
   hasStartedChild,
+  readFromOf,
   recordAfter,
   recordOf,
   resetSessionOf,
@@ -28,6 +29,7 @@ export interface ClaimHost {
   /** True with `startAt: 'latest'`. */
   readonly startsAtEnd: boolean;
   sourceLayout(): Layout | undefined;
+  isPaused(segmentId: number): boolean;
   /** Returns the segment as the current layout describes it. It may have been sealed while this process waited for its claim. */
   latest(segment: Segment): Segment;
   /** Adds to a record what the replicator has to read back, see `resumedRecord`. */
@@ -74,6 +76,7 @@ async function replicateClaimed(
   const ending = new AbortController();
   void claim.ending.then(() => ending.abort());
   const whileClaimed = [signal, ending.signal];
+  void orUndefined(() => readAhead(segment, host));
   // If the claim is lost while the cursor loads, give up and claim again: the source refuses calls for unclaimed segments.
   const fresh = await withSignals(whileClaimed, (either) => freshRecord(segment, host, either)).catch(() => undefined);
   // Do not start replicating if the replicator was stopped while the cursor loaded: the host may now delete the topic.
@@ -101,6 +104,13 @@ async function replicateClaimed(
   const needsOperator = waitingFor.for === 'operator' && waitingFor.reason !== 'fenced';
   if (needsOperator && how !== 'lost') await orAborted(claim.ending, signal).catch(() => undefined);
   return false;
+}
+
+/** Lets the source open its reader while the session is stored. The start of a legacy segment reads at another position first. */
+async function readAhead(segment: Segment, { source, cursors, isPaused }: ClaimHost): Promise<void> {
+  if (source.readAhead === undefined || isLegacy(segment) || isPaused(segment.segmentId)) return;
+  const record = recordOf(segment, await loadAsWritten(cursors));
+  source.readAhead(segment.segmentId, record && readFromOf(record));
 }
 
 /**

@@ -36,6 +36,7 @@ export interface OwnershipHost
   /** Forgets the driver of a segment. */
   end(segmentId: number): void;
   startReady(): void;
+  isPaused(segmentId: number): boolean;
   /** Runs a task in the background, and reports its failure. */
   run(segmentId: number, task: Promise<void>): void;
 }

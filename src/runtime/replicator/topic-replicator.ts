@@ -98,6 +98,7 @@ export class TopicReplicator implements Run {
       pacing: this.pacing,
       signal: this.tasks.signal,
       sourceLayout: () => this.sourceLayout,
+      isPaused: (segmentId) => this.isPaused(segmentId),
       resume: (...args) => this.resumed(...args),
       begin: (segment, record) => this.begin(segment, record),
       end: (segmentId) => {
@@ -391,7 +392,14 @@ export class TopicReplicator implements Run {
 
   private async followSource(signal: AbortSignal): Promise<void> {
     const { source } = this.ports;
-    await this.ownership.load(this.options.startAt === 'latest', signal);
+    const startsAtEnd = this.options.startAt === 'latest';
+    // Only a start at the end depends on the cursors. `layouts` repeats this after a failure, and reports it.
+    if (!startsAtEnd)
+      this.run(
+        undefined,
+        orUndefined(async () => source.prepare?.()),
+      );
+    await this.ownership.load(startsAtEnd, signal);
     await this.retry('the source layout', signal, async () => {
       for await (const layout of source.layouts(signal)) {
         if (!this.continues(source.cluster, this.sourceLayout, layout)) return;

@@ -280,10 +280,19 @@ export class SegmentDriver {
     const { signal } = this.ending;
     if (signal.aborted) return;
     try {
-      if (this.isUnchecked) await this.checker.checkSource();
+      const [acknowledged] = await Promise.all([
+        this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId),
+        this.isUnchecked && this.checker.checkSource(),
+      ]);
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
-      const { event, resendsUpTo, skipsTo, wentBack } = await segmentStart(context, segment, record, signal);
+      const { event, resendsUpTo, skipsTo, wentBack } = await segmentStart(
+        context,
+        segment,
+        record,
+        acknowledged,
+        signal,
+      );
       if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
       if (wentBack && !signal.aborted) {

@@ -25,15 +25,15 @@ interface StartPorts extends GapPorts {
   sourceLayout(): Layout | undefined;
 }
 
-/** Rejects if the source cannot be read. */
+/** `acknowledged` is the position of the subscription. Rejects if the source cannot be read. */
 export async function segmentStart(
   ports: StartPorts,
   { segmentId, legacy }: SourceSegment,
   record: CursorRecord,
+  acknowledged: SourcePosition | undefined,
   signal: AbortSignal,
 ): Promise<SegmentStart> {
   const { source, cursors } = ports;
-  const acknowledged = await source.acknowledged(segmentId);
   const entry = legacy ? await entryAtCursor(source, segmentId, record, acknowledged, signal) : 'same';
   const isNew = continuity({ segment: legacy ? 'untimed' : 'same', entry }).answer === 'new';
   const from = readFromOf(record);

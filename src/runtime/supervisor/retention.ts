@@ -16,12 +16,13 @@ const MISSING_MS = 5_000;
 /** The interval between calls after that, in milliseconds. The subscription may expire, or the topic may be created again. */
 const RENEW_MS = 60_000;
 /**
- * With `startAt: 'latest'`, the replicator gets this time to subscribe first, in milliseconds. Only the replicator knows whether a
- * missing subscription is a new one, or has to continue at a stored cursor.
+ * The replicator gets this time to subscribe first, in milliseconds. For a named topic, that usually saves the call. With
+ * `startAt: 'latest'`, only the replicator knows whether a missing subscription is a new one, or has to continue at a stored cursor.
  */
-const LATEST_DELAY_MS = 5_000;
+const DELAY_MS = 5_000;
 
 export interface RetentionOwner {
+  isNamed(topic: string): boolean;
   /** The clusters that have passed their checks. */
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
   /** Undefined if the messages of the topic are not to be kept. */
@@ -97,7 +98,7 @@ export class Retention {
       exists = await this.calls.run(async () => isNeeded() && cluster.retain?.(place.topic, place.to, startAt()));
       return [];
     };
-    if (startAt() === 'latest') await sleepOrAbort(clock, LATEST_DELAY_MS, signal);
+    if (startAt() === 'latest' || owner.isNamed(place.topic)) await sleepOrAbort(clock, DELAY_MS, signal);
     while (isNeeded() && (await step.repeat(retain, signal))) {
       await sleepOrAbort(clock, exists ? RENEW_MS : MISSING_MS, signal);
     }

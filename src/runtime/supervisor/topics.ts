@@ -54,6 +54,7 @@ export class Topics {
     if (this.table.sleeps) this.sleeping = new SleepReport(this.table, (topic, to) => this.keepsNothingFor(topic, to));
     this.retention = new Retention(context, {
       ready: this.ready,
+      isNamed: (topic) => this.isNamed(topic),
       settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
       isReplicating: ({ topic, from, to }) =>
         this.table.isCaredFor(topic, from, to) ||

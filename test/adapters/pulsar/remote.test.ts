@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../src/adapters/pulsar/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
+import { deferred } from '../../../src/platform/index.js';
 import { PinKeeper } from '../../../src/runtime/recovery/pin-keeper.js';
 import { chain, sendOf } from '../../../src/testing/remote-lane.js';
 import { HandClock } from '../../support/hand-clock.js';
@@ -127,7 +128,7 @@ describe('pulsarRemote: opening a producer', () => {
     expect(client.consumers[0]?.permits).toBe(0);
   });
 
-  it('if the pin cannot be created, no producer is opened, and the next attempt tries again', async () => {
+  it('if the pin cannot be created, no producer stays open, and the next attempt tries again', async () => {
     let isAllowed = false;
     const { remote, client } = stage({
       requests: requestsWith({
@@ -147,9 +148,23 @@ describe('pulsarRemote: opening a producer', () => {
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({
       type: 'throttled',
     });
-    expect(client.producers).toHaveLength(0);
+    expect(client.producers.map(({ closes }) => closes)).toEqual([1]);
     client.subscribeAnswers.push(refusal(5, 'Exclusive consumer is already connected'));
     expect(await remote.open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)).toMatchObject({ type: 'opened' });
+  });
+
+  it('a producer opens while the pin is registered on the topic, and is returned only afterwards', async () => {
+    const { promise: registered, resolve } = deferred<void>();
+    const { remote, client } = stage({ requests: requestsWith({ ensureSubscription: () => registered }) });
+    const types: string[] = [];
+    const opening = remote
+      .open({ segmentId: 5, createdAtMs: 0 }, 0, () => undefined)
+      .then(({ type }) => types.push(type));
+    await settled();
+    expect([client.producers.length, types]).toEqual([1, []]);
+    resolve();
+    await opening;
+    expect(types).toEqual(['opened']);
   });
 
   it('the pin is registered on the topic only after each active segment has it, so that it never starts at a first entry', async () => {

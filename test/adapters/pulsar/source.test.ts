@@ -469,6 +469,45 @@ function counting(client: PulsarClient, onFlow: (permits: number) => void): Puls
   };
 }
 
+describe('pulsarSource: reading ahead', () => {
+  /** Claims a segment with three entries, and opens its reader ahead after the first one. */
+  async function stage() {
+    const topic = new Topic(1);
+    const source = topic.source();
+    const readers = () =>
+      [...topic.broker.topic(topic.topic(0)).subscriptions.keys()].filter((name) => name !== SUBSCRIPTION);
+    await source.layouts(signal)[Symbol.asyncIterator]().next();
+    topic.append(0, 3);
+    const earlier = await source.claim(0, signal);
+    const positions = await readTo(source, 0, 3);
+    await earlier.release();
+    const claim = await source.claim(0, signal);
+    source.readAhead?.(0, positions[0]);
+    await until(() => readers().length === 1);
+    return { source, claim, positions, readers };
+  }
+
+  it.for([
+    ['at the expected position uses the reader that was opened ahead', 0, true],
+    ['at a later position replaces that reader', 1, false],
+    ['at an earlier position replaces that reader', -1, false],
+  ] as const)('a first read %s', async ([, index, isKept]) => {
+    const { source, positions, readers } = await stage();
+    const [ahead] = readers();
+    const { entries } = await source.read(0, positions[index], PLENTY);
+    expect(entries[0]?.position).toEqual(positions[index + 1]);
+    await until(() => readers().length === 1);
+    expect(readers()[0] === ahead).toBe(isKept);
+    await source.close();
+  });
+
+  it('a reader that was opened ahead ends with its claim', async () => {
+    const { claim, readers } = await stage();
+    await claim.release();
+    await expect.poll(readers).toEqual([]);
+  });
+});
+
 describe('pulsarSource: claims', () => {
   it('while another process has claimed a segment, this process tries again with growing delays', async () => {
     const topic = new Topic();

@@ -107,8 +107,13 @@ export class PulsarAdmin {
       stats,
       subscription,
     );
+    return obstacle ?? this.subscribeUnchecked(topic, subscription, type);
+  }
+
+  /** @internal Like `putSubscription`, for a caller that has just ruled out an obstacle. */
+  async subscribeUnchecked(topic: string, subscription: string, type = 'QUEUE'): AdminReply<void> {
     const path = `/subscriptions/${encodeURIComponent(subscription)}`;
-    return obstacle ?? this.changeTopic('PUT', topic, `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
+    return this.changeTopic('PUT', topic, `${path}?type=${encodeURIComponent(type)}`, { as: 'data' });
   }
 
   async deleteSubscription(topic: string, subscription: string): AdminReply<void> {

@@ -1,6 +1,13 @@
 /** Sends requests to the admin REST, a limited number at a time, and returns failures instead of throwing them. */
 import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
-import { backgroundTimer, ConcurrencyLimit, parseUrl, splitHosts, systemTimer } from '../../../platform/index.js';
+import {
+  backgroundTimer,
+  ConcurrencyLimit,
+  onNextTurn,
+  parseUrl,
+  splitHosts,
+  systemTimer,
+} from '../../../platform/index.js';
 import type { Answer } from './exchange.js';
 import { Redirects } from './redirects.js';
 import type { AdminAnswer, AdminCall, AdminOptions, AdminResult } from './types.js';
@@ -53,12 +60,16 @@ export class AdminHttp {
   }
 
   send(call: AdminCall): Promise<AdminAnswer> {
-    const mayMerge = this.isBusy && call.method === 'GET' && call.signal === undefined;
+    const mayMerge = call.method === 'GET' && call.signal === undefined;
     const key = mayMerge ? `${call.as} ${call.path}` : undefined;
     const equal = key === undefined ? undefined : this.queued.get(key);
     if (equal !== undefined) return equal;
-    const answer = this.turns.acquire().then((release) => {
-      if (key !== undefined) this.queued.delete(key);
+    const answer = this.turns.acquire().then(async (release) => {
+      if (key !== undefined) {
+        // The parts of a starting topic ask the same questions in one turn of the event loop.
+        await new Promise<void>(onNextTurn);
+        this.queued.delete(key);
+      }
       const cancelTimer = systemTimer(MAX_TURN_MS, release);
       return this.sendNow(call).finally(() => {
         cancelTimer();

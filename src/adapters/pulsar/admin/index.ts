@@ -38,7 +38,7 @@ export {
   subscriptionRate,
 } from './policy-table.js';
 export { classicTopics } from './replicated-classic.js';
-export { restoreAndSubscribe, restoreSegments } from './restore.js';
+export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
 export { TerminatedWatch } from './terminated-watch.js';

@@ -6,7 +6,8 @@
 import { isLegacy } from '../../../core/layout/index.js';
 import type { AdminReply, PulsarAdmin } from './admin.js';
 import { durableOnly } from './durable.js';
-import { subscriptionsOf } from './statistics.js';
+import { layoutIn, subscriptionsOf } from './statistics.js';
+import type { TopicSubscription } from './types.js';
 
 /**
  * Makes the broker create the missing Pulsar topics of active segments, by repeating the create request for existing
@@ -23,21 +24,40 @@ export async function restoreAndSubscribe(admin: PulsarAdmin, topic: string, sub
   return result.type === 'ok' ? admin.subscribeAfter(result.value.stats, topic, subscription) : result;
 }
 
+/** True if the statistics of a topic show nothing to repair, and no obstacle to creating the subscription `name`. */
+export function isSound(stats: unknown, name: string): boolean {
+  const active = activeIn(stats);
+  const others = [...subscriptionsOf(stats)].filter(([other]) => other !== name);
+  return active.every(({ terminated }) => terminated === false) && !others.some(([, one]) => lacksAny(one, active));
+}
+
+function activeIn(stats: unknown) {
+  return [...(layoutIn(stats).layout?.segments ?? [])].flatMap(([id, { state, terminated }]) =>
+    state === 'ACTIVE' ? { segmentId: Number(id), terminated } : [],
+  );
+}
+
+function lacksAny({ backlogs, uncovered }: TopicSubscription, segments: readonly { segmentId: number }[]): boolean {
+  return uncovered.length === 0 && segments.some(({ segmentId }) => !backlogs.has(segmentId));
+}
+
 async function restore(
   admin: PulsarAdmin,
   topic: string,
 ): AdminReply<{ readonly restored: readonly string[]; readonly stats: unknown }> {
-  const [layout, read] = await Promise.all([
-    admin.scalableLayout(topic),
-    admin.readTopic(topic, '/stats', (stats) => ({ stats, subscriptions: subscriptionsOf(stats) })),
-  ]);
-  if (layout.type !== 'ok') return layout;
+  const read = await admin.readTopic(topic, '/stats', (stats) => ({
+    stats,
+    subscriptions: subscriptionsOf(stats),
+    listed: activeIn(stats),
+  }));
   if (read.type !== 'ok') return read;
-  const { stats, subscriptions } = read.value;
+  const { stats, subscriptions, listed } = read.value;
+  const suspects = [...subscriptions].filter(([, one]) => lacksAny(one, listed));
+  if (suspects.length === 0) return { type: 'ok', value: { restored: [], stats } };
+  const layout = await admin.scalableLayout(topic);
+  if (layout.type !== 'ok') return layout;
   const active = layout.value.active.filter((segment) => !isLegacy(segment));
-  const lacking = [...subscriptions].filter(
-    ([, { backlogs, uncovered }]) => uncovered.length === 0 && active.some(({ segmentId }) => !backlogs.has(segmentId)),
-  );
+  const lacking = suspects.filter(([, one]) => lacksAny(one, active));
   // A subscription whose segment does not answer is left out, because it may be that of a reader.
   const durable = await durableOnly(new Map(lacking), async (segmentId) => {
     const own = await admin.readTopic(topic, `/segments/${segmentId}/stats`, (value) => value);

@@ -15,6 +15,7 @@ export async function prepareCluster(
 ): Promise<readonly Finding[]> {
   // Usually an earlier start has prepared everything. A dry run shows that while the check runs, which saves round trips.
   const isPrepared = hasState(connection);
+  connection.client.locate?.(connection.stateTopic, ['control']);
   const findings = await checkAnswers(connection, needsScalable);
   if (signal.aborted || findings.length > 0) return findings;
   if (await isPrepared) connection.brokerName().catch(() => undefined);

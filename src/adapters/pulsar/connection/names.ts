@@ -11,7 +11,8 @@ const PRODUCER_NAME = /^(.+)-\d+-\d+$/;
  */
 export async function askBrokerName(client: PulsarClient, topic: string): Promise<string> {
   const ignore = () => undefined;
-  const result = await client.openProducer({ topic }, { onReceipt: ignore, onSendError: ignore, onClosed: ignore });
+  const events = { onReceipt: ignore, onSendError: ignore, onClosed: ignore };
+  const result = await client.openProducer({ topic, connection: 'control' }, events);
   if (result.type !== 'opened') throw new Error(`the name of the cluster cannot be read: ${reasonOf(result)}`);
   const { name } = result.producer;
   void result.producer.close();

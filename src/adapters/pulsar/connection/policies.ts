@@ -24,7 +24,11 @@ export async function readPolicies(
     findings.push({ severity: 'fault', where: `cluster ${name}`, what: `${what}: ${reason}`, remedy });
   };
   for (const namespace of await namespacesOn(admin, selection, fault)) {
-    const limits = await namespaceLimits(admin, namespace);
+    const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
+    const [limits, own] = await Promise.all([
+      namespaceLimits(admin, namespace),
+      scalableTtls(admin, namespace, isSelected),
+    ]);
     if (limits.type !== 'ok') {
       if (limits.type !== 'notFound') fault(`the policies of ${namespace} cannot be read`, limits);
       continue;
@@ -38,8 +42,6 @@ export async function readPolicies(
       // Omit an unreadable namespace policy, so that the last known one stays in effect. An empty one would stop replication.
       continue;
     }
-    const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
-    const own = await scalableTtls(admin, namespace, isSelected);
     if (own.type !== 'ok') {
       fault(`the policies of the topics in ${namespace} cannot be read`, own);
       continue;

@@ -26,7 +26,7 @@ const MAX_OWNERS = 50_000;
 
 export class Brokers {
   private readonly pool: Pool;
-  /** The broker that has last granted a request, by topic. This saves the round trip of a look-up. */
+  /** The broker that was last known to own a topic, by topic. This saves the round trip of a look-up. */
   private readonly owners = new Map<string, Target>();
   /** The service URLs. The one that accepted the last connection comes first. */
   private serviceUrls: readonly ServiceUrl[];
@@ -44,7 +44,7 @@ export class Brokers {
   ): Promise<Result | Refusal> {
     const tryOn = async (target: Target) => {
       const result = await this.pool.use(target, purpose, act);
-      if (result.type === 'refused' || result.type === 'unreachable') this.forget(topic);
+      if (result.type === 'unreachable' || (result.type === 'refused' && !isBusy(result))) this.forget(topic);
       else this.remember(topic, target);
       return result;
     };
@@ -59,6 +59,14 @@ export class Brokers {
       if (!isNotServed(result) || lookups === MAX_LOOKUPS) return result;
       await this.settings.clock.sleep(waitMs, this.settings.closing).catch(() => undefined);
     }
+  }
+
+  /** See `PulsarClient.locate`. */
+  async locate(topic: string, purposes: readonly Purpose[]): Promise<void> {
+    const target = this.owners.get(topic) ?? (await this.lookUp(topic));
+    if (!('url' in target)) return;
+    this.remember(topic, target);
+    for (const purpose of purposes) this.pool.prepare(target, purpose);
   }
 
   /** Call this when a topic may have moved to another broker. */
@@ -135,6 +143,11 @@ export class Brokers {
 /** Returns the address for reaching a broker: its own URL, or the URL of a proxy plus the broker's host and port. */
 function through(serviceUrl: ServiceUrl, broker: ServiceUrl): Target {
   return serviceUrl.text === broker.text ? { url: broker } : { url: serviceUrl, proxiedBroker: broker.authority };
+}
+
+/** Only the owner of a topic knows that a subscription has a consumer. */
+function isBusy({ code }: { readonly type: string; readonly code?: number }): boolean {
+  return code === SERVER_ERROR.consumerBusy;
 }
 
 function isNotServed(result: { readonly type: string; readonly code?: number }): boolean {

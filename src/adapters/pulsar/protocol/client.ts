@@ -50,6 +50,7 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
       const connection = await brokers.anyBroker();
       return connection instanceof Connection ? { type: 'answered', bytes: connection.maxMessageBytes } : connection;
     },
+    locate: (topic, purposes) => void brokers.locate(topic, purposes),
     stuckTopics: () => settings.failures.stuckTopics(),
     async close() {
       closing.abort();

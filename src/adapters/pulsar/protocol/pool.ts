@@ -67,6 +67,11 @@ export class Pool {
     return act(opened);
   }
 
+  /** Opens the first connection of a purpose, unless it is open or opening. */
+  prepare(target: Target, purpose: Purpose): void {
+    if (!this.settings.closing.aborted && this.living(target, purpose).length === 0) this.freest(target, purpose);
+  }
+
   isConnected(target: Target): boolean {
     return PURPOSES.some((purpose) => this.slots.get(keyOf(target, purpose))?.some(({ connection }) => connection));
   }

@@ -393,6 +393,8 @@ export interface PulsarClient {
   getOrCreateSchema(topic: string, schema: TopicSchema): Promise<RegisterSchemaResult>;
   /** Returns the size of the largest message that the brokers accept, in bytes. */
   maxMessageBytes(): Promise<{ readonly type: 'answered'; readonly bytes: number } | Refusal>;
+  /** @internal Finds the broker of a topic and connects to it, in the background. That creates and loads no topic. */
+  locate?(topic: string, connections: readonly ('control' | 'reading' | 'sending')[]): void;
   /** @internal The topics for which a request keeps failing, also on a new connection. */
   stuckTopics?(): readonly StuckTopic[];
   /** Ends all connections immediately, with the reason `closedHere`. The client cannot be used afterwards. */

@@ -24,7 +24,7 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { boundAt, isNext, readerStart } from './positions.js';
+import { boundAt, entryAt, isNext, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
@@ -47,10 +47,13 @@ export interface FeedOptions {
   readonly patienceMs?: number;
 }
 
+/** Where the broker has put a new reader, and where it says that the topic ends. */
+export type ReaderStart = Readonly<Record<'markDelete' | 'last', EntryPosition | undefined>>;
+
 /** Finds the entries that a reader misses. The deletion of a ledger moves a reader without any message. */
 export interface GapFinder {
-  /** Returns the range that a new reader has passed. It should resume after `after`, and the broker has put it at `start`. */
-  gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined>;
+  /** Returns the range that a new reader has passed. It should resume after `after`. */
+  gapOf(after: SourcePosition | undefined, start: Promise<ReaderStart>): Promise<SourceGap | undefined>;
   /** True if the broker may have moved the reader past entries after `position`. `wasFull`: it had no flow permits there. */
   wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean>;
 }
@@ -66,10 +69,14 @@ export type Read = ReadLimits & {
   readonly reportsGaps?: boolean;
   /** An optional end position. The read stops waiting once the broker has delivered all entries up to this position. */
   readonly through?: SourcePosition;
+  /** If given, the read also ends before `through` when the broker has nothing to deliver, as during an open transaction. */
+  readonly onHeldBack?: (() => void) | undefined;
 };
 
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
 const POLL = { initialMs: 10, maxMs: 500 };
+/** A broker passes the markers at the end of a range within this many polls. */
+const MARKER_POLLS = 6;
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
 const PATIENCE_MS = 15_000;
@@ -221,7 +228,7 @@ export class Feed {
 
   private async next(
     after: SourcePosition | undefined,
-    { signal, through, reportsGaps, ...limits }: Read,
+    { signal, through, reportsGaps, onHeldBack, ...limits }: Read,
   ): Promise<EntryRead> {
     signal.throwIfAborted();
     await this.standAt(after);
@@ -248,10 +255,12 @@ export class Feed {
         continue;
       }
       if (through !== undefined) {
-        const hasReached = await this.hasReached(through);
+        const state = await this.stateAt(through);
         // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
         if (!this.buffer.isEmpty) continue;
-        if (hasReached) return { entries: [], ended: true };
+        const endsEarly = state === 'heldBack' && onHeldBack !== undefined && polls >= MARKER_POLLS;
+        if (endsEarly) onHeldBack();
+        if (endsEarly || state === 'reached') return { entries: [], ended: true };
         await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
       } else if (!this.mayHaveEnded) {
         await this.changed.changed(signal);
@@ -320,7 +329,7 @@ export class Feed {
     if (result.type !== 'subscribed') throw new Error(`reading ${topic}: ${reasonOf(result)}`);
     const { consumer } = result;
     try {
-      if (this.gapFinder !== undefined) this.gap = await this.gapOf(consumer, this.gapFinder, after);
+      if (this.gapFinder !== undefined) this.gap = await this.gapFinder.gapOf(after, this.startOf(consumer));
     } catch (error) {
       await consumer.close();
       throw error;
@@ -330,14 +339,11 @@ export class Feed {
     this.grant();
   }
 
-  private async gapOf(
-    reader: Consumer,
-    gapFinder: GapFinder,
-    after: SourcePosition | undefined,
-  ): Promise<SourceGap | undefined> {
+  /** Call this before the first flow permit, because the broker moves a reader past the markers that it comes to. */
+  private async startOf(reader: Consumer): Promise<ReaderStart> {
     const start = await reader.lastMessageId();
     if (start.type !== 'answered') throw new Error(`reading ${this.options.topic}: ${reasonOf(start)}`);
-    return gapFinder.gapOf(after, start.markDelete);
+    return start;
   }
 
   private receive({ ledgerId, entryId, bytes }: ReceivedEntry): void {
@@ -373,12 +379,15 @@ export class Feed {
     this.changed.wake();
   }
 
-  /** True if the reader has acknowledged all entries up to this position. The broker acknowledges markers automatically. */
-  private async hasReached(position: SourcePosition): Promise<boolean> {
+  /** `reached`: the reader has acknowledged all entries up to this position. The broker acknowledges markers automatically. */
+  private async stateAt(position: SourcePosition): Promise<'reached' | 'heldBack' | 'due'> {
     this.acknowledge();
     const answer = await this.reader?.lastMessageId();
-    if (answer === undefined || answer.type === 'answered') return !isAfter(position, answer?.markDelete);
-    throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(answer)}`);
+    if (answer === undefined) return 'due';
+    if (answer.type !== 'answered')
+      throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(answer)}`);
+    if (!isAfter(position, answer.markDelete)) return 'reached';
+    return isAfter(entryAt(answer.last), this.newest) ? 'due' : 'heldBack';
   }
 
   /** True if all entries of a sealed segment were read. Otherwise, the question is repeated later. */

@@ -66,15 +66,16 @@ export class PinConsumers {
     }
   }
 
-  async disconnect(): Promise<void> {
+  /** Returns true if a consumer was connected. */
+  async disconnect(): Promise<boolean> {
     const opening = [...this.opened.values()];
     this.opened.clear();
-    for (const subscribed of await Promise.all(opening)) {
-      if (subscribed.type === 'subscribed') await subscribed.consumer.close();
-    }
+    const consumers = (await Promise.all(opening)).flatMap((one) => (one.type === 'subscribed' ? one.consumer : []));
+    await Promise.all(consumers.map((consumer) => consumer.close()));
     for (const cancel of this.retries.values()) cancel();
     this.retries.clear();
     this.finished.clear();
+    return consumers.length > 0;
   }
 
   private reopenAfter(ms: number, segmentId: number, topic: string): void {

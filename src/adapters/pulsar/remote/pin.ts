@@ -4,7 +4,7 @@
  */
 import { hasReached, type SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { allEnded, orUndefined } from '../../../platform/index.js';
+import { allEnded, deferred, orUndefined } from '../../../platform/index.js';
 import type { RemotePin } from '../../../ports/index.js';
 import { type Consumer, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import { entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
@@ -24,9 +24,17 @@ class NotSubscribed extends Error {
   }
 }
 
+interface Pinned {
+  readonly type: 'pinned';
+  /** Resolves with the failure, or with undefined on success. */
+  readonly registered: Promise<OpenFailure | undefined>;
+}
+
 export class TopicPin implements RemotePin {
   readonly consumers: PinConsumers;
   private ensured: Promise<void> | undefined;
+  /** Resolves if the latest `create` has subscribed to each segment, so that only the request to the topic is left. */
+  private onAllSegments = deferred<undefined>();
   /** Another process may have released the pin just as this one began to use it. So a move after this time creates it once more. */
   private repeatAtMs: number | undefined;
   /** The number of producers that are open or opening, and the number of all that ever were. */
@@ -43,16 +51,24 @@ export class TopicPin implements RemotePin {
   hold(): () => void {
     this.holders.now++;
     this.holders.ever++;
-    return () => void this.holders.now--;
+    let isHeld = true;
+    return () => {
+      if (isHeld) this.holders.now--;
+      isHeld = false;
+    };
   }
 
-  /** Creates the pin on a segment, if needed, before entries are sent. Returns the failure, or undefined on success. */
-  async ensure(segmentId: number, topic: string): Promise<OpenFailure | undefined> {
-    const failure = await this.ensureOnTopic();
+  /** Creates the pin on a segment, if needed. Entries may be sent only after it is also `registered` on the topic. */
+  async ensure(segmentId: number, topic: string): Promise<OpenFailure | Pinned> {
+    const registered = this.ensureOnTopic().then((failure) => {
+      if (failure === undefined) this.repeatAtMs ??= this.place.clock.now() + RELEASING_MS;
+      return failure;
+    });
+    const failure = await Promise.race([registered, this.onAllSegments.promise]);
     if (failure !== undefined) return failure;
-    this.repeatAtMs ??= this.place.clock.now() + RELEASING_MS;
     const opened = await this.consumers.open(segmentId, topic);
-    if (opened.type === 'subscribed' || isTaken(opened)) return undefined;
+    if (opened.type === 'subscribed' || isTaken(opened)) return { type: 'pinned', registered };
+    await registered;
     // The request to the topic creates what the segment lacks, so the next attempt repeats it.
     if (isMissing(opened)) this.ensured = undefined;
     return openFailure(opened);
@@ -66,9 +82,9 @@ export class TopicPin implements RemotePin {
     const { ensured } = this;
     this.ensured = undefined;
     const deleting = Promise.allSettled([ensured]).then(async () => {
-      await this.consumers.disconnect();
+      const wasConnected = await this.consumers.disconnect();
       // Brokers log an error if a subscription that does not exist is deleted.
-      if (await requests.hasSubscription(subscription)) await this.delete();
+      if (wasConnected || (await requests.hasSubscription(subscription))) await this.delete();
       this.releasedAtMs = clock.now();
     });
     this.releasing = deleting.catch(() => undefined);
@@ -147,21 +163,27 @@ export class TopicPin implements RemotePin {
    */
   private async create(): Promise<void> {
     const { requests, subscription, topics } = this.place;
+    const onAllSegments = deferred<undefined>();
+    this.onAllSegments = onAllSegments;
+    let isMissingOnAny = false;
     await this.releasing;
     if (this.consumers.isClosed) throw new Error('the remote is closed');
     this.releasedAtMs = undefined;
     const segments = [...(await topics.all())].filter(([segmentId]) => !this.consumers.finished.has(segmentId));
     const sealed = await topics.all('sealed');
+    const checking = orUndefined(async () => requests.checkAhead?.(subscription));
     const ends = await allEnded(
       segments.map(async ([segmentId, topic]) => {
         const opened = await this.consumers.open(segmentId, topic);
         if (opened.type === 'subscribed' || isTaken(opened)) return undefined;
+        isMissingOnAny ||= isMissing(opened);
         if (isMissing(opened)) return orUndefined(() => this.end(segmentId));
         if (sealed.has(segmentId)) return undefined;
         throw new NotSubscribed(opened);
       }),
     );
-    await requests.ensureSubscription(subscription);
+    if (!isMissingOnAny) onAllSegments.resolve(undefined);
+    await ((await checking)?.() ?? requests.ensureSubscription(subscription));
     // If consumers may not create subscriptions, the request has created the pin at the first entry.
     for (const [i, [segmentId, topic]] of segments.entries()) {
       const end = ends[i];

@@ -141,6 +141,7 @@ class TopicRemote implements PulsarRemote {
       if (layoutVerdict({ segments }, this.topics.lastYielded).answer !== 'continues') this.pin.wentBack();
       this.topics.lastYielded = { segments };
       void this.pin.consumers.closeSealed();
+      void this.topics.locateActive(this.settings.client, ['sending', 'reading']);
       // Applications need the segments even if nothing is sent. A failure is repeated when a producer is opened.
       this.settings.requests.restore?.().catch(() => undefined);
       yield { cluster, epoch, active, segments };
@@ -167,8 +168,9 @@ class TopicRemote implements PulsarRemote {
     const { client, clock, sendTimeoutMs, sourceCluster } = this.settings;
     const topic = await this.topics.of(segmentId);
     if (topic === undefined) return { type: 'unavailable', reason: `segment ${segmentId} is not in the layout` };
-    const missing = await this.pin.ensure(segmentId, topic);
-    if (missing !== undefined) return missing;
+    // A producer can create a missing topic, so it waits until its segment has the pin.
+    const pinned = await this.pin.ensure(segmentId, topic);
+    if (pinned.type !== 'pinned') return pinned;
     const replaced = await this.topics.whyReplaced();
     if (replaced !== undefined) return { type: 'unavailable', reason: replaced };
     const name = `isthmus.${sourceCluster}.${source.segmentId}`;
@@ -179,7 +181,10 @@ class TopicRemote implements PulsarRemote {
       return this.maxEntryBytes;
     };
     const onClosing = (closed: Promise<void>) => this.noteClosing(key, closed);
-    return openProducer({ client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd }, onResult);
+    const place = { client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd };
+    const [opened, failure] = await Promise.all([openProducer(place, onResult), pinned.registered]);
+    if (failure !== undefined && opened.type === 'opened') await opened.producer.close();
+    return failure ?? opened;
   }
 
   async watermark(): Promise<WatermarkResult> {

@@ -10,14 +10,16 @@ const SIZE_QUOTA_SECONDS = 60;
 
 /** Returns the rules that apply to a topic, `tenant/namespace/name`. Rejects if the brokers do not answer. */
 export async function discardRulesOf(admin: PulsarAdmin, topic: string, nowMs: number): Promise<DiscardRule[]> {
-  const read = await ownPolicies(admin, topic, DISCARDING.map(policyNamed));
+  const [read, inherited] = await Promise.all([
+    ownPolicies(admin, topic, DISCARDING.map(policyNamed)),
+    readNamespace(admin, namespaceOf(topic), (namespace, defaults) => ({ namespace, defaults })),
+  ]);
   if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
   const own = read.type === 'ok' ? read.value : new Map();
-  const limits = await readNamespace(admin, namespaceOf(topic), (namespace, defaults) =>
-    limitsOf(namespace && appliedPolicies(namespace, own), defaults),
-  );
-  if (limits.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${limits.reason}`);
-  const { messageTtlSeconds: ttl, backlogQuota: quota, subscriptionExpirationMinutes: expiry } = limits.value;
+  if (inherited.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${inherited.reason}`);
+  const { namespace, defaults } = inherited.value;
+  const limits = limitsOf(namespace && appliedPolicies(namespace, own), defaults);
+  const { messageTtlSeconds: ttl, backlogQuota: quota, subscriptionExpirationMinutes: expiry } = limits;
   const rules: DiscardRule[] = [];
   const owner = own.size > 0 ? 'topic' : 'namespace';
   const add = (policy: string, seconds: number) =>

@@ -24,6 +24,7 @@ import {
   type GapFinder,
   lastPositionOf,
   type Read,
+  type ReaderStart,
 } from '../reading/index.js';
 
 export interface SegmentLockOptions extends FeedOptions {
@@ -49,7 +50,7 @@ export async function lockSegment(options: SegmentLockOptions): Promise<SegmentL
 }
 
 export class SegmentLock implements GapFinder {
-  readonly feed: Feed;
+  feed: Feed;
   /** The first entry that this lock has returned. */
   first: SourcePosition | undefined;
   /** The highest entry that the subscription has acknowledged, also if the broker or an operator has moved it there. */
@@ -59,6 +60,8 @@ export class SegmentLock implements GapFinder {
   private handedOut: SourcePosition | undefined;
   /** The latest entries that this lock has seen. A broker cannot go back in time without closing the lock. */
   private seen: readonly Evidence[] = [];
+  /** A reader that was opened for the first read. Until then it is kept apart, because a waiting `feed` proves that nothing is left. */
+  private ahead: { readonly after: SourcePosition | undefined; readonly feed: Feed } | undefined;
 
   constructor(
     private readonly consumer: Consumer,
@@ -90,7 +93,24 @@ export class SegmentLock implements GapFinder {
     return later(later(this.feed.newest, cursor), last);
   }
 
+  /** See `EntrySource.readAhead`. After a failure, the read opens the reader again. */
+  readAhead(after: SourcePosition | undefined): void {
+    if (this.ahead !== undefined) return;
+    this.ahead = { after, feed: new Feed(this.options, this) };
+    this.ahead.feed.openAfter(after).catch(() => undefined);
+  }
+
+  private takeAhead(after: SourcePosition | undefined): void {
+    const { ahead } = this;
+    if (ahead === undefined) return;
+    this.ahead = undefined;
+    const fits = !isAfter(after, ahead.after) && !isAfter(ahead.after, after);
+    void (fits ? this.feed : ahead.feed).close();
+    if (fits) this.feed = ahead.feed;
+  }
+
   async read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
+    this.takeAhead(after);
     if (this.isSettled) this.settled = later(after, this.settled);
     const result = await this.feed.read(after, options);
     this.first ??= result.entries[0]?.position;
@@ -193,14 +213,14 @@ export class SegmentLock implements GapFinder {
     return false;
   }
 
-  async gapOf(after: SourcePosition | undefined, start: EntryPosition | undefined): Promise<SourceGap | undefined> {
+  async gapOf(after: SourcePosition | undefined, asking: Promise<ReaderStart>): Promise<SourceGap | undefined> {
     // A new reader may have reached a broker that has gone back in time. The consumer of the lock then gets no answer.
-    if (this.seen.length > 0) await this.markDelete();
+    const [{ markDelete: start, last: end }] = await Promise.all([asking, this.markDelete()]);
     const upTo = boundAt(start);
     if (upTo === undefined || !isAfter(upTo, after)) return undefined;
     // A loaded topic remembers its last entry, even if the ledger is deleted.
     const { client, topic, readerName } = this.options;
-    const last = entryAt(start) ?? entryAt(await lastPositionOf(client, topic, readerName));
+    const last = entryAt(start) ?? entryAt(isAfter(end, upTo) ? end : await lastPositionOf(client, topic, readerName));
     if (last !== undefined && !isAfter(last, upTo)) return { upTo, held: isAfter(last, after) ? 'entries' : 'nothing' };
     // After an unload, a broker can delete a ledger and leave the subscription at its last entry. It deletes no later entry then.
     const cursor = after && (await this.markDelete());
@@ -266,6 +286,6 @@ export class SegmentLock implements GapFinder {
 
   async close(): Promise<void> {
     this.options.onLeft(this.feed.emptiness);
-    await Promise.all([this.feed.close(), this.consumer.close()]);
+    await Promise.all([this.feed.close(), this.ahead?.feed.close(), this.consumer.close()]);
   }
 }

@@ -255,6 +255,11 @@ class TopicSource implements PulsarSource {
     return result;
   }
 
+  readAhead(segmentId: number, after: SourcePosition | undefined): void {
+    // Any number of sealed segments can wait for their parents, and each reader has a buffer.
+    if (this.kindOf(segmentId) === 'active') this.claims.lock(segmentId)?.readAhead(after);
+  }
+
   async acknowledge(segmentId: number, position: SourcePosition): Promise<void> {
     await (await this.lock(segmentId)).acknowledge(position);
   }
@@ -278,6 +283,11 @@ class TopicSource implements PulsarSource {
 
   startAtEnd(): Promise<void> {
     return this.subscription.startAtEnd();
+  }
+
+  prepare(): Promise<void> {
+    void this.topics.locateActive(this.options.client, ['control', 'reading']);
+    return this.subscribed();
   }
 
   private subscribed(): Promise<void> {

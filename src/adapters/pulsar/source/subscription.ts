@@ -39,17 +39,18 @@ export class SourceSubscription {
   }
 
   private async create(startAt: 'earliest' | 'latest'): Promise<void> {
-    const [exists, isStarting] = await this.lookUp();
+    const { requests, subscription } = this.options;
+    const [[exists, isStarting], checked] = await Promise.all([this.lookUp(), requests.checkAhead?.(subscription)]);
     if (!exists) await this.noteMissing();
     if (startAt === 'latest') await this.startAtEnd();
-    await this.register();
+    await this.register(checked);
     // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
     if (isStarting) await this.removeStartMark();
   }
 
-  private async register(): Promise<void> {
+  private async register(checked?: () => Promise<void>): Promise<void> {
     const { requests, subscription, clock } = this.options;
-    await requests.ensureSubscription(subscription);
+    await (checked?.() ?? requests.ensureSubscription(subscription));
     this.registeredAtMs = clock.now();
   }
 
@@ -93,7 +94,9 @@ export class SourceSubscription {
   retryRenewal(): void {
     if (!this.isInDoubt || this.isClosed || this.renewing !== undefined) return;
     this.isInDoubt = false;
-    const renewed = this.noteIfMissing().then(() => this.register());
+    const { requests, subscription } = this.options;
+    const checks = Promise.all([this.noteIfMissing(), requests.checkAhead?.(subscription)]);
+    const renewed = checks.then(([, checked]) => this.register(checked));
     this.renewing = renewed.then(
       () => {
         this.renewing = undefined;

@@ -6,6 +6,7 @@ import {
   type AdminResult,
   blockingSegment,
   isClassic,
+  isSound,
   objectOf,
   type PulsarAdmin,
   restoreAndSubscribe,
@@ -28,6 +29,11 @@ export interface TopicRequests {
    * missing Pulsar topic of a segment, so this also serves as a repair.
    */
   ensureSubscription(name: string): Promise<void>;
+  /**
+   * @internal Makes the checks of `ensureSubscription` ahead. Returns the request that is left; undefined if a check has found
+   * something, or has failed.
+   */
+  checkAhead?(name: string): Promise<(() => Promise<void>) | undefined>;
   /** Does only the repair of `ensureSubscription`. */
   restore?(): Promise<void>;
   /**
@@ -136,6 +142,11 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
+    },
+    async checkAhead(name) {
+      const read = await admin.readTopic(topic, '/stats', (stats) => isSound(stats, name));
+      const subscribe = async () => required(await admin.subscribeUnchecked(topic, name), `subscription ${name}`);
+      return read.type === 'ok' && read.value ? subscribe : undefined;
     },
     async deleteSubscription(name, legacyTopics) {
       await deleteOnEach(admin, legacyTopics, name);

@@ -4,6 +4,7 @@ import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.
 import { layoutVerdict } from '../../../core/replication/index.js';
 import type { LayoutReader } from '../../../ports/index.js';
 import { segmentSuffix } from '../admin/index.js';
+import type { PulsarClient } from '../protocol/index.js';
 
 const TOPIC = /^(?:topic|persistent):\/\/([^/]+\/[^/]+\/.+)$/;
 
@@ -67,6 +68,12 @@ export class SegmentTopics {
   async legacy(): Promise<readonly string[]> {
     const { segments } = await this.load();
     return [...segments.values()].filter(isLegacy).flatMap(({ legacyTopicName }) => legacyTopicName ?? []);
+  }
+
+  /** Connects to the brokers of the active segments before they are needed. Never rejects. @internal */
+  async locateActive(client: PulsarClient, connections: readonly ('control' | 'reading' | 'sending')[]): Promise<void> {
+    const layout = await this.load().catch(() => undefined);
+    for (const segment of layout?.active ?? []) client.locate?.(segmentTopic(this.path, segment), connections);
   }
 
   async load(): Promise<Layout> {

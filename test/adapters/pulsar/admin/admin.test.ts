@@ -77,11 +77,21 @@ describe('PulsarAdmin: requests', () => {
       else if (held.push(response) === 16) setTimeout(() => held.map((one) => answer(one, 200, ['old'])), 50);
     });
     const admin = new PulsarAdmin({ urls: [url] });
-    const sent = Array.from({ length: 16 }, () => admin.scalableTopics('t/n'));
+    const sent = Array.from({ length: 16 }, (_, i) => admin.scalableTopics(i === 0 ? 't/n' : `t/n${i}`));
+    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise((resolve) => setImmediate(resolve));
     const waiting = [admin.scalableTopics('t/n'), admin.scalableTopics('t/n'), admin.scalableTopics('t/other')];
     expect(await Promise.all(sent)).toEqual(Array(16).fill({ type: 'ok', value: ['old'] }));
     expect(await Promise.all(waiting)).toEqual(Array(3).fill({ type: 'ok', value: ['new'] }));
     expect(paths.slice(16)).toEqual(['n', 'other']);
+  });
+
+  it('identical admin reads of one turn of the event loop share a request, and changes do not', async () => {
+    const { url, seen } = await answering(200, []);
+    const admin = new PulsarAdmin({ urls: [url] });
+    await Promise.all([admin.scalableTopics('t/n'), Promise.resolve().then(() => admin.scalableTopics('t/n'))]);
+    await Promise.all([admin.createNamespace('t/n'), admin.createNamespace('t/n')]);
+    expect(seen.map(({ call }) => call)).toEqual(['GET scalable/t/n', 'PUT namespaces/t/n', 'PUT namespaces/t/n']);
   });
 
   it('hung admin requests that exhaust the concurrency limit delay further requests by at most one second', async () => {
@@ -91,7 +101,7 @@ describe('PulsarAdmin: requests', () => {
       else answer(response, 200, []);
     });
     const admin = new PulsarAdmin({ urls: [url] });
-    const unanswered = Array.from({ length: 16 }, () => admin.scalableTopics('t/silent'));
+    const unanswered = Array.from({ length: 16 }, (_, i) => admin.scalableTopics(`t/silent${i}`));
     expect(await admin.scalableTopics('t/n')).toEqual({ type: 'ok', value: [] });
     expect(silent).toHaveLength(16);
     for (const response of silent) answer(response, 200, []);
