@@ -1,18 +1,16 @@
 /** Reads what Pulsar's own replicator has copied of classic topics. A role that may consume is enough for all but the audit's store. */
-import { unescape as percentDecoded } from 'node:querystring';
-import { hasReached, LAST_ID, parseSourcePosition, type SourcePosition } from '../../../core/entry/index.js';
+import { hasReached, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import type { Segment } from '../../../core/layout/index.js';
+import { prefixOf } from '../../../core/subscriptions/index.js';
 import { splitPartitionName } from '../../../core/topic-creation/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { ReplicatedTopics, Replication } from '../../../ports/index.js';
-import { objectOf, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
+import { persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, entryUpTo } from '../reading/index.js';
+import { parseCursors } from '../subscriptions/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { type AuditedCluster, auditedTopic } from './audited.js';
-
-/** The default of the brokers' setting `replicatorPrefix`, with the dot before the name of the destination. */
-const REPLICATOR = 'pulsar.repl.';
 
 type Cluster = AuditedCluster & { readonly subscriptionPrefix: string };
 
@@ -70,26 +68,16 @@ async function replicationOf({ admin }: Cluster, topic: string): Promise<Replica
   const subscriptions = new Set<string>();
   const reads = Array.from(layout.segments.values(), async (segment) => {
     const path = `${persistentPath(segmentTopic(topic, segment))}/internalStats`;
-    const read = await admin.read(path, objectOf);
+    const read = await admin.read(path, parseCursors);
     if (read.type === 'notFound') return;
-    const { ledgers, cursors: all } = resultOf(read);
-    const newest = Array.isArray(ledgers) && ledgers.length > 0 ? objectOf(ledgers.at(-1)).ledgerId : 0;
-    floors.set(segment.segmentId, boundAt({ ledgerId: BigInt(String(newest)), entryId: -1n }));
-    for (const [encoded, cursor] of Object.entries(objectOf(all))) {
-      const name = percentDecoded(encoded);
-      if (!name.startsWith(REPLICATOR)) subscriptions.add(name);
-      else getOrCreate(cursors, name.slice(REPLICATOR.length), () => new Map()).set(segment.segmentId, placeOf(cursor));
-    }
+    const { floor, acknowledged, replicated } = resultOf(read);
+    floors.set(segment.segmentId, floor);
+    for (const name of acknowledged.keys()) subscriptions.add(name);
+    for (const [to, passed] of replicated)
+      getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
   });
   await Promise.all(reads);
   return { layout, cursors, floors, subscriptions };
-}
-
-function placeOf(cursor: unknown): SourcePosition | undefined {
-  const text = String(objectOf(cursor).markDeletePosition);
-  return text.endsWith(':-1')
-    ? boundAt({ ledgerId: BigInt(text.slice(0, -3)), entryId: -1n })
-    : parseSourcePosition(text);
 }
 
 async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {

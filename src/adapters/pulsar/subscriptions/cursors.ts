@@ -1,12 +1,20 @@
 /** Reads the ledgers and the acknowledgements of a partition from its internal statistics. */
+import type { SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, show } from '../../../core/errors.js';
-import { type PartitionCursors, type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
+import { type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
+import type { TwinPartition } from '../../../ports/index.js';
 import { objectOf } from '../admin/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';
 
+/** The default of the brokers' setting `replicatorPrefix`, with the dot before the name of the destination. */
+const REPLICATOR = 'pulsar.repl.';
+
+/** `floor` is the position before the newest ledger. */
+type Cursors = Omit<TwinPartition, 'createdAtMs'> & { readonly floor: SourcePosition | undefined };
+
 /** Throws for anything unknown, because a ledger that is not listed counts as consumed. */
-export function parseCursors(value: unknown): PartitionCursors & { readonly deleted: PositionRanges } {
+export function parseCursors(value: unknown): Cursors {
   const { ledgers, lastConfirmedEntry, cursors } = objectOf(value);
   if (!Array.isArray(ledgers) || ledgers.length === 0)
     throw new Error(`ledgers is ${show(ledgers)}: must list a ledger`);
@@ -19,12 +27,16 @@ export function parseCursors(value: unknown): PartitionCursors & { readonly dele
   });
   // A new subscription of an emptied topic stands at the start of a deleted ledger, whose entries it never gets.
   const deleted = rangeOf(undefined, { ledgerId: ends[0]?.ledgerId ?? 0n, entryId: -1n });
+  const all = Object.entries(objectOf(cursors)).map(
+    ([name, one]) => [decoded(name), unionOf(deleted, rangesIn(one))] as const,
+  );
+  const replicators = all.filter(([name]) => name.startsWith(REPLICATOR));
   return {
     deleted,
+    floor: boundAt({ ledgerId: ends.at(-1)?.ledgerId ?? 0n, entryId: -1n }),
     ledgers: ends.filter(({ ledgerId, entryId }) => entryId >= 0n && ledgerId <= last.ledgerId),
-    acknowledged: new Map(
-      Object.entries(objectOf(cursors)).map(([name, one]) => [decoded(name), unionOf(deleted, rangesIn(one))]),
-    ),
+    acknowledged: new Map(all),
+    replicated: new Map(replicators.map(([name, passed]) => [name.slice(REPLICATOR.length), passed])),
   };
 }
 

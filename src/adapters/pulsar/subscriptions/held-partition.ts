@@ -1,12 +1,21 @@
-/** An exclusive consumer on one partition of an application's subscription. It takes messages only to find the acknowledgements. */
+/** An exclusive consumer on one partition of an application's subscription. Its backlog can be read once. */
 import { countMessages, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { BATCH_DISTANCE } from '../../../core/subscriptions/index.js';
 import { Notifier, systemClock } from '../../../platform/index.js';
-import type { DeliveredEntry } from '../../../ports/index.js';
-import { type Consumer, type ConsumerEvents, type ReceivedEntry, reasonOf } from '../protocol/index.js';
+import type { Acknowledgement, DeliveredEntry } from '../../../ports/index.js';
+import {
+  type Consumer,
+  type ConsumerEvents,
+  type EntryPosition,
+  type PulsarClient,
+  type ReceivedEntry,
+  reasonOf,
+  SERVER_ERROR,
+} from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';
+import { acknowledgeOn } from './acknowledge.js';
 
-const POLL_MS = 500;
+export const POLL_MS = 500;
 /** A backlog can end with entries that are never delivered, such as markers and the messages of aborted transactions. */
 const SILENT_POLLS = 6;
 /** A long read asks for a quarter of what it has got so far, up to this many messages. */
@@ -15,15 +24,34 @@ const MAX_PERMITS = 20_000;
 export class HeldPartition implements ConsumerEvents {
   consumer: Consumer | undefined;
   private received: ReceivedEntry[] | undefined;
-  private at: SourcePosition | undefined;
+  /** The last delivered entry. */
+  at: SourcePosition | undefined;
   private permits = 0;
   private messages = 0;
-  private failure: string | undefined;
+  /** Why the broker has closed the consumer. */
+  failure: string | undefined;
   private readonly changed = new Notifier();
 
-  constructor(readonly place: string) {}
+  private constructor(readonly place: string) {}
+
+  /** If the partition lacks the subscription, this creates it: at the first entry, unless `startsAtEnd` is set. */
+  static async lock(
+    { client, cluster }: { readonly client: PulsarClient; readonly cluster: string },
+    partition: number,
+    options: { readonly topic: string; readonly subscription: string; readonly startsAtEnd?: boolean },
+  ): Promise<HeldPartition> {
+    const { subscription } = options;
+    const held = new HeldPartition(`${subscription} on ${cluster}, segment ${partition}`);
+    const result = await client.subscribe({ ...options, durable: true }, held);
+    if (result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy)
+      throw new Error(`applications or another isthmus process consume ${subscription} on ${cluster}. Stop them first`);
+    if (result.type !== 'subscribed') throw new Error(`${held.place}: ${reasonOf(result)}`);
+    held.consumer = result.consumer;
+    return held;
+  }
 
   readonly onEntry: ConsumerEvents['onEntry'] = (entry) => {
+    if (this.received === undefined) this.at = entry;
     this.received?.push(entry);
     this.changed.wake();
   };
@@ -35,9 +63,13 @@ export class HeldPartition implements ConsumerEvents {
 
   /** See `OpenBacklog.position`. */
   async position(): Promise<SourcePosition | undefined> {
-    const answer = await this.consumer?.lastMessageId();
-    if (answer?.type === 'answered') return boundAt(answer.markDelete);
-    throw new Error(`${this.place}: ${answer === undefined ? 'it is not locked' : reasonOf(answer)}`);
+    return boundAt((await this.ask()).markDelete);
+  }
+
+  /** Leaves out an `upTo` that is acknowledged already, because brokers refuse it. */
+  async acknowledge({ upTo, entries }: Acknowledgement): Promise<void> {
+    const isNew = upTo !== undefined && isAfter(upTo, await this.position());
+    await acknowledgeOn(this.consumer, { ...(isNew && { upTo }), entries }, this.place);
   }
 
   /** See `OpenBacklog.next`. */
@@ -58,6 +90,7 @@ export class HeldPartition implements ConsumerEvents {
     if (this.failure !== undefined) throw new Error(`${this.place}: ${this.failure}`);
     return received.splice(0).map(({ ledgerId, entryId, bytes, ackSet }) => {
       const position = { ledgerId, entryId };
+      // The broker delivers the backlog again when a transaction is aborted. The first delivery lacked its messages.
       if (!isAfter(position, this.at))
         throw new Error(`${this.place}: a transaction was aborted while the backlog was read`);
       const count = countMessages(bytes);
@@ -86,8 +119,20 @@ export class HeldPartition implements ConsumerEvents {
         }
       }
     } finally {
-      this.received = undefined;
+      this.stopReading();
     }
+  }
+
+  stopReading(): void {
+    this.at = this.received?.at(-1) ?? this.at;
+    this.received = undefined;
+  }
+
+  /** Asks for the last entry that the broker can deliver, and for the position of the subscription. */
+  async ask(): Promise<Record<'last' | 'markDelete', EntryPosition | undefined>> {
+    const answer = await this.consumer?.lastMessageId();
+    if (answer?.type === 'answered') return answer;
+    throw new Error(`${this.place}: ${answer === undefined ? 'it is not locked' : reasonOf(answer)}`);
   }
 
   private allow(messages: number): void {

@@ -1,5 +1,6 @@
 /** The subscriptions of applications on a scalable topic, for moving their consumers to another cluster. */
 export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.js';
+export { parseCursors } from './cursors.js';
 export { lockSubscription } from './locked.js';
 export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
 export { ClassicPositions } from './positions.js';

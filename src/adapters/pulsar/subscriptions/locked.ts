@@ -2,14 +2,14 @@
  * Takes over an application's subscription, to read its backlog and acknowledge selected entries. An exclusive consumer on each
  * segment locks out the application's own consumers.
  */
-import { countMessages, isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../../core/errors.js';
-import { systemClock } from '../../../platform/index.js';
+import { withSignals } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
-import { type Consumer, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { topicRequests } from '../topic/index.js';
-import { acknowledgeOn, NEVER } from './acknowledge.js';
+import { NEVER } from './acknowledge.js';
+import { HeldPartition, POLL_MS } from './held-partition.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
 import { checkTransactions } from './transactions.js';
@@ -17,32 +17,26 @@ import { hasWithheld } from './withheld.js';
 
 type Visit = (segmentId: number, entry: DeliveredEntry) => void;
 
-/** Maximum number of prefetched messages. */
-const FLOW_MESSAGES = 10_000;
-const POLL_MS = 200;
-
 /** Takes over a subscription. Throws if the topic has no subscription with this name. */
 export async function lockSubscription(options: PulsarSubscriptionOptions): Promise<LockedSubscription> {
   await statisticsOf(options);
   return new Locked(options);
 }
 
-class LockedSegment {
+interface LockedSegment {
+  readonly segmentId: number;
+  readonly topic: string;
+  readonly held: HeldPartition;
   /** Number of unacknowledged entries in this segment, as last read from the topic's statistics. */
-  backlog = 0;
-  consumer: Consumer | undefined;
-  /** Number of entries that the broker has delivered from this segment, and the first and last of them. */
-  delivered = 0;
-  /** How long the read has waited for the next entry. */
-  silentMs = 0;
-  first: SourcePosition | undefined;
-  last: SourcePosition | undefined;
-  visit: ((entry: DeliveredEntry) => void) | undefined;
-  failure: string | undefined;
-  /** True if the messages that a batch lacks may be acknowledged only in an open transaction. They then count as unacknowledged. */
-  isBitmapUnproven = false;
+  readonly backlog: number;
+}
 
-  constructor(readonly topic: string) {}
+interface SegmentRead {
+  readonly visit: Visit;
+  readonly upTo: SourcePosition | undefined;
+  /** True if the messages that a batch lacks may be acknowledged only in an open transaction. They then count as unacknowledged. */
+  readonly mayWithhold: boolean;
+  readonly signal: AbortSignal;
 }
 
 class Locked implements LockedSubscription {
@@ -65,11 +59,18 @@ class Locked implements LockedSubscription {
     // Read only the segments that exist now. New segments contain only entries that were published after this read began.
     await this.lock();
     const isWanted = ([segmentId]: readonly [number, unknown]) => upTo?.has(segmentId) ?? true;
-    const locked = new Map([...this.segments].filter(isWanted));
-    const topics = [...locked.values()].flatMap(({ backlog, topic }) => (backlog > 0 ? topic : []));
+    const locked = [...this.segments].filter(isWanted).map(([, one]) => one);
+    const topics = locked.flatMap(({ backlog, topic }) => (backlog > 0 ? topic : []));
     const unproven = await checkTransactions(this.options, topics);
-    for (const segment of locked.values()) segment.isBitmapUnproven = unproven.has(segment.topic);
-    await this.readLocked(locked, visit, upTo, signal);
+    // The signal ends the other reads if one of them fails.
+    await withSignals([signal], (signal) => {
+      const reads = locked.map((one) =>
+        this.readLocked(one, { visit, upTo: upTo?.get(one.segmentId), mayWithhold: unproven.has(one.topic), signal })
+          .catch((error: unknown) => this.unlessEmptied(one, error))
+          .finally(() => one.held.stopReading()),
+      );
+      return Promise.all(reads);
+    });
     for (const [segmentId, topic] of [...this.uncovered].filter(isWanted)) {
       const { client, subscription: name } = this.options;
       const end = upTo?.get(segmentId) ?? boundAt(await lastPositionOf(client, topic, name));
@@ -88,89 +89,63 @@ class Locked implements LockedSubscription {
     this.uncovered.clear();
   }
 
-  async acknowledge(segmentId: number, { upTo, entries }: Acknowledgement): Promise<void> {
-    const isNew = upTo !== undefined && isAfter(upTo, await this.markDelete(segmentId));
-    await acknowledgeOn(
-      this.segments.get(segmentId)?.consumer,
-      { ...(isNew && { upTo }), entries },
-      this.place(segmentId),
-    );
+  async acknowledge(segmentId: number, acknowledgement: Acknowledgement): Promise<void> {
+    const segment = this.segments.get(segmentId);
+    if (segment === undefined) throw new Error(`${this.cluster}, segment ${segmentId}: it is not locked`);
+    await segment.held.acknowledge(acknowledgement);
   }
 
   async close(): Promise<void> {
-    await Promise.all(Array.from(this.segments.values(), ({ consumer }) => consumer?.close()));
+    await Promise.all(Array.from(this.segments.values(), ({ held }) => held.consumer?.close()));
   }
 
-  /** Waits until each segment has delivered its backlog, or has passed its position in `upTo`. */
-  private async readLocked(
-    open: Map<number, LockedSegment>,
-    visit: Visit,
-    upTo: BacklogReadOptions['upTo'],
-    signal: AbortSignal,
-  ): Promise<void> {
-    const lastIds = new Map<number, SourcePosition | undefined>();
-    try {
-      for (const [segmentId, segment] of open) {
-        if (segment.delivered > 0)
-          throw new Error(`${this.cluster}: a subscription can be read only once until it is closed`);
-        const answer = await segment.consumer?.lastMessageId();
-        lastIds.set(segmentId, answer?.type === 'answered' ? entryAt(answer.last) : undefined);
-        segment.visit = (entry) => visit(segmentId, entry);
-        segment.consumer?.flow(FLOW_MESSAGES);
-      }
-      while (open.size > 0) {
-        const before = deliveredBy(open);
-        await systemClock.sleep(POLL_MS, signal);
-        const delivered = deliveredBy(open);
-        const { backlogs } = await statisticsOf(this.options);
-        for (const [segmentId, segment] of open) {
-          const [count = 0, left, bound] = [delivered.get(segmentId), backlogs.get(segmentId), upTo?.get(segmentId)];
-          if (segment.failure !== undefined) {
-            // A closed consumer is harmless only if its segment is empty or deleted.
-            if (left !== 0 && (await segmentTopicsOf(this.options)).has(segmentId)) throw new Error(segment.failure);
-          } else if (bound === undefined || isAfter(bound, segment.last)) {
-            // The first count may include markers, which are never delivered, and the current count may include new entries.
-            const isSilent = segment.delivered === before.get(segmentId);
-            segment.silentMs = isSilent ? segment.silentMs + POLL_MS : 0;
-            if (count < Math.min(segment.backlog, left ?? segment.backlog)) {
-              if (isSilent) this.prompt(segmentId, segment);
-              continue;
-            }
-            // A count is not trusted alone: the broker must also have delivered its last entry, or have fallen silent.
-            if (isAfter(lastIds.get(segmentId), segment.last) && !isSilent) continue;
-            if (count < segment.backlog) await this.checkNothingDropped(segmentId, segment);
-            if (segment.isBitmapUnproven && count < (left ?? Number.POSITIVE_INFINITY))
-              await this.checkNothingWithheld(segmentId, segment);
-          }
-          segment.visit = undefined;
-          open.delete(segmentId);
+  /** Resolves when a segment has delivered its backlog, or has passed `upTo`. */
+  private async readLocked({ segmentId, topic, held, backlog }: LockedSegment, read: SegmentRead): Promise<void> {
+    const { visit, upTo, mayWithhold, signal } = read;
+    if (held.at !== undefined)
+      throw new Error(`${this.cluster}: a subscription can be read only once until it is closed`);
+    const answer = await held.ask();
+    const end = entryAt(answer.last);
+    if (backlog === 0 && end !== undefined && hasReached(answer.markDelete, end)) return;
+    let first: SourcePosition | undefined;
+    let count = 0;
+    for (let silentMs = 0; ; ) {
+      const entries = await held.next(signal);
+      signal.throwIfAborted();
+      for (const { position, bytes, ackSet } of entries) {
+        try {
+          visit(segmentId, ackSet === undefined || mayWithhold ? { position, bytes } : { position, bytes, ackSet });
+        } catch (error) {
+          throw new Error(`${held.place}, entry ${position.ledgerId}:${position.entryId}: ${messageOf(error)}`);
         }
       }
-    } finally {
-      for (const segment of open.values()) segment.visit = undefined;
+      [first, count] = [first ?? entries[0]?.position, count + entries.length];
+      silentMs = entries.length === 0 ? silentMs + POLL_MS : 0;
+      if (upTo !== undefined && hasReached(held.at, upTo)) return;
+      // A count is not trusted alone: the broker must also have delivered its last entry, or have fallen silent.
+      if (silentMs === 0 && (end === undefined ? count < backlog : isAfter(end, held.at))) continue;
+      // The first count may include markers, which are never delivered, and the current count may include new entries.
+      if (count >= backlog || count >= ((await this.backlogOf(segmentId)) ?? backlog)) break;
+      if (silentMs > SILENCE_MS) throw new Error(`${held.place} delivers no more entries. A transaction may be open`);
     }
+    // If the broker has dropped entries that it had delivered, a smaller backlog does not show that the read is complete.
+    if (count < backlog && first !== undefined && hasReached(await held.position(), first))
+      throw new Error(`${held.place}: messages have expired while the backlog was read`);
+    // New entries may have made up the count for those that an open transaction has acknowledged.
+    const last = held.at;
+    if (!mayWithhold || last === undefined || count >= ((await this.backlogOf(segmentId)) ?? count + 1)) return;
+    if (await hasWithheld(this.options, { segmentId, topic, count, last }))
+      throw new Error(`${held.place} does not deliver its whole backlog. A transaction may be open`);
   }
 
-  /** While a segment is being sealed, the broker can stop delivering before its last entries. New permits make it read again. */
-  private prompt(segmentId: number, { consumer, silentMs }: LockedSegment): void {
-    if (silentMs > SILENCE_MS)
-      throw new Error(`${this.place(segmentId)} delivers no more entries. A transaction may be open`);
-    consumer?.flow(1);
+  /** A closed consumer is harmless only if its segment is empty or deleted. */
+  private async unlessEmptied({ segmentId, held }: LockedSegment, error: unknown): Promise<void> {
+    if (held.failure === undefined) throw error;
+    if ((await this.backlogOf(segmentId)) !== 0 && (await segmentTopicsOf(this.options)).has(segmentId)) throw error;
   }
 
-  /** If the broker has dropped entries that it had delivered, a smaller backlog does not show that the read is complete. */
-  private async checkNothingDropped(segmentId: number, { first }: LockedSegment): Promise<void> {
-    if (first === undefined || isAfter(first, await this.markDelete(segmentId))) return;
-    throw new Error(`${this.place(segmentId)}: messages have expired while the backlog was read`);
-  }
-
-  /** New entries may have made up the count for those that an open transaction has acknowledged. */
-  private async checkNothingWithheld(
-    segmentId: number,
-    { topic, delivered: count, last }: LockedSegment,
-  ): Promise<void> {
-    if (last !== undefined && (await hasWithheld(this.options, { segmentId, topic, count, last })))
-      throw new Error(`${this.place(segmentId)} does not deliver its whole backlog. A transaction may be open`);
+  private async backlogOf(segmentId: number): Promise<number | undefined> {
+    return (await statisticsOf(this.options)).backlogs.get(segmentId);
   }
 
   /** Connects an exclusive consumer to each segment that has the subscription, and forgets deleted segments. */
@@ -187,68 +162,17 @@ class Locked implements LockedSubscription {
       const [backlog, locked] = [backlogs.get(segmentId), this.segments.get(segmentId)];
       if (backlog === undefined) {
         if (locked !== undefined || unavailable.includes(segmentId)) {
-          throw new Error(`${this.place(segmentId)}: the broker does not report its backlog now`);
+          throw new Error(`${this.cluster}, segment ${segmentId}: the broker does not report its backlog now`);
         }
         if (this.options.staysPartial !== true) this.uncovered.set(segmentId, topic);
       } else if (locked === undefined) await this.subscribe(segmentId, topic, backlog);
-      else locked.backlog = backlog;
+      else this.segments.set(segmentId, { ...locked, backlog });
     }
   }
 
-  /** Connects the exclusive consumer. If the segment lacks the subscription, this creates it at the first entry. */
   private async subscribe(segmentId: number, topic: string, backlog: number, startsAtEnd = false): Promise<void> {
-    const { client, subscription } = this.options;
-    const segment = new LockedSegment(topic);
-    segment.backlog = backlog;
-    const result = await client.subscribe(
-      { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
-      {
-        onEntry: ({ ledgerId, entryId, bytes, ackSet }) => {
-          const position = { ledgerId, entryId };
-          if (!isAfter(position, segment.last)) {
-            // The broker delivers the backlog again when a transaction is aborted. The first delivery lacked its messages.
-            segment.visit = undefined;
-            segment.failure = `${this.place(segmentId)}: a transaction was aborted while the backlog was read`;
-          }
-          segment.delivered++;
-          segment.first ??= position;
-          segment.last = position;
-          if (segment.visit === undefined) return;
-          segment.consumer?.flow(countMessages(bytes));
-          try {
-            segment.visit(
-              ackSet === undefined || segment.isBitmapUnproven ? { position, bytes } : { position, bytes, ackSet },
-            );
-          } catch (error) {
-            // No later entry may be visited: a cumulative acknowledgement of it would cover this one.
-            segment.visit = undefined;
-            segment.failure = `${this.place(segmentId)}, entry ${ledgerId}:${entryId}: ${messageOf(error)}`;
-          }
-        },
-        onClosed: (closed) => {
-          segment.failure = `${this.place(segmentId)}: ${reasonOf(closed)}`;
-        },
-      },
-    );
-    if (result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy) {
-      throw new Error(`${this.place(segmentId)}: another consumer or isthmus process is using ${subscription}`);
-    }
-    if (result.type !== 'subscribed') throw new Error(`${this.place(segmentId)}: ${reasonOf(result)}`);
-    segment.consumer = result.consumer;
-    this.segments.set(segmentId, segment);
+    const { subscription } = this.options;
+    const held = await HeldPartition.lock(this.options, segmentId, { topic, subscription, startsAtEnd });
+    this.segments.set(segmentId, { segmentId, topic, held, backlog });
   }
-
-  private async markDelete(segmentId: number) {
-    const answer = await this.segments.get(segmentId)?.consumer?.lastMessageId();
-    if (answer?.type === 'answered') return answer.markDelete;
-    throw new Error(`${this.place(segmentId)}: ${answer === undefined ? 'it is not locked' : reasonOf(answer)}`);
-  }
-
-  private place(segmentId: number): string {
-    return `${this.cluster}, segment ${segmentId}`;
-  }
-}
-
-function deliveredBy(segments: ReadonlyMap<number, LockedSegment>): ReadonlyMap<number, number> {
-  return new Map(Array.from(segments, ([segmentId, { delivered }]) => [segmentId, delivered]));
 }

@@ -1,7 +1,6 @@
 /** Locks the subscriptions of applications on single partitions or segments, without the statistics of the whole topic. */
 import { IsthmusError } from '../../../core/errors.js';
 import { allEnded } from '../../../platform/index.js';
-import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { HeldPartition } from './held-partition.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
@@ -56,13 +55,6 @@ export class PartitionLocks {
   }
 
   private async lock(subscription: string, partition: number): Promise<HeldPartition> {
-    const { client, cluster } = this.options;
-    const held = new HeldPartition(`${subscription} on ${cluster}, segment ${partition}`);
-    const result = await client.subscribe({ topic: this.topicOf(partition), subscription, durable: true }, held);
-    if (result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy)
-      throw new Error(`applications or another isthmus process consume ${subscription} on ${cluster}. Stop them first`);
-    if (result.type !== 'subscribed') throw new Error(`${held.place}: ${reasonOf(result)}`);
-    held.consumer = result.consumer;
-    return held;
+    return HeldPartition.lock(this.options, partition, { topic: this.topicOf(partition), subscription });
   }
 }

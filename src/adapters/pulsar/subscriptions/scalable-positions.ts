@@ -1,9 +1,8 @@
 /** The subscriptions of a scalable topic, as a cut-over uses them. Brokers do not show the cursors of its segments. */
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import type { SourcePosition } from '../../../core/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../ports/index.js';
 import { isClassic } from '../admin/index.js';
-import { acknowledgeOn } from './acknowledge.js';
 import { ledgersOf } from './ledgers.js';
 import { PartitionLocks, type PositionOptions } from './partition-locks.js';
 import { completeSubscriptions } from './segments.js';
@@ -51,14 +50,7 @@ export class ScalablePositions implements CountedTopic {
 
   async hold(subscription: string, segmentIds: readonly number[]): ReturnType<CountedTopic['hold']> {
     const { using, close } = await this.locks.hold(subscription, segmentIds);
-    return {
-      close,
-      acknowledge: (segmentId, { upTo, entries }) =>
-        using(segmentId, async (one) => {
-          const isNew = upTo !== undefined && isAfter(upTo, await one.position());
-          await acknowledgeOn(one.consumer, { ...(isNew && { upTo }), entries }, one.place);
-        }),
-    };
+    return { close, acknowledge: (segmentId, all) => using(segmentId, (one) => one.acknowledge(all)) };
   }
 
   /** The partitions of a migrated topic show their transactions. For all other segments, the answer is the same. */

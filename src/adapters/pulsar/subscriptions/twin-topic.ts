@@ -12,7 +12,6 @@ import { acknowledgeOn, commandsOf } from './acknowledge.js';
 import { parseCursors } from './cursors.js';
 import type { PositionOptions } from './partition-locks.js';
 
-const REPLICATOR = 'pulsar.repl.';
 const UNPROVEN = 'isthmus.unproven';
 const FORGOTTEN = 'isthmus.forgotten';
 const SUBSCRIPTION = z.object({
@@ -123,8 +122,6 @@ export class PulsarTwinTopic implements TwinTopic {
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, TwinPartition] {
     const cursors = parseCursors(statistics);
-    const replicators = [...cursors.acknowledged].filter(([name]) => name.startsWith(REPLICATOR));
-    const replicated = new Map(replicators.map(([name, passed]) => [name.slice(REPLICATOR.length), passed]));
     const createdAtMs = async () => {
       const [ledgerId, known] = [cursors.deleted[0]?.[1].ledgerId, this.created.get(partition)];
       if (known !== undefined && known.ledgerId === ledgerId) return known.atMs;
@@ -133,7 +130,7 @@ export class PulsarTwinTopic implements TwinTopic {
       this.created.set(partition, { ledgerId, atMs });
       return atMs;
     };
-    return [partition, { ...cursors, replicated, createdAtMs }];
+    return [partition, { ...cursors, createdAtMs }];
   }
 
   private nameOf(partition: number): string {
