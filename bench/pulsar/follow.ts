@@ -113,7 +113,9 @@ async function measureTopics(): Promise<void> {
       }
     });
     console.log(`  age of the oldest acknowledgement that the standby lacks, in ${lags.length} samples:`);
-    console.log(`    median ${median(lags).toFixed(1)} s, at most ${Math.max(...lags).toFixed(1)} s`);
+    const most = lags.toSorted((a, b) => a - b)[Math.floor(0.99 * lags.length)] ?? Number.NaN;
+    const [middle, longest] = [median(lags).toFixed(1), Math.max(...lags).toFixed(1)];
+    console.log(`    median ${middle} s, 99 % within ${most.toFixed(1)} s, at most ${longest} s`);
     console.log(
       `  the subscription is locked in ${((100 * held.filter(Boolean).length) / held.length).toFixed(1)} % of them`,
     );

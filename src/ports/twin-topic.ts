@@ -31,10 +31,17 @@ export interface TwinTopic {
   partitions(): Promise<ReadonlyMap<number, TwinPartition>>;
   /** Replaces all that is stored with a subscription. */
   mark(subscription: string, partition: number, marks: Marks, properties: object | undefined): Promise<void>;
-  /** Visits the entries of a range that consumers would get, until `visit` returns false. It changes no subscription. */
+  /**
+   * Visits the entries of a range that consumers would get, until `visit` returns false. It changes no subscription. If an open
+   * transaction holds entries back, it calls `onHeldBack` and ends. Without that function, it waits.
+   */
   read(
     partition: number,
-    range: { readonly after: SourcePosition | undefined; readonly through: SourcePosition },
+    range: {
+      readonly after: SourcePosition | undefined;
+      readonly through: SourcePosition;
+      readonly onHeldBack?: (() => void) | undefined;
+    },
     visit: (entry: StoredEntry) => boolean,
     signal: AbortSignal,
   ): Promise<void>;

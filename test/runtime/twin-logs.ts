@@ -1,4 +1,5 @@
 /** One partition on clusters that copy it themselves, as plain lists. It is fast enough for random courses and long backlogs. */
+import { expect } from 'vitest';
 import {
   encodeMessage,
   hasReached,
@@ -28,6 +29,8 @@ export class Log implements TwinTopic {
   marks: Marks = {};
   /** The entries that readers have got. */
   reads = 0;
+  /** The first entry of an open transaction. Readers get nothing from there on. */
+  openTransaction: Stored | undefined;
   private next = { ledgerId: 1n, entryId: 0n };
   /** By destination: the own entries that are not copied yet. */
   private readonly unsent = new Map<Log, Stored[]>();
@@ -119,10 +122,11 @@ export class Log implements TwinTopic {
     this.marks = marks;
   }
 
-  async read(...[, { after, through }, visit]: Parameters<TwinTopic['read']>): Promise<void> {
+  async read(...[, { after, through, onHeldBack }, visit]: Parameters<TwinTopic['read']>): Promise<void> {
     for (const entry of this.entries) {
-      if (entry.id === undefined || hasReached(after, entry.position)) continue;
       if (!hasReached(through, entry.position)) return;
+      if (entry === this.openTransaction) return (onHeldBack ?? expect.unreachable)();
+      if (entry.id === undefined || hasReached(after, entry.position)) continue;
       this.reads++;
       if (!visit(entry)) return;
     }
@@ -154,7 +158,8 @@ export function threeLogs(): readonly [east: Log, west: Log, north: Log] {
 
 /** Returns a function that makes one round of a follower. */
 export function follower(from: Log, to: Log) {
-  const direction = new TwinDirection({ from, to, signal: new AbortController().signal }, new ConcurrencyLimit(1));
+  const { signal } = new AbortController();
+  const direction = new TwinDirection({ from, to, signal, isImpatient: true }, new ConcurrencyLimit(1));
   return async () => {
     const [source, destination] = await Promise.all(
       [from, to].map(async (log) => (await log.subscriptions())?.get(SUBSCRIPTION)),

@@ -18,7 +18,7 @@ const KINDS = [
   'roll',
 ] as const;
 const step = fc.record({
-  kind: fc.constantFrom(...KINDS, 'trim', 'restart', 'round', 'round', 'round'),
+  kind: fc.constantFrom(...KINDS, 'trim', 'restart', 'begin', 'commit', 'round', 'round', 'round'),
   cluster: fc.nat(2),
   other: fc.nat(2),
   count: fc.constantFrom(1, 2, 7, 120, 700),
@@ -53,10 +53,13 @@ describe('a follower of twins', () => {
         if (kind === 'ack') consume(east.open.slice(other, other + count));
         if (kind === 'ackSome') consume(east.open.slice(count).filter((_, index) => index % 3 > 0));
         if (kind === 'roll') log.roll();
+        if (kind === 'begin' && log === west) log.openTransaction ??= log.entries.at(-1);
+        if (kind === 'commit') log.openTransaction = undefined;
         if (kind === 'trim') east.trim();
         if (kind === 'restart') round = follower(east, west);
         if (kind === 'round') await check();
       }
+      west.openTransaction = undefined;
       for (const from of logs) for (const to of logs) from.send(to);
       consume(east.open.slice(1));
       await check();
@@ -110,6 +113,36 @@ describe('a follower of twins', () => {
       await round();
     }
     expect(west.open.map(({ id }) => id)).toEqual(east.open.map(({ id }) => id));
+  });
+
+  it('acknowledges up to an open transaction on the standby, reports it, and follows the rest after its end', async () => {
+    const [east, west] = threeLogs();
+    const round = follower(east, west);
+    east.publish(4);
+    east.send(west, 2);
+    west.publish(1);
+    west.openTransaction = west.entries.at(-1);
+    east.send(west);
+    acknowledge(east.open);
+    expect(await round()).toMatchObject({ messages: 2, isBlocked: false });
+    expect(await round()).toMatchObject({ messages: 0, isBlocked: true });
+    expect(west.open).toHaveLength(3);
+    west.openTransaction = undefined;
+    expect(await round()).toMatchObject({ messages: 2, isBlocked: false });
+    expect(west.open.map(({ origin }) => origin)).toEqual(['west']);
+  });
+
+  it('follows while a transaction stays open on the source', async () => {
+    const [east, west] = threeLogs();
+    const round = follower(east, west);
+    east.publish(4);
+    east.send(west, 3);
+    east.openTransaction = east.entries.at(-1);
+    for (const entry of east.entries.slice(0, 3)) {
+      acknowledge([entry]);
+      expect(await round()).toMatchObject({ messages: 1, isBlocked: false, skips: false });
+    }
+    expect(await round()).toMatchObject({ messages: 0, isBlocked: false, skips: false });
   });
 
   it('never carries back what the standby has stored, dropped and deleted between two rounds', async () => {

@@ -6,8 +6,8 @@ const POSITION = 'core/subscriptions/moved-position.ts';
 const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   {
     what: 'a gap in the acknowledgements is ignored',
-    file: POSITION,
-    from: '[entry.before, position]',
+    file: 'core/subscriptions/plan.ts',
+    from: '[before, position]',
     to: '[undefined, position]',
     breaks: ['consumers'],
   },

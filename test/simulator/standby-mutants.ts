@@ -21,8 +21,8 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'standby world: markers stay open on the standby',
     file: 'core/subscriptions/twin-transfer.ts',
-    from: '?? [], hidden)',
-    to: '?? [], [])',
+    from: 'if (run !== undefined) position',
+    to: 'if (false) position',
     test,
   },
   {

@@ -1,4 +1,4 @@
-/** A set of entries by their identity on all clusters. It needs about one bit for each entry, because their positions are dense. */
+/** Sets of entries by their identity on all clusters. */
 import type { SourcePosition } from '../entry/index.js';
 
 /** Where an entry was first stored. A restored or rebuilt cluster repeats positions, so the publish time belongs to it. */
@@ -10,6 +10,7 @@ export interface Identity {
 
 const BLOCK_ENTRIES = 1_024n;
 
+/** It needs about one bit for each entry, because their positions are dense. */
 export class EntrySet {
   /** In the order in which they were begun. */
   private readonly blocks = new Map<string, { bits: bigint; newestMs: number }>();
@@ -48,6 +49,52 @@ export class EntrySet {
   private keyOf({ cluster, position: { ledgerId, entryId }, publishTimeMs }: Identity): string {
     return [ledgerId, entryId / BLOCK_ENTRIES, Math.floor(publishTimeMs / this.precisionMs), cluster].join(' ');
   }
+}
+
+/** About ten million entries with gaps between them. */
+const MAX_BLOCKS = 10_000;
+
+/**
+ * The entries of a backlog, in limited memory. Each ledger has one run without gaps, and bits for its other entries. When
+ * no room is left for bits, the run is widened over its gaps. The publish times of a ledger show positions that a restore repeats.
+ */
+export class BacklogSet {
+  private readonly runs = new Map<string, Run>();
+  private readonly bits = new EntrySet(Number.POSITIVE_INFINITY);
+
+  /** Returns false if the set certainly had the entry. */
+  add(entry: Identity): boolean {
+    if (this.has(entry) === 'yes') return false;
+    const [id, atMs] = [entry.position.entryId, entry.publishTimeMs];
+    const run = this.runs.get(ledgerOf(entry)) ?? { first: id, last: id, oldestMs: atMs, newestMs: atMs };
+    this.runs.set(ledgerOf(entry), run);
+    [run.oldestMs, run.newestMs] = [Math.min(run.oldestMs, atMs), Math.max(run.newestMs, atMs)];
+    const isApart = id < run.first - 1n || id > run.last + 1n;
+    if (!isApart || this.bits.size >= MAX_BLOCKS) {
+      run.hasGaps ||= isApart;
+      if (id < run.first) run.first = id;
+      if (id > run.last) run.last = id;
+    } else if (run.last - run.first < BLOCK_ENTRIES) {
+      // A short run makes room for the next one, because most gaps are at the start of a backlog.
+      for (let entryId = run.first; entryId <= run.last; entryId++)
+        this.bits.add({ ...entry, position: { ...entry.position, entryId } });
+      [run.first, run.last] = [id, id];
+    } else this.bits.add(entry);
+    return true;
+  }
+
+  has(entry: Identity): 'yes' | 'maybe' | 'no' {
+    const [run, { position, publishTimeMs }] = [this.runs.get(ledgerOf(entry)), entry];
+    if (run === undefined || publishTimeMs < run.oldestMs || publishTimeMs > run.newestMs) return 'no';
+    if (position.entryId < run.first || position.entryId > run.last) return this.bits.has(entry) ? 'yes' : 'no';
+    return run.hasGaps ? 'maybe' : 'yes';
+  }
+}
+
+type Run = { first: bigint; last: bigint; oldestMs: number; newestMs: number; hasGaps?: boolean };
+
+function ledgerOf({ cluster, position }: Identity): string {
+  return `${position.ledgerId} ${cluster}`;
 }
 
 function bitOf({ position }: Identity): bigint {

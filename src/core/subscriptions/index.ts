@@ -2,6 +2,9 @@
  * Decides which messages may be acknowledged on one cluster (the destination), because the consumers of a subscription have
  * acknowledged them on another (the source). An acknowledgement cannot be undone, but a redelivery can be tolerated.
  *
+ * Every transfer goes the same way: it reads the destination in stored order, some evidence judges each entry, and the plan turns
+ * those verdicts into acknowledgements and counts (plan.ts). Only the evidence differs, because brokers show different facts.
+ *
  * Invariant: a message is acknowledged on the destination only if there is evidence for both of these facts.
  *
  * 1. The source has stored the message (arrivals.ts). Either the message was published there, or the replication cursor from its
@@ -35,7 +38,7 @@ export * from './history.js';
 export * from './moved-position.js';
 export * from './partition-pass.js';
 export * from './plan.js';
-export { countEntries, openRuns, type PositionRanges, rangeOfEntry, unionOf } from './position-ranges.js';
+export { countEntries, openRuns, type PositionRanges, prefixOf, rangeOfEntry, unionOf } from './position-ranges.js';
 export * from './segment-progress.js';
 export * from './source-cursor.js';
 export * from './standby-position.js';

@@ -7,14 +7,14 @@
  * it starts again with the stretches that are wholly consumed.
  */
 import { FIRST_POSITION, hasReached, later, type SourcePosition } from '../entry/index.js';
-import type { StoredEntry } from '../replication/index.js';
-import { countUnacknowledged, type DeliveredEntry } from './ack-set.js';
-import { acknowledgementsOf } from './plan.js';
+import type { DeliveredEntry } from './ack-set.js';
+import { type Needed, type PlannedEntry, SegmentPlan, TransferPlan } from './plan.js';
 import {
   appendRange,
   countEntries,
   type PositionRanges,
   prefixOf,
+  type Range,
   rangeAt,
   rangeOfEntry,
   rangeOfRun,
@@ -42,11 +42,8 @@ export interface PreparedPosition {
 }
 
 /** An entry of the destination. */
-export interface JudgedEntry extends StoredEntry {
+export interface JudgedEntry extends PlannedEntry {
   readonly partition: number;
-  /** Consumers get no entry between this position and the entry. */
-  readonly before: SourcePosition | undefined;
-  readonly messages: number;
   /** Undefined unless the source has certainly stored the entry. */
   readonly original: Original | undefined;
 }
@@ -60,13 +57,10 @@ const NONE: PositionRanges = [];
 export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
   /** The present acknowledgements in the partitions that have the subscription. */
   readonly destination: ByPartition;
+  readonly plan = new TransferPlan();
   private readonly known: PreparedPosition;
-  private readonly found = new Map<number, PositionRanges[number][]>();
   /** By source partition: the batches that are partly acknowledged. */
-  private readonly batches = new Map<number, PositionRanges[number][]>();
-  /** By destination partition: the acknowledgements for the copies of those batches. */
-  private readonly parts = new Map<number, Acknowledgement['entries'][number][]>();
-  private readonly counted = { messages: 0, entries: 0, withheld: 0, withheldUnproven: 0, notDelivered: 0 };
+  private readonly batches = new Map<number, Range[]>();
 
   constructor(
     readonly name: string,
@@ -83,12 +77,19 @@ export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
       source.includes(prepared.source) &&
       [...prepared.consumed].every(([partition, { length }]) => length === 0 || this.destination.has(partition));
     this.known = isValid ? prepared : this.consumedStretches(surveys);
+    for (const [id, acknowledged] of this.destination)
+      this.plan.segments.set(
+        id,
+        new SegmentPlan(partitions.get(id)?.ledgers, acknowledged, this.known.consumed.get(id)),
+      );
   }
 
   /** Adds a partly acknowledged batch of the source, in stored order and before the first `add`. */
   addBatch(partition: number, batch: DeliveredEntry): void {
     this.rests?.add(batch);
-    appendRange(listIn(this.batches, partition), rangeOfEntry(batch.position));
+    const ranges = this.batches.get(partition) ?? [];
+    appendRange(ranges, rangeOfEntry(batch.position));
+    this.batches.set(partition, ranges);
   }
 
   /** No message after this position of a source partition is acknowledged. */
@@ -115,7 +116,7 @@ export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
       return [changed, batches.get(from) ?? NONE].some((ranges) => rangeAt(ranges, ...bounds) !== undefined);
     };
     const prefix = prefixOf(consumed ?? NONE);
-    const unchanged: PositionRanges[number][] = [];
+    const unchanged: Range[] = [];
     for (const [index, { through, originals }] of stretches.entries()) {
       const after = stretches[index - 1]?.through;
       if (hasReached(prefix, through) || rangeAt(ahead, after ?? FIRST_POSITION, through) !== undefined) continue;
@@ -126,71 +127,58 @@ export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
 
   /** Judges an entry of the destination. Add the entries of each partition in stored order. */
   add(entry: JudgedEntry): void {
-    const { partition, position, original, messages } = entry;
-    const { counted } = this;
-    if (rangeAt(this.known.consumed.get(partition) ?? NONE, position) !== undefined) return;
-    const isAcknowledged = rangeAt(this.destination.get(partition) ?? NONE, position) !== undefined;
-    if (original !== undefined && this.source.isConsumed(original)) {
-      appendRange(listIn(this.found, partition), [entry.before, position]);
-      counted.messages += messages;
-      if (!isAcknowledged) counted.entries++;
-      return;
-    }
-    const isPart =
-      original?.partition !== undefined && rangeAt(this.batches.get(original.partition) ?? NONE, original.position);
-    const needed = (isPart && this.rests?.remaining(entry, '')) || 'all';
-    const left =
-      needed === 'all' ? messages : needed === 'none' ? 0 : countUnacknowledged({ ...entry, ackSet: needed });
-    counted.withheld += isAcknowledged ? messages : messages - left;
-    if (isAcknowledged) counted[original === undefined ? 'withheldUnproven' : 'notDelivered'] += left;
-    else if (needed !== 'all')
-      listIn(this.parts, partition).push({ position, ...(needed !== 'none' && { ackSet: needed }) });
-  }
-
-  /** Adds a range without entries for consumers, so that it does not stay in a backlog that is otherwise empty. */
-  addEmpty(partition: number, after: SourcePosition | undefined, through: SourcePosition): void {
-    if (hasReached(prefixOf(this.consumedIn(partition)), after))
-      appendRange(listIn(this.found, partition), [after, through]);
+    if (rangeAt(this.known.consumed.get(entry.partition) ?? NONE, entry.position) === undefined)
+      this.plan.of(entry.partition).add(entry, this.needed(entry));
   }
 
   get prepared(): PreparedPosition {
-    const { known, counted } = this;
-    const source = this.source.acknowledged;
-    const consumed = new Map(
-      Array.from(this.destination.keys(), (partition) => [partition, this.consumedIn(partition)]),
-    );
-    return { source, consumed, messages: known.messages + counted.messages, entries: known.entries + counted.entries };
-  }
-
-  /** `stored` counts the messages of the partitions that have the subscription. */
-  counts(stored: { readonly messages: number; readonly unproven: number }) {
-    const { known, counted } = this;
-    const parts = [...this.parts.values()].flat();
-    const divided = parts.filter(({ ackSet }) => ackSet !== undefined).length;
+    const { known, plan } = this;
     return {
-      acknowledged: known.entries + counted.entries + parts.length - divided,
-      divided,
-      remaining: stored.messages - known.messages - counted.messages - counted.withheld,
-      unproven: stored.unproven - counted.withheldUnproven,
-      notDelivered: counted.notDelivered,
+      source: this.source.acknowledged,
+      consumed: new Map(Array.from(plan.segments, ([partition, { consumed }]) => [partition, consumed])),
+      messages: known.messages + plan.sum('consumed'),
+      entries: known.entries + plan.sum('entries'),
     };
   }
 
-  /** The number of entries that have to be acknowledged one by one, because they follow a gap. */
-  get singleEntries(): number {
-    return [...this.destination.keys()].reduce((sum, partition) => sum + countEntries(this.openIn(partition).runs), 0);
+  /** `stored` counts the messages of the partitions that have the subscription, also those that this pass has not judged. */
+  counts(stored: { readonly messages: number; readonly unproven: number }) {
+    const { known, plan } = this;
+    const { acknowledged, divided, remaining } = plan.counts;
+    return {
+      acknowledged: known.entries + acknowledged,
+      divided,
+      remaining: stored.messages - known.messages - plan.sum('judged') + remaining,
+      unproven: stored.unproven - plan.sum('skippedUnproven'),
+      notDelivered: plan.sum('skipped'),
+    };
   }
 
-  /** The acknowledgements that the destination lacks in a partition. */
+  get singleEntries(): number {
+    return [...this.plan.segments.values()].reduce((sum, { singleEntries }) => sum + singleEntries, 0);
+  }
+
   acknowledgements(partition: number): Iterable<Acknowledgement> {
-    return acknowledgementsOf({ ...this.openIn(partition), parts: this.parts.get(partition) ?? [] });
+    return this.plan.of(partition).acknowledgements();
+  }
+
+  private needed(entry: JudgedEntry): Needed {
+    const { original } = entry;
+    if (original === undefined) return 'unproven';
+    if (this.source.isConsumed(original)) return 'none';
+    const isPart =
+      original.partition !== undefined && rangeAt(this.batches.get(original.partition) ?? NONE, original.position);
+    const needed = (isPart && this.rests?.remaining(entry, '')) || 'all';
+    // An empty bitmap keeps the copy out of `consumed`, because its original is not in `source`.
+    return needed === 'none' ? [] : needed;
   }
 
   private consumedStretches(surveys: Surveys): PreparedPosition {
-    const found = { source: new Map(), consumed: new Map<number, PositionRanges[number][]>(), messages: 0, entries: 0 };
+    const found = { source: new Map(), consumed: new Map<number, Range[]>(), messages: 0, entries: 0 };
     for (const [partition, done] of this.destination) {
       const stretches = surveys.get(partition)?.stretches ?? [];
-      const ranges = listIn(found.consumed, partition);
+      const ranges: Range[] = [];
+      found.consumed.set(partition, ranges);
       let entries = 0;
       for (const [index, stretch] of stretches.entries()) {
         if (!this.source.covers(stretch)) continue;
@@ -203,24 +191,4 @@ export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
     }
     return found;
   }
-
-  private openIn(partition: number) {
-    const [consumed, done] = [this.consumedIn(partition), this.destination.get(partition) ?? NONE];
-    const prefix = prefixOf(consumed);
-    const later = withoutRanges(prefix === undefined ? consumed : consumed.slice(1), done);
-    return {
-      upTo: hasReached(prefixOf(done), prefix) ? undefined : prefix,
-      runs: runsIn(later, this.partitions.get(partition)?.ledgers ?? []),
-    };
-  }
-
-  private consumedIn(partition: number): PositionRanges {
-    return unionOf(this.known.consumed.get(partition) ?? NONE, this.found.get(partition) ?? NONE);
-  }
-}
-
-function listIn<T>(lists: Map<number, T[]>, partition: number): T[] {
-  const list = lists.get(partition) ?? [];
-  if (list.length === 0) lists.set(partition, list);
-  return list;
 }

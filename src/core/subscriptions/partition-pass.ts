@@ -108,7 +108,9 @@ export class PartitionPass {
     const { partition, ledgers } = this.options;
     const end = ledgers.at(-1);
     if (end === undefined || hasReached(this.survey.judged, end)) return;
-    for (const one of this.positions.keys()) one.addEmpty(partition, this.survey.judged, end);
+    // The markers at the end must not stay in a backlog that is otherwise empty.
+    for (const plan of Array.from(this.positions.keys(), (one) => one.plan.of(partition)))
+      if (hasReached(prefixOf(plan.consumed), this.survey.judged)) plan.addEmpty([this.survey.judged, end]);
     this.leaveOut(end);
   }
 

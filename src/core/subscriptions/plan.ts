@@ -1,7 +1,20 @@
-/** Turns consumed entries into acknowledgements. Their memory depends on the number of gaps, and not on the number of entries. */
-import type { SourcePosition } from '../entry/index.js';
+/**
+ * The plan of every transfer. It takes the entries of the destination in stored order, each with the verdict of some evidence, and
+ * returns the acknowledgements. Its memory depends on the number of gaps, and not on the number of entries.
+ */
+import { hasReached, isAfter, type SourcePosition } from '../entry/index.js';
 import { countUnacknowledged, type DeliveredEntry } from './ack-set.js';
-import type { EntryRun } from './position-ranges.js';
+import {
+  appendRange,
+  countEntries,
+  type PositionRanges,
+  prefixOf,
+  type Range,
+  rangeAt,
+  runsIn,
+  unionOf,
+  withoutRanges,
+} from './position-ranges.js';
 import type { Acknowledgement } from './segment-progress.js';
 
 /**
@@ -10,83 +23,124 @@ import type { Acknowledgement } from './segment-progress.js';
  */
 export type Needed = 'all' | 'none' | 'unproven' | readonly bigint[];
 
-/** The acknowledgements for one segment: a prefix, the entries after a gap, and parts of batches. */
-export interface Consumed {
-  readonly upTo?: SourcePosition | undefined;
-  readonly runs: readonly EntryRun[];
-  readonly parts: Acknowledgement['entries'];
+export interface PlannedEntry extends DeliveredEntry {
+  /** Consumers get no entry between this position and the entry. */
+  readonly before: SourcePosition | undefined;
+  readonly messages: number;
 }
 
 /** Limits the memory for single acknowledgements. */
 const ENTRIES_AT_ONCE = 50_000;
 
-export function* acknowledgementsOf({ upTo, runs, parts }: Consumed): Generator<Acknowledgement, void, undefined> {
-  let next = { ...(upTo && { upTo }), entries: [...parts] };
-  for (const { ledgerId, first, last } of runs) {
-    for (let entryId = first; entryId <= last; entryId++) {
-      if (next.entries.push({ position: { ledgerId, entryId } }) < ENTRIES_AT_ONCE) continue;
-      yield next;
-      next = { entries: [] };
-    }
-  }
-  if (next.upTo !== undefined || next.entries.length > 0) yield next;
-}
+export class SegmentPlan {
+  /** `entries` are consumed and not acknowledged yet. The others count messages. */
+  readonly counts = { entries: 0, judged: 0, consumed: 0, remaining: 0, unproven: 0, skipped: 0, skippedUnproven: 0 };
+  /** The acknowledgements for batches that have a bitmap. */
+  readonly parts: Acknowledgement['entries'][number][] = [];
+  private readonly found: Range[] = [];
+  private readonly ledgers: SourcePosition[];
+  readonly acknowledged: Range[];
 
-interface SegmentPlan extends Consumed {
-  upTo?: SourcePosition;
-  readonly runs: EntryRun[];
-  readonly parts: Pick<DeliveredEntry, 'position' | 'ackSet'>[];
-  /** True after the first entry that stays unacknowledged. A cumulative acknowledgement must end before that entry. */
-  isKeeping: boolean;
-}
-
-/** Collects the consumed entries of a backlog that is delivered in full, and counts the messages that stay. */
-export class AcknowledgementPlan {
-  /** Entries that are acknowledged wholly and in part, and messages that stay. `remaining` includes `unproven`. */
-  readonly counts = { acknowledged: 0, divided: 0, remaining: 0, unproven: 0 };
-  private readonly plans = new Map<number, SegmentPlan>();
-  private readonly ranges = new Map<number, number>();
-  /** The segments whose latest entry stays. */
-  private readonly inGap = new Set<number>();
-
-  get segments(): ReadonlyMap<number, Consumed> {
-    return this.plans;
+  /** Takes the cursor of the destination, and what earlier passes have found consumed. Without a cursor, use `addDelivered`. */
+  constructor(
+    ledgers: readonly SourcePosition[] = [],
+    acknowledged: PositionRanges = [],
+    private readonly known: PositionRanges = [],
+  ) {
+    [this.ledgers, this.acknowledged] = [[...ledgers], [...acknowledged]];
   }
 
-  /** The highest number of separate ranges that one segment acknowledges after an entry that stays. A broker stores each range. */
-  get mostRanges(): number {
-    return Math.max(0, ...this.ranges.values());
+  get consumed(): PositionRanges {
+    return unionOf(this.known, this.found);
   }
 
-  /** Adds the next entry of a segment's backlog. The caller must not leave out an entry. */
-  add(segmentId: number, entry: DeliveredEntry, needed: Needed): void {
+  /** The number of separate ranges after an entry that stays. A broker stores each of them. */
+  get ranges(): number {
+    return this.consumed.filter(([after]) => after !== undefined).length;
+  }
+
+  /** The number of entries that have to be acknowledged one by one, because they follow a gap. */
+  get singleEntries(): number {
+    return countEntries(this.open().runs);
+  }
+
+  add({ position, before, bytes, messages }: PlannedEntry, needed: Needed): void {
     const { counts } = this;
-    const { position, bytes } = entry;
-    const plan = this.plans.get(segmentId) ?? { runs: [], parts: [], isKeeping: false };
-    this.plans.set(segmentId, plan);
+    const isAcknowledged = rangeAt(this.acknowledged, position) !== undefined;
+    counts.judged += messages;
     if (needed === 'none') {
-      counts.acknowledged++;
-      if (this.inGap.delete(segmentId)) this.ranges.set(segmentId, (this.ranges.get(segmentId) ?? 0) + 1);
-      if (plan.isKeeping) appendEntry(plan.runs, position);
-      else plan.upTo = position;
+      this.addEmpty([before, position]);
+      counts.consumed += messages;
+      if (!isAcknowledged) counts.entries++;
       return;
     }
-    plan.isKeeping = true;
-    this.inGap.add(segmentId);
-    if (typeof needed === 'string') {
-      const messages = countUnacknowledged(entry);
-      counts.remaining += messages;
-      if (needed === 'unproven') counts.unproven += messages;
-    } else {
-      plan.parts.push({ position, ackSet: needed });
-      counts.divided++;
-      counts.remaining += countUnacknowledged({ bytes, ackSet: needed });
+    const left = typeof needed === 'string' ? messages : countUnacknowledged({ bytes, ackSet: needed });
+    if (isAcknowledged) counts[needed === 'unproven' ? 'skippedUnproven' : 'skipped'] += left;
+    else {
+      counts.remaining += left;
+      if (needed === 'unproven') counts.unproven += left;
+      if (typeof needed !== 'string') this.parts.push({ position, ...(left > 0 && { ackSet: needed }) });
     }
+  }
+
+  /** Adds the next entry of a backlog that is delivered in full. The entries that the broker leaves out show its cursor. */
+  addDelivered(entry: DeliveredEntry, needed: Needed): void {
+    const { position } = entry;
+    const [before, previous] = [this.ledgers.at(-1), { ...position, entryId: position.entryId - 1n }];
+    if (before?.ledgerId === position.ledgerId) this.ledgers.pop();
+    this.ledgers.push(position);
+    if (needed === 'none' && isAfter(previous, before)) this.acknowledged.push([before, previous]);
+    this.add({ ...entry, before, messages: countUnacknowledged(entry) }, needed);
+  }
+
+  /** Adds the next range in which consumers need nothing. */
+  addEmpty(range: Range): void {
+    appendRange(this.found, range);
+  }
+
+  /** The acknowledgements that the destination lacks. */
+  *acknowledgements(): Generator<Acknowledgement, void, undefined> {
+    const { upTo, runs } = this.open();
+    let next = { ...(upTo && { upTo }), entries: [...this.parts] };
+    for (const { ledgerId, first, last } of runs) {
+      for (let entryId = first; entryId <= last; entryId++) {
+        if (next.entries.push({ position: { ledgerId, entryId } }) < ENTRIES_AT_ONCE) continue;
+        yield next;
+        next = { entries: [] };
+      }
+    }
+    if (next.upTo !== undefined || next.entries.length > 0) yield next;
+  }
+
+  private open() {
+    const { consumed, acknowledged } = this;
+    const prefix = prefixOf(consumed);
+    return {
+      upTo: hasReached(prefixOf(acknowledged), prefix) ? undefined : prefix,
+      runs: runsIn(withoutRanges(prefix === undefined ? consumed : consumed.slice(1), acknowledged), this.ledgers),
+    };
   }
 }
 
-function appendEntry(runs: EntryRun[], { ledgerId, entryId }: SourcePosition): void {
-  const run = runs.at(-1);
-  if (run?.ledgerId === ledgerId && run.last + 1n === entryId) runs[runs.length - 1] = { ...run, last: entryId };
-  else runs.push({ ledgerId, first: entryId, last: entryId });
+/** The plans of the segments of a topic, for one subscription. */
+export class TransferPlan {
+  constructor(readonly segments = new Map<number, SegmentPlan>()) {}
+
+  /** Entries that are acknowledged wholly and in part, and messages that stay. `remaining` includes `unproven`. */
+  get counts(): Record<'acknowledged' | 'divided' | 'remaining' | 'unproven', number> {
+    const parts = [...this.segments.values()].flatMap((one) => one.parts);
+    const divided = parts.filter(({ ackSet }) => ackSet !== undefined).length;
+    const acknowledged = this.sum('entries') + parts.length - divided;
+    return { acknowledged, divided, remaining: this.sum('remaining'), unproven: this.sum('unproven') };
+  }
+
+  of(segmentId: number): SegmentPlan {
+    const plan = this.segments.get(segmentId) ?? new SegmentPlan();
+    this.segments.set(segmentId, plan);
+    return plan;
+  }
+
+  sum(name: keyof SegmentPlan['counts']): number {
+    return [...this.segments.values()].reduce((sum, { counts }) => sum + counts[name], 0);
+  }
 }

@@ -2,7 +2,7 @@
 import { hasReached, type SourcePosition } from '../entry/index.js';
 
 /** The positions after the first one, up to the second. Undefined is the start of the segment. */
-type Range = readonly [after: SourcePosition | undefined, through: SourcePosition];
+export type Range = readonly [after: SourcePosition | undefined, through: SourcePosition];
 
 /** Ascending, and without overlaps. */
 export type PositionRanges = readonly Range[];

@@ -1,6 +1,6 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
 import { hasReached, isAfter } from '../entry/index.js';
-import { EntrySet, type Identity } from './entry-set.js';
+import { BacklogSet, type Identity } from './entry-set.js';
 import { prefixOf, withoutRanges } from './position-ranges.js';
 import {
   allBefore,
@@ -24,15 +24,13 @@ export interface BacklogDifference {
   readonly skipped: number;
 }
 
-const PRECISION_MS = 60_000;
-
 function openOn(side: TwinSide) {
   return withoutRanges(allOf(side), side.acknowledged);
 }
 
 /** Reads both backlogs. The ledgers of the destination must be newer than the source's, and its acknowledgements older. */
 export function* compareBacklogs(source: TwinSide, destination: TwinSide): Reading<BacklogDifference> {
-  const [wanted, found] = [new EntrySet(PRECISION_MS), new EntrySet(PRECISION_MS)];
+  const [wanted, found] = [new BacklogSet(), new BacklogSet()];
   const counts = { open: 0, missing: 0, skipped: 0 };
   let oldestMs = Number.POSITIVE_INFINITY;
   yield* readRanges(source, openOn(source), (identity, { metadata }) => {
@@ -41,8 +39,8 @@ export function* compareBacklogs(source: TwinSide, destination: TwinSide): Readi
     return true;
   });
   const find = (identity: Identity | undefined, messages: number) => {
-    const isNew = identity !== undefined && wanted.has(identity) && found.add(identity);
-    if (isNew) counts.missing -= messages;
+    const isNew = identity !== undefined && wanted.has(identity) !== 'no' && found.add(identity);
+    if (isNew) counts.missing = Math.max(0, counts.missing - messages);
     return isNew;
   };
   yield* readRanges(destination, openOn(destination), (identity, { metadata: { numMessagesInBatch = 1 } }) => {

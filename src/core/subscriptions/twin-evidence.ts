@@ -7,7 +7,15 @@
 import { hasReached, isAfter, later, positionBefore, type SourcePosition } from '../entry/index.js';
 import { continuity } from '../replication/index.js';
 import { EntrySet, type Identity } from './entry-set.js';
-import { appendRange, type PositionRanges, rangeAt, rangeOfEntry, unionOf, withoutRanges } from './position-ranges.js';
+import {
+  appendRange,
+  type PositionRanges,
+  type Range,
+  rangeAt,
+  rangeOfEntry,
+  unionOf,
+  withoutRanges,
+} from './position-ranges.js';
 import type { Bounds } from './stretches.js';
 import { allOf, positionFact, publishedBefore, type Reading, readRanges, sample, type TwinSide } from './twins.js';
 
@@ -34,7 +42,7 @@ export class TwinEvidence {
   /** The acknowledged entries that need not be read. */
   private read: PositionRanges;
   /** The positions of the source that the last read has delivered. */
-  private delivered: PositionRanges[number][] = [];
+  private delivered: Range[] = [];
   /** `consumed` has all consumed copies that were published from then on. */
   private sinceMs = Number.POSITIVE_INFINITY;
   /** The originals and the oldest copy that `stateOf` has lacked. */
@@ -74,7 +82,7 @@ export class TwinEvidence {
       this.oldest = yield* sample(source, withoutRanges(allOf(source), unproven));
     const proven = withoutRanges(this.existing(source.acknowledged), unproven);
     const unread = withoutRanges(proven, this.read);
-    const found = new Map<string, PositionRanges[number][]>([[source.cluster, this.delivered]]);
+    const found = new Map<string, Range[]>([[source.cluster, this.delivered]]);
     const stoppedAt = yield* readRanges(source, unread, (identity, { metadata }, at) => {
       appendRange(this.delivered, rangeOfEntry(at));
       if (identity === undefined) {

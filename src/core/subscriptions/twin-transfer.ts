@@ -6,11 +6,13 @@ import { type Entry, hasReached, isAfter, later, positionBefore, type SourcePosi
 import { continuity, type StoredEntry } from '../replication/index.js';
 import { MovedPosition, type PreparedPosition } from './moved-position.js';
 import { PartitionPass, type PartitionSurvey } from './partition-pass.js';
+import { SegmentPlan } from './plan.js';
 import {
   appendRange,
   openRuns,
   type PositionRanges,
   prefixOf,
+  type Range,
   rangeAt,
   rangeOfEntry,
   runsIn,
@@ -44,6 +46,8 @@ export interface TwinPlan {
   readonly lacksPositions: boolean;
   /** True if the destination's position has passed a message that is open on the source. */
   readonly skips: boolean;
+  /** True if an open transaction has kept this plan from reading any new entry of the destination. */
+  readonly isBlocked: boolean;
   /** True unless the destination's acknowledgements are those of the plan before. */
   readonly isChanged: boolean;
   /** The marks that the destination needs, if they are new. */
@@ -61,6 +65,8 @@ export class TwinTransfer {
   private survey: PartitionSurvey | undefined;
   /** True if the passes have ended before the last entry, because nothing after that is consumed. */
   private isAhead = false;
+  /** True if they have ended at an open transaction. */
+  private isHeldBack = false;
   /** The open entries without evidence, and how many more messages than entries they have. */
   private unproven = { ranges: [] as PositionRanges, extra: 0, lacksPositions: false };
   /** The marks that the destination needs, whether they are stored or not. */
@@ -97,7 +103,7 @@ export class TwinTransfer {
 
   /** The destination must have no consumers, and its facts must be older than those of the source. */
   *plan(): Reading<TwinPlan> {
-    const { source, destination, evidence } = this;
+    const { source, destination, evidence, survey } = this;
     // The position of a standby also moves when messages expire or are cleared, and a new subscription can begin at the end.
     const isMovedByOthers = this.expected === undefined;
     const isChanged = entriesIn(destination, withoutRanges(destination.acknowledged, this.expected ?? [])) > 0;
@@ -121,15 +127,16 @@ export class TwinTransfer {
     const ranges = withoutRanges(this.unproven.ranges, this.expected);
     const open = entriesIn(destination, ranges);
     this.unproven = open === 0 ? { ranges: [], extra: 0, lacksPositions: false } : { ...this.unproven, ranges };
-    const position = this.positionAfter(prepared);
+    const plan = new SegmentPlan(destination.ledgers, destination.acknowledged, this.expected);
     return {
-      acknowledgements: () => position.acknowledgements(ONLY),
+      acknowledgements: () => plan.acknowledgements(),
       entries: prepared.entries,
       messages: prepared.messages,
       unproven: open + this.unproven.extra,
-      ranges: Math.max(0, this.expected.length - 1),
+      ranges: plan.ranges,
       lacksPositions: this.unproven.lacksPositions,
       skips: this.skips,
+      isBlocked: this.isHeldBack && hasReached(survey?.seen, this.survey?.seen),
       isChanged: isChanged || areNew,
       marks: areNew ? this.marks : undefined,
     };
@@ -150,12 +157,11 @@ export class TwinTransfer {
     const { destination, evidence } = this;
     const { ledgers, acknowledged } = destination;
     const [seen, known] = [this.survey?.seen, position.prepared.consumed.get(ONLY) ?? []];
-    const unproven: PositionRanges[number][] = [];
+    const unproven: Range[] = [];
     // Readers never get markers. Each would stay on the destination for ever, and keep its position from advancing.
-    const hidden: PositionRanges[number][] = [];
     const passHidden = (after: SourcePosition | undefined, through: SourcePosition | undefined) => {
       const run = through && isAfter(through, after) ? runsIn([[after, through]], ledgers).at(-1) : undefined;
-      if (run !== undefined) hidden.push([after, { ledgerId: run.ledgerId, entryId: run.last }]);
+      if (run !== undefined) position.plan.of(ONLY).addEmpty([after, { ledgerId: run.ledgerId, entryId: run.last }]);
     };
     let openInARow = 0;
     const originalOf = (entry: Entry, at: SourcePosition) => {
@@ -180,8 +186,8 @@ export class TwinTransfer {
       [...evidence.highest].every(([cluster, last]) =>
         hasReached(pass.survey.latest.get(this.numberOf(cluster))?.[0], last),
       );
-    this.isAhead = false;
-    for (let isAtEnd = false; !isAtEnd && !this.isAhead; ) {
+    [this.isAhead, this.isHeldBack] = [false, false];
+    for (let isAtEnd = false; !isAtEnd && !this.isAhead && !this.isHeldBack; ) {
       let after = pass.skip();
       // The first pass must not read all that the destination retains.
       if (hasReached(after, pass.survey.seen)) after = pass.leaveOut(acknowledgedAfter(destination, after));
@@ -195,19 +201,21 @@ export class TwinTransfer {
         this.isAhead = openInARow >= SAMPLE_ENTRIES && hasPassedEvidence();
         return isAtEnd && !this.isAhead;
       };
-      yield { side: destination, after, through, visit };
+      this.isHeldBack = yield { side: destination, after, through, visit };
     }
-    if (!this.isAhead) passHidden(pass.survey.judged, ledgers.at(-1));
-    if (!this.isAhead) pass.end();
+    if (!this.isAhead && !this.isHeldBack) {
+      passHidden(pass.survey.judged, ledgers.at(-1));
+      pass.end();
+    }
     this.unproven.ranges = unionOf(this.unproven.ranges, unproven);
     const { prepared } = position;
-    const consumed = unionOf(prepared.consumed.get(ONLY) ?? [], hidden);
+    const consumed = prepared.consumed.get(ONLY) ?? [];
     const stretches = pass.survey.stretches.filter(
       ({ through }, index, all) =>
         entriesIn(destination, withoutRanges([[all[index - 1]?.through, through]], consumed)) > 0,
     );
     this.survey = { ...pass.survey, stretches };
-    return { ...prepared, consumed: new Map([[ONLY, consumed]]), source: new Map() };
+    return { ...prepared, source: new Map() };
   }
 
   private stateOf(entry: Entry, at: SourcePosition, isNew: boolean): TwinState {

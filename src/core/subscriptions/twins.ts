@@ -4,7 +4,7 @@
  * needs, and continues when the runtime has made them.
  */
 import { originOf } from '../comparison/index.js';
-import { type Entry, hasReached, parseEntry, positionBefore, type SourcePosition } from '../entry/index.js';
+import { type Entry, hasReached, later, parseEntry, positionBefore, type SourcePosition } from '../entry/index.js';
 import type { Fact, StoredEntry } from '../replication/index.js';
 import { allButLast } from './backlog-search.js';
 import type { Identity } from './entry-set.js';
@@ -35,7 +35,8 @@ export interface TwinRead {
   visit(entry: StoredEntry): boolean;
 }
 
-export type Reading<Result> = Generator<TwinRead, Result, void>;
+/** The answer to a read is true if it has ended early, because an open transaction holds the next entries back. */
+export type Reading<Result> = Generator<TwinRead, Result, boolean>;
 
 /** Fewer entries than these are read rather than skipped, because a new reader costs several round trips. */
 export const MIN_SKIPPED = 500;
@@ -83,7 +84,7 @@ export function allBefore({ ledgers }: TwinSide, through: SourcePosition | undef
 
 type Visit = (identity: Identity | undefined, entry: Entry, at: SourcePosition) => boolean;
 
-/** Visits the entries in some ranges. Returns the position at which `visit` has returned false. */
+/** Visits the entries in some ranges. If `visit` or an open transaction ends that early, it returns how far it has come. */
 export function* readRanges(side: TwinSide, ranges: PositionRanges, visit: Visit): Reading<SourcePosition | undefined> {
   const spans: { after: SourcePosition | undefined; through: SourcePosition }[] = [];
   for (const { ledgerId, first, last } of runsIn(ranges, side.ledgers)) {
@@ -93,14 +94,19 @@ export function* readRanges(side: TwinSide, ranges: PositionRanges, visit: Visit
     else spans.push({ after: positionBefore(start), through });
   }
   let stoppedAt: SourcePosition | undefined;
+  let visited: SourcePosition | undefined;
   const visitStored = ({ position, bytes }: StoredEntry) => {
+    visited = position;
     if (rangeAt(ranges, position) === undefined) return true;
     const entry = parseEntry(bytes);
     if (entry.metadata.markerType !== undefined) return true;
     if (!visit(identityIn(entry, side.cluster, position), entry, position)) stoppedAt = position;
     return stoppedAt === undefined;
   };
-  for (const span of spans) if (stoppedAt === undefined) yield { side, ...span, visit: visitStored };
+  for (const span of spans) {
+    if (stoppedAt === undefined && (yield { side, ...span, visit: visitStored }))
+      return later(visited, span.after) ?? { ledgerId: 0n, entryId: -1n };
+  }
   return stoppedAt;
 }
 

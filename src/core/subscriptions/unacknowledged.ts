@@ -7,7 +7,7 @@ import { eachMessage } from '../comparison/index.js';
 import { type Codecs, type Entry, entryKey, parseEntry } from '../entry/index.js';
 import { ackSetOf, countUnacknowledged, type DeliveredEntry, isUnacknowledged } from './ack-set.js';
 import { type Arrivals, hasArrived, type Origin, originOf } from './arrivals.js';
-import { EntrySet, type Identity } from './entry-set.js';
+import { BacklogSet, type Identity } from './entry-set.js';
 import type { Needed } from './plan.js';
 
 export type { DeliveredEntry };
@@ -28,12 +28,12 @@ interface Rest {
 /** Only this many entries of a backlog are kept with their details. Parts of batches have more room, because they need them more. */
 const DETAILED = { whole: 20_000, parts: 100_000 };
 
-/** The rest of a long backlog, with one bit for each entry. All messages of such an entry stay, also those of its other parts. */
+/** The rest of a long backlog. All messages of such an entry stay, also those of its other parts. */
 class Bulk {
-  private readonly originals = new EntrySet(Number.POSITIVE_INFINITY);
-  private readonly divided = new EntrySet(Number.POSITIVE_INFINITY);
+  private readonly originals = new BacklogSet();
+  private readonly divided = new BacklogSet();
   /** Each part counts once on each cluster. Copies that are divided in two ways can hide missing messages. */
-  private readonly counted = new EntrySet(Number.POSITIVE_INFINITY);
+  private readonly counted = new BacklogSet();
   notFound = 0;
 
   add(identity: Identity, delivered: DeliveredEntry): void {
@@ -44,9 +44,10 @@ class Bulk {
 
   /** Undefined for an entry that is not in this part of the backlog. */
   needed(identity: Identity, delivered: DeliveredEntry): 'all' | 'unproven' | undefined {
-    if (!this.originals.has(identity)) return undefined;
+    const isOpen = this.originals.has(identity);
+    if (isOpen === 'no') return undefined;
     this.notFound = Math.max(0, this.notFound - this.count('found', identity, delivered));
-    return this.divided.has(identity) ? 'unproven' : 'all';
+    return isOpen === 'yes' && this.divided.has(identity) === 'no' ? 'all' : 'unproven';
   }
 
   private count(side: string, identity: Identity, delivered: DeliveredEntry): number {
@@ -80,7 +81,7 @@ export class Unacknowledged {
     const identity = this.keyOf(origin, publishTimeMs);
     const isFull = this.rests.size >= DETAILED[origin.position.part === undefined ? 'whole' : 'parts'];
     if (isFull && delivered.ackSet === undefined && !this.rests.has(identity)) {
-      this.bulk.add({ ...origin, publishTimeMs }, delivered);
+      this.bulk.add({ ...origin, publishTimeMs: 0 }, delivered);
       return;
     }
     if (isWhole(delivered, origin)) {

@@ -22,6 +22,12 @@ export function withAttempts<T>(
   return retry(task, RETRY.command, { clock, signal, failed, random: NO_JITTER });
 }
 
+/** Returns a function that passes each reason on only the first time. */
+export function eachOnce(report: ((reason: string) => void) | undefined): (reason: string) => void {
+  const reported = new Set<string>();
+  return (reason) => void (reported.has(reason) || (reported.add(reason) && report?.(reason)));
+}
+
 /** Locks a subscription while a task runs. */
 export async function withLock<T>(
   cluster: SubscriptionCluster,

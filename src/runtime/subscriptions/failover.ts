@@ -2,15 +2,15 @@
 import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { lastStepBackMs } from '../../core/replication/index.js';
 import {
-  AcknowledgementPlan,
   hasArrived,
   originOf,
   parseStandbyPosition,
   type StandbyPosition,
+  TransferPlan,
 } from '../../core/subscriptions/index.js';
 import { systemClock } from '../../platform/index.js';
-import type { Clock, SubscriptionCluster } from '../../ports/index.js';
-import { withAttempts, withLock } from './attempts.js';
+import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../ports/index.js';
+import { eachOnce, withAttempts, withLock } from './attempts.js';
 import { layoutOf } from './layout.js';
 import { applyPlan } from './transfer.js';
 
@@ -55,14 +55,10 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   const bound = standby && record.repeats;
   // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
   const advance = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
-  const reported = new Set<string>();
   const { remaining, unproven } = await withAttempts(
     () => advanceStandby(advance),
     { clock, signal },
-    (reason) => {
-      if (!reported.has(reason)) options.onWaiting?.(reason);
-      reported.add(reason);
-    },
+    eachOnce(options.onWaiting),
   );
   const repeats = bound === undefined ? remaining : bound + unproven;
   return { atMs: record.atMs, repeats, hasEvidence: standby !== undefined };
@@ -91,7 +87,7 @@ interface Advance {
  * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
  * cover messages that never reached the consumers' cluster.
  */
-export function advanceStandby(advance: Advance): Promise<AcknowledgementPlan['counts']> {
+export function advanceStandby(advance: Advance): Promise<TransferPlan['counts']> {
   const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = advance;
   return withLock(to, subscription, async (locked) => {
     const { segments } = await layoutOf(to);
@@ -101,18 +97,15 @@ export function advanceStandby(advance: Advance): Promise<AcknowledgementPlan['c
       : standby.ends) {
       if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
     }
-    const plan = new AcknowledgementPlan();
-    await locked.read(
-      (segmentId, delivered) => {
-        const { position, bytes } = delivered;
-        if (standby === undefined || !hasReached(ends.get(segmentId), position))
-          return plan.add(segmentId, delivered, 'all');
-        const entry = parseEntry(bytes);
-        const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
-        plan.add(segmentId, delivered, hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven');
-      },
-      { upTo: countsAll ? undefined : ends, signal },
-    );
+    const needed = (segmentId: number, { position, bytes }: DeliveredEntry) => {
+      if (standby === undefined || !hasReached(ends.get(segmentId), position)) return 'all';
+      const entry = parseEntry(bytes);
+      const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
+      return hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven';
+    };
+    const plan = new TransferPlan();
+    const range = { upTo: countsAll ? undefined : ends, signal };
+    await locked.read((id, entry) => plan.of(id).addDelivered(entry, needed(id, entry)), range);
     if (!isDryRun) await applyPlan(locked, plan);
     return plan.counts;
   });

@@ -5,7 +5,7 @@ import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
 import { systemClock, withSignals } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from './arrival.js';
-import { withAttempts, withLock } from './attempts.js';
+import { eachOnce, withAttempts, withLock } from './attempts.js';
 import { layoutOf } from './layout.js';
 import { type PlannedTransfer, planTransfer } from './transfer.js';
 
@@ -57,10 +57,7 @@ export async function switchSubscription(options: SwitchOptions): Promise<Switch
     step = text;
   };
   const report = async (signal: AbortSignal): Promise<never> => {
-    for (const reported = new Set<string>(); ; reported.add(step)) {
-      await clock.sleep(REPORT_MS, signal);
-      if (!reported.has(step)) onWaiting?.(step);
-    }
+    for (const say = eachOnce(onWaiting); ; say(step)) await clock.sleep(REPORT_MS, signal);
   };
   return withSignals(given === undefined ? [] : [given], (signal) => {
     report(signal).catch(() => undefined);

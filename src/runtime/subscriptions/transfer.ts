@@ -1,12 +1,7 @@
 /** Transfers a subscription's acknowledgements to another cluster, so that its consumers can resume there without loss. */
 import { type Codecs, hasReached } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
-import {
-  AcknowledgementPlan,
-  type Arrivals,
-  acknowledgementsOf,
-  Unacknowledged,
-} from '../../core/subscriptions/index.js';
+import { type Arrivals, TransferPlan, Unacknowledged } from '../../core/subscriptions/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 
@@ -77,17 +72,18 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
   await from.read((_, entry) => unacknowledged.add(entry), { signal });
   const isUnproven = (await options.mayHaveDeletedUnread?.()) ?? false;
   await arrived(to.cluster);
-  const plan = new AcknowledgementPlan();
+  const plan = new TransferPlan();
   onReading?.(to.cluster);
   await to.read(
     (segmentId, entry) => {
       const needed = unacknowledged.needed(entry, to.cluster, segmentId);
       const isNew = !hasReached(ends.get(segmentId), entry.position);
-      plan.add(segmentId, entry, isNew || needed === 'all' ? 'all' : isUnproven ? 'unproven' : needed);
+      plan.of(segmentId).addDelivered(entry, isNew || needed === 'all' ? 'all' : isUnproven ? 'unproven' : needed);
     },
     { signal },
   );
-  const unstoredRanges = plan.mostRanges - (options.storedRanges ?? plan.mostRanges);
+  const ranges = Math.max(0, ...Array.from(plan.segments.values(), (one) => one.ranges));
+  const unstoredRanges = ranges - (options.storedRanges ?? ranges);
   const counts = {
     ...plan.counts,
     notDelivered: unacknowledged.notFound,
@@ -97,10 +93,13 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
 }
 
 /** Sends the acknowledgements of all segments. No call is in flight when it rejects. */
-export async function applyPlan(to: LockedSubscription, plan: AcknowledgementPlan): Promise<void> {
+export async function applyPlan(
+  to: Pick<LockedSubscription, 'acknowledge' | 'cover'>,
+  plan: TransferPlan,
+): Promise<void> {
   await to.cover?.();
-  const calls = Array.from(plan.segments, async ([segmentId, consumed]) => {
-    for (const acknowledgement of acknowledgementsOf(consumed)) await to.acknowledge(segmentId, acknowledgement);
+  const calls = Array.from(plan.segments, async ([segmentId, one]) => {
+    for (const acknowledgement of one.acknowledgements()) await to.acknowledge(segmentId, acknowledgement);
   });
   await allEnded(calls);
 }

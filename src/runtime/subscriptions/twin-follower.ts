@@ -15,6 +15,8 @@ export interface TwinFollowerOptions {
   readonly leads: (cluster: string) => boolean;
   /** Limits the partitions that are read at once in one direction. */
   readonly turns: (from: string, to: string) => ConcurrencyLimit;
+  /** Called when a subscription begins to follow in a direction. */
+  readonly onBegun: (subscription: string, from: string, to: string) => void;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -57,7 +59,7 @@ export class TwinFollower {
     for (const from of options.topics) {
       for (const to of options.topics.filter((other) => other !== from)) {
         const turns = options.turns(from.cluster, to.cluster);
-        const transfers = new TwinDirection({ from, to, signal: this.stopping.signal }, turns);
+        const transfers = new TwinDirection({ from, to, signal: this.stopping.signal, isImpatient: true }, turns);
         this.directions.push({ from: from.cluster, to: to.cluster, transfers, lines: new Map(), due: 0 });
       }
       void this.watch(from);
@@ -109,17 +111,19 @@ export class TwinFollower {
   private async watch(topic: TwinTopic): Promise<void> {
     const { clock, random } = this.options;
     const { signal } = this.stopping;
-    // The rounds of many topics must not begin together.
-    await sleepOrAbort(clock, random.next() * ROUND_MS, signal);
-    for (let count = 0; !signal.aborted; count++) {
+    // Neither the rounds of many topics nor their requests for statistics may come together.
+    const offset = random.next() * LOOK_EVERY;
+    await sleepOrAbort(clock, (offset % 1) * ROUND_MS, signal);
+    for (let count = Math.floor(offset); !signal.aborted; count++) {
       const next = sleepOrAbort(clock, ROUND_MS, signal);
-      // Statistics cost a broker much. Consumers that arrive on a standby also show in a round.
       const outcomes = this.directions.map(({ outcome }) => outcome);
-      if (count % LOOK_EVERY === 0 || outcomes.includes('changed') || !outcomes.includes('steady'))
-        await this.look(topic);
+      const isSteady = outcomes.includes('steady') && !outcomes.includes('changed');
+      // Statistics cost a broker much, so a steady round does not wait for them. Consumers that arrive on a standby show in it too.
+      const looking = isSteady && count % LOOK_EVERY > 0 ? undefined : this.look(topic);
+      if (!isSteady) await looking;
       const isAnswered = this.answers.get(topic.cluster)?.failure === undefined;
       for (const one of this.directions) if (one.from === topic.cluster && isAnswered) void this.startRound(one);
-      await next;
+      await Promise.all([next, looking]);
     }
   }
 
@@ -171,6 +175,7 @@ export class TwinFollower {
       for (const one of followed) {
         const own = all.filter(({ name }) => name === one.name);
         const repeats = sumOf(own, 'messages') + sumOf(own, 'unproven');
+        if (lines.get(one.name)?.repeats === undefined) this.options.onBegun(one.name, from, to);
         lines.set(one.name, { atMs, repeats, failure: failureOf(own, one, direction) });
       }
     } catch (error) {
@@ -185,6 +190,7 @@ export class TwinFollower {
 function failureOf(plans: readonly Planned[], { source }: Shown, { from, to }: Direction): string | undefined {
   if (plans.length < source.marks.size) return `${from} or ${to} does not report all partitions`;
   if (plans.some(({ lacksPositions }) => lacksPositions)) return LACKS_POSITIONS;
+  if (plans.some(({ isBlocked }) => isBlocked)) return `an open transaction on ${to} holds the later messages back`;
   if (!plans.some(({ skips }) => skips)) return undefined;
   return `a failover would skip messages: they are open on ${from}, but acknowledged, deleted or missing on ${to}`;
 }

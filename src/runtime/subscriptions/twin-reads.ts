@@ -8,6 +8,8 @@ export interface TwinPair {
   readonly from: TwinTopic;
   readonly to: TwinTopic;
   readonly signal: AbortSignal;
+  /** If true, a read ends at an open transaction. Otherwise it waits for the end of that transaction. */
+  readonly isImpatient?: boolean;
 }
 
 export async function runReadings<T>(pair: TwinPair, partition: number, readings: readonly Reading<T>[]): Promise<T[]> {
@@ -20,8 +22,8 @@ export async function runReadings<T>(pair: TwinPair, partition: number, readings
     if (topic === undefined) return steps.flatMap(({ step }) => (step.done ? [step.value] : []));
     const waiting = waitingFor(topic);
     const groups = grouped(waiting.flatMap(({ step }) => (step.done ? [] : step.value)));
-    await allEnded(groups.map((group) => readTogether(topic, partition, group, pair.signal)));
-    for (const one of waiting) one.step = one.reading.next();
+    const heldBack = (await allEnded(groups.map((group) => readTogether(topic, partition, group, pair)))).flat();
+    for (const one of waiting) one.step = one.reading.next(heldBack.some((read) => read === one.step.value));
   }
 }
 
@@ -39,7 +41,8 @@ function grouped(reads: readonly TwinRead[]): readonly Group[] {
   return groups;
 }
 
-function readTogether(topic: TwinTopic, partition: number, group: Group, signal: AbortSignal): Promise<void> {
+/** Returns the reads that an open transaction has ended. */
+async function readTogether(topic: TwinTopic, partition: number, group: Group, { signal, isImpatient }: TwinPair) {
   const open = new Set(group);
   const visit = (entry: StoredEntry) => {
     for (const read of open) {
@@ -50,5 +53,8 @@ function readTogether(topic: TwinTopic, partition: number, group: Group, signal:
     return open.size > 0;
   };
   const through = group.map((read) => read.through).reduce(later);
-  return topic.read(partition, { after: group[0].after, through }, visit, signal);
+  const heldBack: TwinRead[] = [];
+  const onHeldBack = isImpatient ? () => void heldBack.push(...open) : undefined;
+  await topic.read(partition, { after: group[0].after, through, onHeldBack }, visit, signal);
+  return heldBack;
 }

@@ -3,7 +3,7 @@ import { IsthmusError } from '../../core/errors.js';
 import { compareBacklogs, openRuns } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { Clock, TwinTopic } from '../../ports/index.js';
-import { withAttempts } from './attempts.js';
+import { eachOnce, withAttempts } from './attempts.js';
 import type { SwitchResult } from './switch.js';
 import { type Shown, sideOf, sumOf, TwinDirection } from './twin-direction.js';
 import { runReadings, type TwinPair } from './twin-reads.js';
@@ -32,11 +32,7 @@ const QUIET_MS = 2_000;
 const PARTITIONS_AT_ONCE = 16;
 
 export function switchTwins(options: TwinSwitchOptions): Promise<TwinSwitchResult> {
-  const reported = new Set<string>();
-  const onWaiting = (reason: string) => {
-    if (!reported.has(reason)) options.onWaiting(reason);
-    reported.add(reason);
-  };
+  const onWaiting = eachOnce(options.onWaiting);
   return withAttempts(() => attempt({ ...options, onWaiting }), options, onWaiting);
 }
 

@@ -17,15 +17,13 @@ export class ClassicFollowing {
   ) {}
 
   statuses(): readonly SupervisedTopicStatus[] {
-    return [...this.followers].flatMap(([topic, follower]) => {
-      const subscriptions = follower.lines();
-      return subscriptions.length === 0 ? [] : { topic, isClassic: true, clusters: [], directions: [], subscriptions };
-    });
+    const rest = { isClassic: true, clusters: [], directions: [] };
+    return Array.from(this.followers, ([topic, follower]) => ({ topic, ...rest, subscriptions: follower.lines() }));
   }
 
   /** Adds the topics that were found. A follower knows where the consumers were last, so it outlives a failure of the search. */
   follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
-    const { clock, random, clusters, stopping } = this.context;
+    const { clock, random, clusters, stopping, emit } = this.context;
     const turns = (...pair: string[]) =>
       getOrCreate(this.turns, `${pair}`, () => new ConcurrencyLimit(PARTITIONS_AT_ONCE));
     for (const topic of new Set([...this.followers.keys(), ...found])) {
@@ -36,7 +34,10 @@ export class ClassicFollowing {
       this.followers.delete(topic);
       if (subscriptions.length === 0 || running?.isGone) continue;
       const topics = [...clusters.values()].flatMap((cluster) => cluster.twinTopic?.(topic) ?? []);
-      this.followers.set(topic, new TwinFollower({ topics, subscriptions, leads: this.leads, turns, clock, random }));
+      const onBegun = (name: string, from: string, to: string) =>
+        emit({ type: 'notice', place: { topic, from, to }, message: `the subscription ${name} follows its consumers` });
+      const { leads } = this;
+      this.followers.set(topic, new TwinFollower({ topics, subscriptions, leads, turns, onBegun, clock, random }));
     }
   }
 }

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/core/entry/index.js';
 import { Unacknowledged } from '../../../src/core/subscriptions/index.js';
 import { batch, message } from '../../support/rebatch.js';
+import { retainedBy } from '../../support/retained.js';
 
 it('after consumers fail over from cluster A to B, a message on B stays unacknowledged if its producer excluded it from replication to A', () => {
   const unacknowledged = new Unacknowledged('a', new Map([['b', []]]), {});
@@ -70,4 +71,23 @@ it('a backlog beyond the detailed entries keeps exactly its open messages, and c
     (index) => unacknowledged.remaining(copyOf(index, index % 2 || undefined), 'b') === 'none',
   );
   expect([passed, unacknowledged.notFound]).toEqual([consumed, lacking.length]);
+});
+
+it('a backlog with too many gaps needs no more memory, and keeps the entries in its later gaps as unproven', () => {
+  const outer = { producerName: 'app', sequenceId: 1n, publishTimeMs: 0 };
+  const bytes = joinBuffers(encodeMessage(new Uint8Array(1), { outer }));
+  const at = (index: number) => ({ ledgerId: 1n, entryId: BigInt(index * 1_024) });
+  const unacknowledged = new Unacknowledged('a', new Map(), {});
+  const neededAt = (index: number) => {
+    const copy = restamp(parseEntry(bytes), { replicatedFrom: 'a', sourcePosition: at(index) });
+    return unacknowledged.needed({ position: at(index), bytes: joinBuffers(copy) }, 'b');
+  };
+  const retainedAfter = (first: number, end: number) => {
+    for (let index = first; index < end; index++) unacknowledged.add({ position: at(index), bytes });
+    return retainedBy([unacknowledged]);
+  };
+  retainedAfter(0, 25_000);
+  expect([24_000, 24_000.5].map(neededAt)).toEqual(['all', 'none']);
+  expect(retainedAfter(25_000, 31_000)).toBe(retainedAfter(31_000, 40_000));
+  expect([5, 5.5, 39_000, 39_000.5, 40_000].map(neededAt)).toEqual(['all', 'none', 'unproven', 'unproven', 'none']);
 });

@@ -6,7 +6,7 @@ import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { Feed } from './feed.js';
+import { Feed, type Read } from './feed.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {
@@ -43,7 +43,7 @@ const RUNNING = new WeakMap<PulsarClient, { count: number }>();
 /** Yields the entries of a remote segment in the position range `(after, through]`. Throws if it cannot read them all. */
 export async function* readBack(
   place: ReadBackPlace,
-  { after, through }: Range,
+  { after, through, onHeldBack }: Range & Pick<Read, 'onHeldBack'>,
   signal: AbortSignal,
 ): AsyncGenerator<readonly StoredEntry[], void, undefined> {
   signal.throwIfAborted();
@@ -64,7 +64,7 @@ export async function* readBack(
   running.count++;
   try {
     for (let at = after, isComplete = false; !isComplete; ) {
-      const reading = feed.read(at, through === 'end' ? limits : { ...limits, through });
+      const reading = feed.read(at, through === 'end' ? limits : { ...limits, through, onHeldBack });
       const { entries, ended } = await watchWait(place, feed, reading);
       const wanted = entries.filter(({ position }) => through === 'end' || !isAfter(position, through));
       if (wanted.length > 0) yield wanted;

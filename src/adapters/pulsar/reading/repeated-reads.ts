@@ -1,12 +1,12 @@
 /** Reads ranges of one topic again and again. A short range keeps its reader for the next one, because a new reader costs more. */
 import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { backgroundTimer, withSignals, withTimeLimit } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry, TwinTopic } from '../../../ports/index.js';
 import type { ProbePlace } from './evidence.js';
 import { Feed } from './feed.js';
 import { type ReadBackWait, readBack } from './range.js';
 
-type Range = { readonly after: SourcePosition | undefined; readonly through: SourcePosition };
+type Range = Parameters<TwinTopic['read']>[1];
 
 const SHORT_ENTRIES = 50n;
 /** A kept reader prefetches 32 KB. */
@@ -19,15 +19,16 @@ export class RepeatedReads {
   constructor(private readonly place: ProbePlace) {}
 
   /** Visits the entries of a range until `visit` returns false. */
-  async read({ after, through }: Range, visit: (entry: StoredEntry) => boolean, signal: AbortSignal): Promise<void> {
+  async read(range: Range, visit: (entry: StoredEntry) => boolean, signal: AbortSignal): Promise<void> {
     const { place, kept } = this;
+    const { after, through, onHeldBack } = range;
     if (!isShort(after, through)) {
       const stalled = new AbortController();
       const onWaiting = ({ waitedMs, reason }: ReadBackWait) =>
         waitedMs < TIMES.stalledMs || stalled.abort(new Error(`${place.topic}: ${reason}`));
       const patient = { ...place, segmentId: 0, waitingAfterMs: TIMES.promptMs, onWaiting };
       return withSignals([signal, stalled.signal], async (reading) => {
-        for await (const entries of readBack(patient, { after, through }, reading)) if (!entries.every(visit)) return;
+        for await (const entries of readBack(patient, range, reading)) if (!entries.every(visit)) return;
       });
     }
     // A reader gets to a later position only by reading all entries before it.
@@ -38,7 +39,7 @@ export class RepeatedReads {
     const read = async (reading: AbortSignal) => {
       for (let at: SourcePosition | undefined = after; at !== undefined && isAfter(through, at); ) {
         const limits = { maxEntries: Number(through.entryId - at.entryId), maxBytes: BUFFER.bufferBytes };
-        const { entries } = await feed.read(at, { ...limits, through, signal: reading });
+        const { entries } = await feed.read(at, { ...limits, through, onHeldBack, signal: reading });
         const goesOn = entries.every((entry) => !isAfter(entry.position, through) && visit(entry));
         at = goesOn ? entries.at(-1)?.position : undefined;
       }
