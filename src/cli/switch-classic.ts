@@ -106,5 +106,6 @@ export async function switchClassic(
   };
   const facts = describeSwitch(result, { ...options, log: isBrief ? () => undefined : log });
   report.add(isDryRun ? { ...facts, failover, ...failover } : facts);
-  return 'done';
+  const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
+  return isSafe ? 'unchanged' : 'done';
 }

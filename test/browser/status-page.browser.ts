@@ -414,3 +414,20 @@ it('sleeping topics outside of the page are counted, and the filter asks the pro
   await Promise.all([page.waitForRequest(/limit=\d+&search=orders$/), page.fill('#filter', 'orders')]);
   expect(complaints).toEqual([]);
 });
+
+it('a classic topic shows how many messages would come again, unless that number is out of date', async () => {
+  const line = { subscription: 'billing', from: 'east', to: 'west', repeats: 12 };
+  const viewOf = (...subscriptions: NonNullable<TopicView['subscriptions']>) =>
+    statusView([{ topic: 'geo/shop/orders', isClassic: true, subscriptions, clusters: [], directions: [] }]);
+  const { page, complaints, tell } = await shown(viewOf(line, { ...line, subscription: 'audit', repeats: 3 }));
+  const text = () => page.locator('#topics').textContent();
+  await expect.poll(text).toContain('15 repeats');
+  const toggle = page.getByRole('button', { name: 'geo/shop/orders' });
+  if ((await toggle.getAttribute('aria-expanded')) === 'false') await toggle.click();
+  await expect.poll(text).toContain('subscription billing: if east was lost now, 12 messages would come again on west');
+  tell(viewOf({ ...line, failure: 'west does not answer' }));
+  await expect.poll(text).toMatch(/repeats unknown.*not up to date: west does not answer/s);
+  tell(viewOf());
+  await expect.poll(text).toContain('no consumers');
+  expect(complaints).toEqual([]);
+});

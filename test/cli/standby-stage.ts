@@ -3,6 +3,7 @@ import { supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { Cluster } from '../../src/cli/cluster.js';
 import { type Config, parseConfig } from '../../src/cli/config/index.js';
+import { Program } from '../../src/cli/program.js';
 import { switchCommand } from '../../src/cli/switch-command.js';
 import { createSupervisor, type Supervisor } from '../../src/index.js';
 import { CODECS } from '../world/actors/product.js';
@@ -82,6 +83,8 @@ export interface Stage {
   readonly network: Network;
   /** Starts the program, which follows `billing`. */
   run(): Supervisor;
+  /** Like `run`, with the status and the metrics of the command line. */
+  program(log?: string[]): Program;
   /** Runs `isthmus switch` with a file that has only the clusters. */
   command(line: string): Promise<{ code: number; said: string[] }>;
 }
@@ -127,6 +130,11 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
         const supervisor = createSupervisor({ clusters }, { codecs: CODECS, topics: {}, classicTopics });
         supervisor.start();
         return supervisor;
+      },
+      program(log = []) {
+        const program = new Program(config, connect(config), (line) => void log.push(line));
+        program.start();
+        return program;
       },
       async command(line) {
         const [said, plain] = [[] as string[], { ...config, classicTopics: undefined }];

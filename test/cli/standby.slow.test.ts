@@ -1,10 +1,11 @@
 /** Following and `isthmus switch` for classic topics that Pulsar's own replicator copies, on the model of a broker. */
 import { describe, expect, it } from 'vitest';
+import { statusText } from '../../src/cli/status/index.js';
 import type { Supervisor } from '../../src/index.js';
 import { SOURCE_POSITION } from '../world/broker/entries.js';
 import { showPosition } from '../world/broker/position.js';
 import { routeBetween } from '../world/broker/replication.js';
-import { onStage, type Stage, type StageOptions, TOPIC, wait } from './standby-stage.js';
+import { onStage, type Site, type Stage, type StageOptions, TOPIC, wait } from './standby-stage.js';
 
 const linesOf = (supervisor: Supervisor) => supervisor.status().topics.flatMap(({ subscriptions }) => subscriptions);
 const SKIPS = expect.stringContaining('a failover would skip messages');
@@ -56,6 +57,34 @@ describe('the follower', { timeout: 60_000 }, () => {
       west.consume('west1');
       await wait(7);
       expect(north.open).toEqual(['west1']);
+    },
+  );
+
+  following('follows a partition that is added while it runs', {}, async ({ east, west }, program) => {
+    east.publish('old', 2);
+    for (const { broker } of [west, east]) broker.createClassic(TOPIC, 3);
+    east.subscribe();
+    east.publish('m', 9);
+    east.consume('m2');
+    await wait(7);
+    expect([west.open, west.subscriptions.length]).toEqual([['m2'], 3]);
+    expect(linesOf(program)).toMatchObject([{ repeats: 0, failure: undefined }]);
+  });
+
+  following(
+    'acknowledges all chunks of a consumed message, and none of an open one between them',
+    { partitions: 0 },
+    async ({ east, west }) => {
+      for (const id of [0, 1, 2])
+        for (const uuid of ['done', 'open']) east.publish(uuid, 1, { chunk: { uuid, id, count: 3, bytes: 30 } });
+      const chunksOn = ({ partitions, subscriptions: [one] }: Site) =>
+        (partitions[0]?.ledgers.entries ?? [])
+          .filter(({ position }) => position > (one?.cursor.markDelete ?? 0) && !one?.cursor.later.has(position))
+          .map(({ chunk }) => `${chunk?.uuid} ${chunk?.id}`);
+      for (const { position, chunk } of east.partitions[0]?.ledgers.entries ?? [])
+        if (chunk?.uuid === 'done') east.subscriptions[0]?.acknowledge(position, 'app');
+      await wait(7);
+      expect(chunksOn(west)).toEqual(['open 0', 'open 1', 'open 2']);
     },
   );
 
@@ -288,6 +317,43 @@ describe('the follower', { timeout: 60_000 }, () => {
   );
 });
 
+it(
+  'the status, the metric and the log show how following begins, what would come again, and when that is unknown',
+  () =>
+    onStage({ retains: false, east: { entriesPerLedger: 2 } }, async ({ east, west, program: start }) => {
+      const log: string[] = [];
+      const program = start(log);
+      const text = () => statusText(program.status());
+      const metric = () => /^isthmus_subscription_repeats\{(.*)\} (.*)$/m.exec(program.metrics())?.slice(1);
+      // The source deletes these two copies before any round has read them.
+      west.publish('w', 2);
+      await wait(1);
+      east.publish('e', 2);
+      east.consume();
+      await wait(20);
+      expect([text(), metric()]).toEqual([expect.stringContaining('no subscription follows yet'), undefined]);
+
+      east.connect();
+      await wait(20);
+      expect(text()).toMatch(/^no problems; 1 subscription followed\n/);
+      expect(text()).toContain('subscription billing: if east was lost now, 2 messages would come again on west');
+      const labels = `topic="${TOPIC}",subscription="billing",cluster="east",remote_cluster="west",namespace="geo/shop"`;
+      expect(metric()).toEqual([labels, '2']);
+      const table = () => {
+        const status = program.status();
+        const topics = status.topics.flatMap((one) => [...'abcdef'].map((topic) => ({ ...one, topic })));
+        return statusText({ ...status, topics });
+      };
+      expect(table()).toMatch(/^2 repeats .* a$/m);
+
+      west.broker.end('killed');
+      await wait(30);
+      expect([table(), metric()]).toEqual([expect.stringMatching(/^repeats unknown .* a$/m), [labels, 'Inf']]);
+      expect(log.filter((line) => line.includes('the subscription billing follows its consumers'))).toHaveLength(1);
+    }),
+  60_000,
+);
+
 it('check warns that a client which fails over by itself remembers message ids', () =>
   onStage({}, async ({ run }) => {
     const program = run();
@@ -367,6 +433,13 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       ]);
       await wait(10);
       expect([east.broker.disk.topics, west.broker.disk.topics]).toEqual(before);
+    }));
+
+  it('counts a dry run as nothing to do if a failover would change nothing', () =>
+    onStage({}, async ({ west, command }) => {
+      west.subscribe();
+      const { said } = await command(`geo/shop/* ${WAY} --dry-run`);
+      expect(said.at(-1)).toContain('dry run of 1 subscription: 1 with nothing to do');
     }));
 
   it("finds the repeats of Pulsar's own replicated subscription after one open message", () =>

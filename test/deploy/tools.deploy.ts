@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
 import { startStatusServer, statusDocument } from '../../src/cli/status/index.js';
 import { INCIDENTS, play } from '../cli/health-incidents.js';
+import { onStage, wait } from '../cli/standby-stage.js';
 import { everyMetric, statusView } from '../cli/status-view.js';
 import { expectAlerts } from '../support/promtool.js';
 import { until } from '../support/until.js';
@@ -44,6 +45,22 @@ it.for(INCIDENTS.map((one) => [one.what, one] as const))(
     expectAlerts([...scrapes, scrape()], []);
   },
 );
+
+it('if the standby of a classic topic cannot follow, the alerts about its repeats fire, and end when it follows again', async () => {
+  const scrapes: string[] = [];
+  await onStage({}, async ({ east, west, program }) => {
+    east.connect();
+    const { metrics } = program();
+    for (let minute = 0; minute < 20; minute++) {
+      if (minute === 1) west.connect();
+      if (minute === 18) west.disconnect();
+      await wait(60);
+      scrapes.push(metrics());
+    }
+  });
+  expectAlerts(scrapes.slice(0, 18), ['IsthmusManyRepeats', 'IsthmusWarning failoverAtRisk']);
+  expectAlerts(scrapes, []);
+});
 
 it('each Grafana dashboard query returns data from a Prometheus that has scraped the metrics of isthmus', async () => {
   const ask = await scraped();

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
 
-/** Expects that exactly these alerts fire after the last scrape, each given as `alert code`. The scrapes are a minute apart. */
+/** Expects that exactly these alerts fire after the last scrape, each given as `alert code` or `alert`. The scrapes are a minute apart. */
 export function expectAlerts(scrapes: readonly string[], expected: readonly string[]): void {
   const values = new Map<string, string[]>([['up{job="isthmus"}', scrapes.map(() => '1')]]);
   for (const [i, scrape] of scrapes.entries()) {
@@ -24,7 +24,7 @@ export function expectAlerts(scrapes: readonly string[], expected: readonly stri
     expr: 'group by (alertname, code) (ALERTS{alertstate="firing"})',
     eval_time: `${scrapes.length - 1}m`,
     exp_samples: expected.map((one) => ({
-      labels: one.replace(/(\w+) (\w+)/, '{alertname="$1",code="$2"}'),
+      labels: one.replace(/(\w+) ?(\w*)/, '{alertname="$1",code="$2"}').replace(',code=""', ''),
       value: 1,
     })),
   };

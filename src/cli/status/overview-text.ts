@@ -12,7 +12,7 @@ const SHORT = { problemsOfCode: 2, rows: 10 };
 const STATE_WORDS = { behind: 'behind', unknown: 'lag unknown', upToDate: 'up to date' } as const;
 const STATES = ['behind', 'unknown', 'upToDate'] as const;
 
-export function summaryLine({ problems, lags = [], totals }: StatusDocument): string {
+export function summaryLine({ problems, lags = [], topics, totals }: StatusDocument): string {
   if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
   const critical = problems.filter(({ severity }) => severity === 'critical').length;
   const unlisted = { behind: 0, unknown: 0, upToDate: 0, ...totals?.unlisted };
@@ -22,7 +22,10 @@ export function summaryLine({ problems, lags = [], totals }: StatusDocument): st
     return length === 0 ? [] : `${length.toLocaleString('en-US')} ${STATE_WORDS[state]}`;
   });
   const found = problems.length === 0 ? 'no problems' : `${plural(problems.length, 'problem')}, ${critical} critical`;
-  return `${found}; ${plural(all, 'direction')}${all === 0 ? '' : `: ${counts.join(', ')}`}`;
+  const directions = `${plural(all, 'direction')}${all === 0 ? '' : `: ${counts.join(', ')}`}`;
+  const { length } = topics.flatMap(({ isClassic, subscriptions }) => (isClassic ? subscriptions : []));
+  if (length === 0) return `${found}; ${directions}`;
+  return `${found}; ${all === 0 ? '' : `${directions}; `}${plural(length, 'subscription')} followed`;
 }
 
 /** The problems in the order of the document, and the obstacles that are no problems yet. */
@@ -99,8 +102,10 @@ export function verifiedText(audits: readonly DirectionAudit[]): string {
 
 const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asleep: 'asleep' } as const;
 
+/** Like the metric, it does not show a number that is out of date. */
 function repeatsText({ subscriptions }: TopicLine): string {
-  const sum = subscriptions.reduce((all, { repeats = Number.NaN }) => all + repeats, 0);
+  if (subscriptions.length === 0) return 'no consumers';
+  const sum = subscriptions.reduce((all, one) => all + (one.failure ? Number.NaN : (one.repeats ?? Number.NaN)), 0);
   return Number.isNaN(sum) ? 'repeats unknown' : plural(sum, 'repeat');
 }
 

@@ -56,6 +56,8 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
   }
   for (const audit of audits.filter((one) => !pairs.includes(arrowOf(one))))
     yield `  ${arrowOf(audit)}  verified up to: ${verifiedText([audit])}`;
+  if (line?.isClassic && subscriptions.length === 0)
+    yield '  no subscription follows yet: that begins when one has a consumer, and the standby has the topic';
   for (const subscription of subscriptions) yield* subscriptionLines(subscription);
   for (const cluster of clusters) yield* clusterLines(cluster, isDetailed);
 }

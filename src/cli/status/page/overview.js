@@ -147,7 +147,8 @@ function topicBody(row, isOpen) {
 }
 
 function repeatsText({ subscriptions }) {
-  const repeats = sum(subscriptions.map(({ repeats }) => repeats));
+  if (subscriptions.length === 0) return 'no consumers';
+  const repeats = sum(subscriptions.map(({ repeats, failure }) => (failure === undefined ? repeats : NaN)));
   return Number.isNaN(repeats) ? 'repeats unknown' : plural(repeats, 'repeat');
 }
 
