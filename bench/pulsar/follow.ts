@@ -21,7 +21,7 @@ const PARTITIONS = 4;
 const SUBSCRIPTIONS = ['billing', 'shipping', 'audit'];
 /** Each partition gets one batch in each period. They take turns within it. */
 const BATCH = { messages: 10, bytes: 100, everyMs: 3_000, turns: 30 };
-const TIMES = { warmMs: 30_000, measuredMs: 30_000, sampleMs: 150, limitMs: 120_000 };
+const TIMES = { warmMs: 30_000, measuredMs: 30_000, sampleMs: 150, limitMs: 240_000 };
 const BACKLOGS = [2_000, 50_000];
 const ACKNOWLEDGED = 1_000;
 
@@ -193,15 +193,18 @@ async function withProgram(namespace: string, work: (program: ReplicatorProcess)
 
 /** The program takes the client of this benchmark for itself, and sees its consumers only when they ask for messages. */
 function untilFollowed(program: ReplicatorProcess, subscriptions: number, ask: () => void = ignore): Promise<void> {
-  return until('the subscriptions follow', async () => {
+  let failures: unknown[] = [];
+  const allFollow = async () => {
     ask();
     await sleep(1_000);
     const { topics: lines = [] } = (await program.status().catch(ignore)) ?? {};
     const all = lines.flatMap((line) => line.subscriptions);
-    return (
-      all.filter(({ repeats, failure }) => repeats !== undefined && failure === undefined).length === subscriptions
-    );
-  });
+    failures = [...new Set(all.flatMap(({ failure }) => failure ?? []))];
+    return failures.length === 0 && all.filter(({ repeats }) => repeats !== undefined).length === subscriptions;
+  };
+  return until('the subscriptions follow', allFollow).catch((cause: unknown) =>
+    Promise.reject(new Error(`the status shows these failures: ${failures.join('; ')}`, { cause })),
+  );
 }
 
 async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
