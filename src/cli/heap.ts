@@ -1,30 +1,48 @@
 /** Sets V8's garbage collector up for a process whose heap can have 20 MB or several GB, and whose entries lie outside of it. */
-import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { constants, PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** The growth between two full collections that a small heap gets. With less, the entries cause several collections a second. */
 const ROOM_BYTES = 64 * 1024 * 1024;
 /** A large heap gets this growth. By default, V8 allows four times the live data, and an idle process never returns that memory. */
 const LEAST_PERCENT = 25;
+/**
+ * While the event loop is busy for this fraction of the time, the heap may double, but grow by at most these bytes. Each full
+ * collection visits all live data. With a fixed growth, the start of a topic would cost more with each topic that has started.
+ */
+const BUSY = { fraction: 0.5, roomBytes: 512 * 1024 * 1024 };
+/** V8 shrinks the heap 8 s after the work has ended, at the earliest. The growth must be that of an idle process by then. */
+const LOOK_MS = 3_000;
 
 /** Returns by how many percent a heap with this much live data may grow until the next full collection. */
-function growthPercent(liveBytes: number): number {
-  return Math.max(LEAST_PERCENT, Math.round((100 * ROOM_BYTES) / liveBytes));
+export function growthPercent(liveBytes: number, isBusy: boolean): number {
+  const roomBytes = Math.max(ROOM_BYTES, isBusy ? Math.min(liveBytes, BUSY.roomBytes) : 0);
+  return Math.max(LEAST_PERCENT, Math.round((100 * roomBytes) / liveBytes));
 }
 
-export function tuneHeap(setFlag: (flag: string) => void = setFlagsFromString): void {
+export function tuneHeap(setFlag: (flag: string) => void = setFlagsFromString, lookMs = LOOK_MS): void {
   // The entries cause frequent collections of a small heap. Concurrent marking then costs a third of all CPU time with entries of 100 KB.
   setFlag('--no-concurrent-marking');
+  let liveBytes = getHeapStatistics().used_heap_size;
+  let isBusy = false;
   let percent: number | undefined;
   const adapt = (): void => {
-    const wanted = growthPercent(getHeapStatistics().used_heap_size);
+    const wanted = growthPercent(liveBytes, isBusy);
     if (wanted !== percent) setFlag(`--heap-growing-percent=${wanted}`);
     percent = wanted;
   };
   adapt();
   new PerformanceObserver((list) => {
-    if (list.getEntries().some(isFullCollection)) adapt();
+    if (!list.getEntries().some(isFullCollection)) return;
+    liveBytes = getHeapStatistics().used_heap_size;
+    adapt();
   }).observe({ entryTypes: ['gc'] });
+  let since = performance.eventLoopUtilization();
+  setInterval(() => {
+    isBusy = performance.eventLoopUtilization(since).utilization >= BUSY.fraction;
+    since = performance.eventLoopUtilization();
+    adapt();
+  }, lookMs).unref();
 }
 
 function isFullCollection(entry: object): boolean {
