@@ -1,6 +1,7 @@
 /**
  * Shows how the cost of topics without traffic grows with their number, against models of brokers. Each argument is one setup:
- * `10000` topics in one process, or `100000x4` in four. `--profile FOLDER` writes CPU profiles.
+ * `10000` topics in one process, or `100000x4` in four. `--profile FOLDER` writes CPU profiles. The CPU time of a start is compared
+ * with that of the first setup that has as many processes, because each process compiles the code and reads all cursors.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -66,6 +67,15 @@ try {
   print('topics x processes', names);
   print('seconds until all have run', seconds);
   print('CPU seconds of each until then', startCpu);
+  const firstAlike = groups.map((group) => groups.findIndex(({ length }) => length === group.length));
+  print(
+    '  divided by that of',
+    firstAlike.map((first) => names[first] ?? ''),
+  );
+  print(
+    '  the ratio',
+    firstAlike.map((first, i) => (startCpu[i] ?? Number.NaN) / (startCpu[first] ?? Number.NaN)),
+  );
   await sleep(SETTLE_MS);
   const pids = groups.map((group) => group.map(({ pid }) => pid));
   print(
