@@ -207,7 +207,7 @@ export const MUTANTS: readonly Mutant[] = [
     what: 'parts are numbered in their order instead of by bucket (R11, parts)',
     file: 'core/routing/rebatch.ts',
     from: 'rectangle,\n      position,',
-    to: 'rectangle,\n      position: { ...base, part: parts.length },',
+    to: 'rectangle,\n      position: { ...position, part: parts.length },',
     breaks: ['cursor', 'duplicates', 'order', 'loss'],
     seeds: 400,
     options: WINDOW,

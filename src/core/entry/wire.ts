@@ -205,6 +205,7 @@ export function copyBytes(target: Uint8Array, at: number, source: Uint8Array, st
 
 /** Up to this length in bytes, copying word by word is faster than a native copy. */
 const WORDS_UP_TO = 320;
+const WORD = 8;
 
 /** Copies many short ranges between two buffers without creating a view for each. */
 export class RunCopier {
@@ -221,18 +222,21 @@ export class RunCopier {
 
   /** Copies `source[start..end)` into the target buffer at offset `at`, and returns the next write offset. */
   copy(at: number, start: number, end: number): number {
-    if (end - start > WORDS_UP_TO) {
-      this.target.set(viewOf(this.source, start, end), at);
-      return at + end - start;
+    const isCopied = end - start >= WORD && end - start <= WORDS_UP_TO && this.copyWords(at - start, start, end - WORD);
+    return isCopied ? at + end - start : copyBytes(this.target, at, this.source, start, end);
+  }
+
+  /** Copies the words from `first` to `last`, which may overlap the one before it. Returns false if a word cannot be copied. */
+  private copyWords(shift: number, first: number, last: number): boolean {
+    const { from, to } = this;
+    for (let read = first; ; read += WORD) {
+      if (read > last) read = last;
+      // Node 20 is slow with 64-bit integers. A float keeps the bits from which it was read, unless it is NaN.
+      const word = from.getFloat64(read, true);
+      if (Number.isNaN(word)) return false;
+      to.setFloat64(read + shift, word, true);
+      if (read === last) return true;
     }
-    const { from, to, source, target } = this;
-    let read = start;
-    let write = at;
-    for (const stop = end - 3; read < stop; read += 4, write += 4) {
-      to.setInt32(write, from.getInt32(read, true), true);
-    }
-    for (; read < end; read++, write++) target[write] = source[read] as number;
-    return write;
   }
 }
 

@@ -65,7 +65,8 @@ export function rebatch(
   const table = openBatch(entry, options.codecs, options.limits);
   const { portions, bucketHashes } = divide(new TableHashes(table, source), source, routes, done, only);
   const encoder = new PartEncoder(entry, table, bucketHashes, options);
-  const base = wholePosition(options.stamp.sourcePosition);
+  const { sourcePosition: whole } = options.stamp;
+  const { ledgerId, entryId } = typeof whole === 'string' ? parseSourcePosition(whole) : whole;
   const parts: Part[] = [];
   let partition: Uint8Array | undefined;
   let previous: Segment | undefined;
@@ -78,7 +79,7 @@ export function rebatch(
   return parts;
 
   function write({ segment, rectangle, part, indexes }: Portion): string | undefined {
-    const position = { ...base, part };
+    const position = { ledgerId, entryId, part };
     const { length, lowestHash, buffers } = encoder.encode(indexes, position, partition);
     if (length > maxEntryBytes) return `need one entry of ${length} bytes; the limit is ${maxEntryBytes}`;
     parts.push({
@@ -117,9 +118,4 @@ class TableHashes implements HashedBatch {
   partitionHash(index: number, hash: PartitionHash): number {
     return messagePartitionHash(this.table, index, hash);
   }
-}
-
-function wholePosition(position: SourcePosition | string): SourcePosition {
-  const { ledgerId, entryId } = typeof position === 'string' ? parseSourcePosition(position) : position;
-  return { ledgerId, entryId };
 }
