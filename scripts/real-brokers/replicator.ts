@@ -47,6 +47,8 @@ export interface ReplicatorSettings {
   readonly more?: Readonly<Record<string, unknown>>;
   /** The folder in which the program is installed. Default: that of `installProgram`. */
   readonly installed?: string;
+  /** The file `dist/cli/index.js` of a build that is not installed. It replaces `installed`. */
+  readonly program?: string | undefined;
   /** Leads the connections of `isthmus run` through relays: it maps the ports of clusters to those of their relays. */
   readonly routes?: Routes;
 }
@@ -97,8 +99,13 @@ export class ReplicatorProcess {
     return { code: replicator.child?.exitCode ?? null, output: replicator.output };
   }
 
+  get program(): string {
+    const { program, installed } = this.settings;
+    return program ?? join(installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+  }
+
   private spawn(command: 'check' | 'run', flags: readonly string[] = []): void {
-    const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const { program } = this;
     const { args, env } = routing(this.settings.routes);
     const child = spawn(process.execPath, [...args, program, command, ...flags, '--config', this.file], {
       env,
@@ -123,7 +130,7 @@ export class ReplicatorProcess {
     onProgress: (text: string) => void,
     ...args: readonly string[]
   ): Promise<{ readonly code: number; readonly output: string }> {
-    const program = join(this.settings.installed ?? installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const { program } = this;
     const limit = { timeout: 150_000, killSignal: 'SIGKILL' } as const;
     return new Promise((resolve, reject) => {
       execFile(process.execPath, [program, ...args, '--config', this.file], limit, (error, stdout, stderr) => {

@@ -1,4 +1,5 @@
 /** `npm run bench:cutover`. docs/internals/performance.md explains the options. */
+import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { defaultCodecs } from 'isthmus';
 import { installProgram } from '../../../scripts/real-brokers/replicator.js';
@@ -16,10 +17,15 @@ const { values } = parseArgs({
     subscriptions: { type: 'string', default: '100' },
     entries: { type: 'string', multiple: true, default: ['100', '1750'] },
     'keep-clients': { type: 'boolean', default: false },
+    compare: { type: 'string' },
     verify: { type: 'boolean', default: false },
     'verify-classic': { type: 'boolean', default: false },
   },
 });
+if (values.compare !== undefined && !existsSync(values.compare))
+  throw new Error(`--compare ${values.compare}: expected the file cli/index.js of another build`);
+if (values.compare !== undefined && (values.verify || values['verify-classic']))
+  throw new Error(`--compare ${values.compare}: only the stop of a cut-over can be compared`);
 const segments = (name: 'from-segments' | 'to-segments') =>
   values[name] === undefined ? undefined : count(name, values[name]);
 const options = {
@@ -29,6 +35,7 @@ const options = {
   subscriptions: count('subscriptions', values.subscriptions),
   histories: values.entries.map((entries) => count('entries', entries)),
   keepsClients: values['keep-clients'],
+  otherProgram: values.compare,
 };
 
 const uninstall = await installProgram();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { routing } from '../../../scripts/chaos/routing.js';
 import { type Broker, type Brokers, startNamed } from '../../../scripts/real-brokers/brokers.js';
-import { installedIn, type ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
+import { installedIn } from '../../../scripts/real-brokers/replicator.js';
 import { peakMemory } from '../cpu.js';
 import { Network } from '../network.js';
 import type { Closers } from '../testbed.js';
@@ -46,15 +46,16 @@ export class Stage {
 
   /** Runs a command over the link. Rejects if it fails. */
   async command(
-    isthmus: Pick<ReplicatorProcess, 'file'>,
+    isthmus: { readonly file: string; readonly program?: string },
     words: readonly string[],
-    onLine: (line: string) => void = say,
+    onLine: (line: string, pid: number | undefined) => void = say,
   ) {
     const { args, env } = routing(this.routes);
-    const program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js');
+    const { program = join(installedIn(), 'node_modules/isthmus/dist/cli/index.js') } = isthmus;
     const begunAtMs = performance.now();
     const child = spawn(process.execPath, [...args, program, ...words, '--config', isthmus.file], { env });
-    for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', onLine);
+    for (const input of [child.stdout, child.stderr])
+      createInterface({ input }).on('line', (line) => onLine(line, child.pid));
     let megabytes = Number.NaN;
     const watch = setInterval(async () => {
       megabytes = (await peakMemory(child.pid)) ?? megabytes;
