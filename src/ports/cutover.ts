@@ -59,6 +59,8 @@ export interface CutoverPorts {
    * its messages until the stage is `done`. The call is safe to repeat.
    */
   enter(record: CutoverRecord | undefined): Promise<void>;
+  /** Lets a destination that is cut over delete messages, if `enter` has left that for later. @internal */
+  stopKeeping?(): Promise<void>;
   /** Removes the subscriptions of the move from a destination that is cut over. Returns a warning if one stays. @internal */
   detach?(): Promise<readonly string[]>;
   /** Returns what the source has and the destination will lack. With `carries`, it first carries what it can. */

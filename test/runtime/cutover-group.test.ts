@@ -293,3 +293,15 @@ it('a successful cut-over reports no step for a single topic, and a warning of a
   expect(group.steps.filter((text) => text.startsWith('warning'))).toEqual(['warning: before', 'warning: after']);
   expect(group.steps).toEqual([...new Set(group.steps)]);
 });
+
+it('the clients do not wait until the destination stops keeping messages, but the group is unfinished until then', async () => {
+  const group = new Group();
+  const seen: unknown[] = [];
+  const stopKeeping = async () => {
+    await group.stage.clock.sleep(5_000, new AbortController().signal);
+    seen.push(group.state);
+  };
+  group.portsOf = (topic) => (topic === 'b' ? { stopKeeping } : {});
+  expect([await group.run('cut'), group.state]).toEqual(['ended', ENDS.cut]);
+  expect(seen).toEqual([{ ...ENDS.cut, phases: ['committing', 'committing'] }]);
+});

@@ -65,7 +65,8 @@ describe('a cut-over before its fence', () => {
   it.each([
     ['are short', [40, 1], 41],
     ['stay long', [40, 20, 20], 80],
-    ['become shorter', [64, 32, 16, 8, 4, 2], 126],
+    ['become shorter', [64, 32, 16, 8, 4, 2], 124],
+    ['would be short the next time', [40, 60, 10, 5], 110],
   ])('sets the fence when more comparisons gain nothing, if they %s', async (_, rounds, fencedAfterSeconds) => {
     const stage = await copied(5);
     const ports = stage.ports();

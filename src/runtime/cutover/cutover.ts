@@ -99,9 +99,8 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
       // Producers that wait at their address gain nothing from checks before the fence.
       const early = treatment.keepsClients ? [] : [onAll(pending, ({ run }) => run.checkInventory()), catchUp(group)];
       await allEnded<unknown>([transfers.planned, ...early]);
-      await options.checkComplete?.();
       // The backlog has grown since the consumers stopped, and may have reached a quota.
-      await onAll(pending, checkFenceable);
+      await allEnded<unknown>([Promise.resolve(options.checkComplete?.()), onAll(pending, checkFenceable)]);
     });
     signal.throwIfAborted();
     const fencedAtMs = clock.now();

@@ -5,7 +5,7 @@ import { type MemberRun, onAll } from './members.js';
 const UNLIMITED = Number.POSITIVE_INFINITY;
 /** How long producers stay stopped while the fence or the move makes no progress. */
 export const FENCED_PATIENCE_MS = 30_000;
-/** The fence is set when a comparison has taken less than this, or has not taken clearly less than the one before. */
+/** The fence is set when the next comparison should take less than this, or the last has not taken clearly less than the one before. */
 const SHORT_ROUND_MS = 3_000;
 const CLEARLY_LESS = 0.7;
 /** A fence that holds needs at most three comparisons, however long they take. */
@@ -21,7 +21,10 @@ export async function catchUp(group: GroupRun): Promise<void> {
     const begunAtMs = clock.now();
     await onAll(group.pending, (one) => compare(one, patienceMs));
     const tookMs = clock.now() - begunAtMs;
-    if (tookMs <= SHORT_ROUND_MS || tookMs > beforeMs * CLEARLY_LESS) return;
+    // The next comparison has the messages of `tookMs`, and this one had those since the one before.
+    const share = Math.min(1, tookMs / Math.max(1, begunAtMs - (group.comparedAtMs ?? begunAtMs)));
+    group.comparedAtMs = begunAtMs;
+    if (tookMs * share <= SHORT_ROUND_MS || tookMs > beforeMs * CLEARLY_LESS) return;
     beforeMs = tookMs;
   }
 }

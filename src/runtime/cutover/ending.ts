@@ -8,21 +8,23 @@ import { restartAdvice } from './undo.js';
 /** Call it when all members are cut over. */
 export async function release(group: GroupRun): Promise<void> {
   const { treatment, all } = group;
+  // After a failure, `detach` tries again and warns.
+  const freed = onAll(all, async ({ ports }) => ports.stopKeeping?.().catch(() => undefined));
+  // If the command is killed before that, the status has to ask for a repeat.
+  const finish = () => freed.then(() => group.enter('done'));
   const send = async () => {
-    if (!group.mayWait) return group.enter('done');
+    if (!group.mayWait) return finish();
     await treatment.open('destination').catch((error: unknown) => {
       throw new Error(
         `${messageOf(error)}. The topics are cut over, but their clients may still wait, so repeat the cut-over`,
       );
     });
-    await treatment
-      .awaitArrival('destination', all, () => group.enter('done'))
-      .catch((error: unknown) => {
-        throw new Error(`the topics are cut over, but ${messageOf(error)}`);
-      });
+    await treatment.awaitArrival('destination', all, finish).catch((error: unknown) => {
+      throw new Error(`the topics are cut over, but ${messageOf(error)}`);
+    });
   };
   const detach = async () => group.warn(await onAll(all, async ({ ports }) => (await ports.detach?.()) ?? []));
-  await allEnded([send(), detach()]);
+  await allEnded([send(), freed.then(detach)]);
 }
 
 /** Lifts all fences after a failure, unless a member is cut over. Returns the error that says what has become of each member. */

@@ -25,6 +25,8 @@ export class GroupRun {
   mayBeDecided: boolean;
   /** True if this command has begun to stop the applications, or an earlier one may have closed their address. */
   mayWait: boolean;
+  /** When the latest comparison of `catchUp` began. */
+  comparedAtMs: number | undefined;
   private step = '';
 
   constructor(

@@ -16,6 +16,8 @@ import type { CutoverRun, MoveCursors } from './run.js';
 const MAX_SINGLES = 0.05;
 /** How many subscriptions are worked on at once. Each sends a request for every partition. */
 const AT_ONCE = 16;
+/** How many subscriptions are locked at once on the destination if one partition is enough for each. */
+const SINGLE_LOCKS_AT_ONCE = 1_024;
 
 /** Reads the destination in slices, and stores the positions after each. */
 export async function preparePositions(run: CutoverRun, ports: MoveCursors, names: readonly string[]): Promise<void> {
@@ -53,12 +55,15 @@ export async function planPositions(
   locks: Pick<HeldSubscription, 'close'>[],
 ): Promise<readonly PlannedTransfer[]> {
   const pass = await Pass.begin(run, ports, names, 'stopping');
-  const turns = { source: new ConcurrencyLimit(AT_ONCE), destination: new ConcurrencyLimit(AT_ONCE) };
+  // A consumer of a scalable topic uses the segments that it can get.
+  const isOneEnough = (side: 'source' | 'destination') => pass.isWide && !(ports[side] instanceof CountedCursors);
+  const turns = {
+    source: new ConcurrencyLimit(AT_ONCE),
+    destination: new ConcurrencyLimit(isOneEnough('destination') ? SINGLE_LOCKS_AT_ONCE : AT_ONCE),
+  };
   const hold = async (side: keyof typeof turns, one: MovedPosition<SourceCursor>) => {
     const partitions = [...(side === 'source' ? one.source.acknowledged : one.destination).keys()];
-    // A consumer of a scalable topic uses the segments that it can get.
-    const isOneEnough = pass.isWide && !(ports[side] instanceof CountedCursors);
-    const held = await ports[side].hold(one.name, isOneEnough ? partitions.slice(0, 1) : partitions);
+    const held = await ports[side].hold(one.name, isOneEnough(side) ? partitions.slice(0, 1) : partitions);
     locks.push(held);
     if (side === 'source')
       await held.readBatches(

@@ -52,8 +52,12 @@ export class SwitchedClients implements ClientTreatment {
       });
       await clock.sleep(RECONNECT_MS, signal);
       await onAll(group.pending, async (one) => {
-        const [back] = await Promise.all([clientsOf(one).connectedTo('source'), this.checkNoneIsEarly(one)]);
-        one.subscriptions = await one.run.subscriptions();
+        const [back, subscriptions] = await Promise.all([
+          clientsOf(one).connectedTo('source'),
+          one.run.subscriptions(),
+          this.checkNoneIsEarly(one),
+        ]);
+        one.subscriptions = subscriptions;
         const used = one.subscriptions.flatMap(({ name, consumers }) => (consumers > 0 ? `a consumer of ${name}` : []));
         if (back.length + used.length === 0) return;
         const names = listed(back.length > 0 ? back : used);

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { checkInteger } from '../../../core/errors.js';
 import { type Layout, parseLayout } from '../../../core/layout/index.js';
+import { getOrCreate, onNextTurn } from '../../../platform/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { byName, COUNT, objectOf, reader, texts } from './answers.js';
 import { TOO_LARGE } from './exchange.js';
@@ -44,6 +45,10 @@ export function isClassic(topic: string): boolean {
 export class ClassicAdmin {
   /** The topics whose statistics do not fit into one answer. */
   private readonly large = new Set<string>();
+  /** The topics that had partitions at the last look. */
+  private readonly partitioned = new Set<string>();
+  /** The requests for statistics that are not sent yet, by topic. */
+  private readonly nextStatistics = new Map<string, Reply<ClassicStatistics>>();
 
   constructor(readonly requests: ClassicRequests) {}
 
@@ -52,10 +57,15 @@ export class ClassicAdmin {
    * partition, or 0 if the broker has deleted that one for being idle.
    */
   async layout(topic: string): Reply<Layout> {
-    const count = await this.partitionCount(topic);
+    const [count, ofFirst] = await Promise.all([
+      this.partitionCount(topic),
+      this.partitioned.has(topic) ? this.createdAtMs(`${topic}-partition-0`) : undefined,
+    ]);
+    if (count.type === 'ok' && count.value > 0) this.partitioned.add(topic);
+    else this.partitioned.delete(topic);
     if (count.type !== 'ok') return count;
     const names = partitionNames(topic, count.value);
-    const created = await this.createdAtMs(names[0] ?? topic);
+    const created = (count.value > 0 && ofFirst) || (await this.createdAtMs(names[0] ?? topic));
     if (created.type !== 'ok') return created;
     const shared = { hashRange: { start: 0, end: 0xffff }, state: 'ACTIVE', sealedAtEpoch: -1, sealedAtMs: -1 };
     const segments = names.map((legacyTopicName, segmentId) => ({
@@ -91,7 +101,16 @@ export class ClassicAdmin {
     );
   }
 
-  async statistics(topic: string): Reply<ClassicStatistics> {
+  /** Calls in one turn of the event loop share a request, because its answer can have many megabytes. It is newer than each call. */
+  statistics(topic: string): Reply<ClassicStatistics> {
+    return getOrCreate(this.nextStatistics, topic, async () => {
+      await new Promise<void>(onNextTurn);
+      this.nextStatistics.delete(topic);
+      return this.readStatistics(topic);
+    });
+  }
+
+  private async readStatistics(topic: string): Reply<ClassicStatistics> {
     if (this.large.has(topic)) return this.ofEachPartition(topic);
     const all = await this.requests.read(
       `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,

@@ -66,14 +66,17 @@ export class CompactedView {
   /** Throws unless the view is copied. Then lets the destination compact its copies, and keep them until it has. */
   async finish(): Promise<void> {
     const { cluster, topic } = this.to;
-    const ends = await this.ends();
-    const cursors = await cluster.state.cursors(this.names.store).load();
+    const [ends, cursors, isCompacted] = await Promise.all([
+      this.ends(),
+      cluster.state.cursors(this.names.store).load(),
+      isClassic(topic) && this.isCompacted(),
+    ]);
     for (const [segmentId, end] of ends) {
       if (hasPassedView(cursors.get(segmentId), end)) continue;
       const what = `the move has not copied the compacted view of partition ${segmentId} yet`;
       throw new IsthmusError('invalidOperation', `${what}. Repeat the cut-over when its backlog is 0`);
     }
-    if (!isClassic(topic) || !(await this.isCompacted())) return;
+    if (!isCompacted) return;
     await topicRequests(cluster.admin, topic).ensureSubscription(COMPACTION);
     // Without this compaction, the destination still has every key. So a refusal is no reason to stop.
     await cluster.admin.classic.compact(topic);

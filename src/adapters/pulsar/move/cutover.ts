@@ -2,7 +2,7 @@
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
 import type { Move, Moves } from '../../../core/selection/index.js';
-import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { allEnded, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';
@@ -30,6 +30,8 @@ export interface MoveEnds {
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
   readonly subscriptionPrefix: string;
+  /** True if `stopKeeping` is certain to follow the stage `done`. The applications then need not wait until the keeper is deleted. */
+  readonly stopsKeepingLater?: boolean;
 }
 
 /** Reads the record of a move, and returns its ports. Rejects if it has not begun, or if one of its topics is another one now. */
@@ -145,6 +147,7 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
         backlog: [...backlogs.values()].reduce((sum, backlog) => sum + backlog, 0),
       })).sort((a, b) => a.name.localeCompare(b.name)),
     unusedSinceLoad: () => unusedSinceLoad(from.admin, source),
+    stopKeeping: () => topicRequests(to.admin, destination).deleteSubscription(keeperOf(subscriptionPrefix, move), []),
     detach: () => detach(ends, destination),
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, record),
@@ -179,16 +182,16 @@ function clientsOf({ client, admin, state }: AuditedCluster) {
 
 /** The record is stored before rights are revoked, and removed after they are restored. So a repeated call completes this one. */
 async function enter(
-  { move, from, to, subscriptionPrefix }: MoveEnds,
+  { move, from, to, subscriptionPrefix, stopsKeepingLater }: MoveEnds,
   begun: Begun,
   records: MoveRecords,
   record: CutoverRecord | undefined,
 ): Promise<void> {
   const keeper = keeperOf(subscriptionPrefix, move);
   const requests = topicRequests(to.admin, begun.destination.topic);
-  const stored = await records.cutover();
-  const taken = stored?.rights ?? [];
   const { topic } = begun.source;
+  const [stored, found = []] = await Promise.all([records.cutover(), record && producerRights(from.admin, topic)]);
+  const taken = stored?.rights ?? [];
   const fenced = { cluster: from, topic, subscriptionPrefix };
   if (record === undefined) {
     if (stored?.stage !== 'fencing') await requests.ensureSubscription(keeper);
@@ -196,21 +199,23 @@ async function enter(
     await records.setCutover(undefined);
     return untilLifted(fenced);
   }
-  const endedProducers = stored?.endedProducers ?? (await exclusiveProducers(fenced));
-  if (stored === undefined) {
-    const destination = { cluster: to, topic: begun.destination.topic };
-    await new CompactedView({ cluster: from, topic }, destination, directionNames(subscriptionPrefix, move)).finish();
-  }
-  const found = (await producerRights(from.admin, topic)) ?? [];
+  const destination = { cluster: to, topic: begun.destination.topic };
+  const view = new CompactedView({ cluster: from, topic }, destination, directionNames(subscriptionPrefix, move));
+  const [endedProducers] = await Promise.all([
+    stored?.endedProducers ?? exclusiveProducers(fenced),
+    stored === undefined && view.finish(),
+  ]);
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),
     ...found,
   ];
-  await records.setCutover({ ...record, rights, endedProducers });
+  const storing = records.setCutover({ ...record, rights, endedProducers });
+  await allEnded(record.stage === 'done' ? [storing, records.removePreparation()] : [storing]);
   await setProducing(from.admin, found, false);
-  if (record.stage === 'done') await records.removePreparation();
+  // The policies that are carried last could count the backlog of the keeper.
+  if (record.stage === 'fencing' || (record.stage === 'done' && stopsKeepingLater && !move.copyAttributes)) return;
   // The keeper is there while the fence is set, and the applications would wait for the question.
-  if (record.stage !== 'fencing' && (stored?.stage === 'fencing' || (await requests.hasSubscription(keeper))))
+  if (stored?.stage === 'fencing' || (await requests.hasSubscription(keeper)))
     await requests.deleteSubscription(keeper, []);
   if (record.stage !== 'terminated') return;
   const result = await terminate(from.admin, begun.source);

@@ -26,8 +26,8 @@ export async function producersOf(
   { cluster: { admin }, topic, subscriptionPrefix }: Fenced,
   given?: Layout,
 ): Promise<ReadonlyMap<Segment, readonly ListedProducer[]>> {
-  const { active } = given ?? required(await admin.layout(topic), topic);
-  const statistics = await segmentStatistics(admin, topic, active);
+  const segments = given?.active ?? admin.layout(topic).then((layout) => required(layout, topic).active);
+  const [active, statistics] = await Promise.all([segments, segmentStatistics(admin, topic, segments)]);
   return new Map(
     active.map((segment) => {
       const { publishers, producers = publishers } = statistics.get(segment.segmentId) ?? {};

@@ -19,7 +19,7 @@ export async function groupMember(ends: MoveEnds, { isUndo = false } = {}): Prom
   const records = new MoveRecords(to.state, directionNames(subscriptionPrefix, move).store);
   return {
     topic: move.topic,
-    ports: cutoverPorts(ends, begun),
+    ports: cutoverPorts({ ...ends, stopsKeepingLater: true }, begun),
     record: { load: () => records.group(), store: (record) => records.setGroup(record) },
     clients: runningClients(ends, begun),
   };

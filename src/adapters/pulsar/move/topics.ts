@@ -61,13 +61,13 @@ export async function listTopics(admin: PulsarAdmin, namespace: string): Promise
 export async function segmentStatistics(
   admin: PulsarAdmin,
   topic: string,
-  segments: readonly Segment[],
+  segments: readonly Segment[] | Promise<readonly Segment[]>,
 ): Promise<ReadonlyMap<number, Readonly<Record<string, unknown>>>> {
   if (isClassic(topic)) {
     const statistics = await admin.classic.statistics(topic);
     return statistics.type === 'notFound' ? new Map() : required(statistics, topic).partitions;
   }
-  const reads = segments.map(async ({ segmentId }) => {
+  const reads = (await segments).map(async ({ segmentId }) => {
     const statistics = await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf);
     return statistics.type === 'notFound' ? [] : [[segmentId, required(statistics, topic)] as const];
   });

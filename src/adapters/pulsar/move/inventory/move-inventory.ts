@@ -76,10 +76,12 @@ export class MoveInventory {
 
   /** With `carries`, it first carries what the source has got since the start. That ends when the cut-over is done. */
   async leftBehind(begun: Begun, { carries }: { readonly carries: boolean }): Promise<readonly InventoryItem[]> {
-    const record = await this.records.cutover();
+    const loading = this.records.cutover();
     const survey = this.surveyOf(begun);
     // The producers wait while the fence is set, so no attribute is read again then.
-    let facts = await survey.read(record?.stage === 'fencing' ? Number.POSITIVE_INFINITY : FRESH_MS, 0);
+    const maxAgeMs = loading.then((record) => (record?.stage === 'fencing' ? Number.POSITIVE_INFINITY : FRESH_MS));
+    let facts = await survey.read(maxAgeMs, 0);
+    const record = await loading;
     if ((record?.stage ?? 'fencing') === 'fencing') {
       if (carries) facts = await this.carry(survey, facts, ({ due }) => due === 'start');
       facts = await this.withBegunRetryTopics(facts);

@@ -116,7 +116,7 @@ export async function readClients({ cluster, topic, partitions, isMissing }: End
 
 /** Reads the statistics of the partitions of a classic topic. */
 export function clientsIn(partitions: ReadonlyMap<number, Values>, prefix: string): Clients {
-  const subscriptions = new Map<string, SubscriptionFacts>();
+  const subscriptions = new Map<string, SubscriptionFacts & { readonly ranges: Map<number, number> }>();
   for (const [partition, statistics] of [...partitions].sort(([a], [b]) => a - b)) {
     for (const [name, value] of Object.entries(valuesOf(statistics.subscriptions))) {
       const { isDurable, type, subscriptionProperties, nonContiguousDeletedMessagesRanges, consumers } =
@@ -127,7 +127,10 @@ export function clientsIn(partitions: ReadonlyMap<number, Values>, prefix: strin
       subscriptions.set(name, {
         ...{ name, isDurable: isDurable !== false, type: String(type ?? 'None') },
         properties: { ...valuesOf(subscriptionProperties), ...before?.properties },
-        ranges: new Map(before?.ranges).set(partition, Number(nonContiguousDeletedMessagesRanges ?? 0)),
+        ranges: (before?.ranges ?? new Map<number, number>()).set(
+          partition,
+          Number(nonContiguousDeletedMessagesRanges ?? 0),
+        ),
       });
     }
   }

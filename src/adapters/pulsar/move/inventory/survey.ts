@@ -35,21 +35,22 @@ export class Survey {
   }
 
   /** `listAgeMs` is how old the list of the source's namespace may be. */
-  async read(maxAgeMs: number, listAgeMs = LIST_MS): Promise<Facts> {
+  async read(maxAge: number | Promise<number>, listAgeMs = LIST_MS): Promise<Facts> {
     const { move } = this;
     const { moves, source, destination, subscriptionPrefix: prefix, hasBegun } = this.of;
     const nowMs = systemClock.now();
-    const kept = nowMs - this.readAtMs < maxAgeMs ? this.last : undefined;
-    const [ofSource, ofDestination] = await Promise.all([
+    const [maxAgeMs, ofSource, ofDestination, topics] = await Promise.all([
+      maxAge,
       readClients(source, prefix),
       readClients(destination, prefix),
+      topicsOf(source.cluster.admin, namespaceOf(move.topic), listAgeMs),
     ]);
+    const kept = nowMs - this.readAtMs < maxAgeMs ? this.last : undefined;
     const policies = policiesOf(ofSource.subscriptions);
-    const [from, to, sequenceIds, topics] = await Promise.all([
+    const [from, to, sequenceIds] = await Promise.all([
       kept?.source ?? readAttributes(source, policies),
       kept?.destination ?? readAttributes(destination, policies),
       kept?.sequenceIds ?? readSequenceIds(source, ofSource, prefix),
-      topicsOf(source.cluster.admin, namespaceOf(move.topic), listAgeMs),
     ]);
     if (kept === undefined) this.readAtMs = nowMs;
     const admins = { source: source.cluster.admin, destination: destination.cluster.admin };
