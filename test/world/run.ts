@@ -103,19 +103,21 @@ async function cutOver(world: World): Promise<void> {
       await untilCommandsEnd(world);
     }
   };
-  await attempt();
   // A cut-over may refuse running clients if they would meet lower message ids, or other numbers of schemas.
   const mayRefuse = !uses(mix, 'higherIds') || uses(mix, 'deletedSchema');
-  if (left().length > 0 && cutovers.keepsClients && cutovers.address === 'source' && mayRefuse) {
+  const cutOver = async () => {
+    await attempt();
+    if (left().length === 0 || !cutovers.keepsClients || cutovers.address !== 'source' || !mayRefuse) return;
     record.count('cutOver:refuses running clients');
     cutovers.keepsClients = false;
     await attempt();
-  }
+  };
+  await cutOver();
   if (uses(mix, 'undo') && left().length === 0) {
     for (const topic of mix.topics) cutovers.undo(topic);
     await untilCommandsEnd(world);
     for (const topic of mix.topics) world.producer('a').sendToEachSegment(topic);
-    await attempt();
+    await cutOver();
   }
   world.report(
     left().map((topic) => ({
