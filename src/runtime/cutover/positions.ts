@@ -5,6 +5,7 @@ import type { HeldSubscription } from '../../ports/index.js';
 import { Progress } from '../audit/progress.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
+import { applyPlan } from '../subscriptions/transfer.js';
 import { CountedCursors } from './counted-cursors.js';
 import { Pass } from './position-pass.js';
 import type { CutoverRun, MoveCursors } from './run.js';
@@ -41,7 +42,7 @@ export async function preparePositions(run: CutoverRun, ports: MoveCursors, name
     const turns = new ConcurrencyLimit(AT_ONCE);
     const acknowledgeEarly = async (one: MovedPosition) => {
       const held = await ports.destination.hold(one.name, []);
-      await acknowledge(one, held).finally(() => held.close());
+      await applyPlan(held, one.plan).finally(() => held.close());
     };
     await allEnded(early.map((one) => turns.run(() => acknowledgeEarly(one), signal)));
   }
@@ -77,12 +78,8 @@ export async function planPositions(
     allEnded(pass.positions.map((one) => turns[side].run(() => hold(side, one), run.options.signal)));
   const destinations = holdAll('destination');
   await allEnded<unknown>([destinations, holdAll('source').then(() => pass.read(Number.POSITIVE_INFINITY))]);
-  return (await destinations).map(({ one, held }) => ({ ...pass.countsOf(one), apply: () => acknowledge(one, held) }));
-}
-
-async function acknowledge(one: MovedPosition, held: HeldSubscription): Promise<void> {
-  const calls = Array.from(one.destination.keys(), async (partition) => {
-    for (const acknowledgement of one.acknowledgements(partition)) await held.acknowledge(partition, acknowledgement);
-  });
-  await allEnded(calls);
+  return (await destinations).map(({ one, held }) => ({
+    ...pass.countsOf(one),
+    apply: () => applyPlan(held, one.plan),
+  }));
 }
