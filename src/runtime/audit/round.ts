@@ -12,11 +12,12 @@ import {
   markOf,
   summaryOf,
 } from '../../core/comparison/index.js';
-import { entryKey, hasReached, type SegmentPlace } from '../../core/entry/index.js';
+import { entryKey, hasReached, LAST_ID, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { lastStepBackMs } from '../../core/replication/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+import type { Snapshot, TopicReader } from './reader.js';
 
 export interface RoundOptions extends CompareOptions {
   /** A comparison reads at most this number of source entries, which limits its memory. */
@@ -131,6 +132,8 @@ async function firstProgress(
   const { readers, cursors } = compare;
   const destination = await readers.destination.snapshot();
   const source = await readers.source.snapshot();
+  if (compare.comparison.options.brokerCopies !== undefined)
+    await Promise.all([readEnds(readers.source, source), readEnds(readers.destination, destination)]);
   const nowMs = Math.max(timeOfDay(clock), lastStepBackMs(cursors));
   return {
     source: marksOf(source.layout, (id) => ({ after: source.ends.get(id) })),
@@ -146,6 +149,16 @@ async function firstProgress(
     compared: before?.compared ?? 0,
     notCompared: before?.notCompared ?? 0,
   };
+}
+
+/** The last entries become witnesses, so that a restore shows even if no comparison has ended before it. */
+async function readEnds(reader: TopicReader, { layout, ends }: Snapshot): Promise<void> {
+  await reader.each(layout, async (segment) => {
+    const end = ends.get(segment.segmentId);
+    if (typeof end === 'object' && end.entryId !== LAST_ID)
+      await reader.read(segment, positionBefore(end), end, () => true);
+    return true;
+  });
 }
 
 function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
