@@ -22,7 +22,6 @@ import {
   unionOf,
   withoutRanges,
 } from './position-ranges.js';
-import type { Acknowledgement } from './segment-progress.js';
 import {
   acknowledgedBy,
   type ByPartition,
@@ -156,10 +155,6 @@ export class MovedPosition<Source extends SourceEvidence = SourceEvidence> {
 
   get singleEntries(): number {
     return [...this.plan.segments.values()].reduce((sum, { singleEntries }) => sum + singleEntries, 0);
-  }
-
-  acknowledgements(partition: number): Iterable<Acknowledgement> {
-    return this.plan.of(partition).acknowledgements();
   }
 
   private needed(entry: JudgedEntry): Needed {
