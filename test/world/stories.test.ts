@@ -157,3 +157,17 @@ for (const convergeLayouts of [false, true]) {
     at(0.29, 'suspendProcess', 'a', { ms: 25_000 }),
   );
 }
+
+for (const [state, before] of Object.entries({ active: [], drained: [at(5, 'split', 'a')] })) {
+  story(
+    `a switch acknowledges nothing that a source has forgotten, if the ${state} segment is pruned before a process sees that`,
+    { consumer: 'queue' },
+    at(0, 'restore', 'a', { ms: 10_000, choice: 0 }),
+    at(1, 'pauseConsumer', 'a', { ms: 10_000 }),
+    at(3, 'produce', 'a'),
+    ...before,
+    at(9, 'killProcess', 'a', { ms: 90_000 }),
+    at(15, 'split', 'a'),
+    at(110, 'switch', 'b'),
+  );
+}

@@ -1,29 +1,39 @@
 /** Ends the replication of segments that the source has deleted, and removes their cursors. */
+
 import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import {
   hasOmissions,
   isDeleted,
+  noteOf,
+  prunedAfterRestore,
   readFromOf,
   recordOf,
   resetSessionOf,
   restorableIds,
   type SourceLoss,
   type SourceNotes,
+  stepBack,
   withLoss,
+  withStepBack,
 } from '../../core/replication/index.js';
+import { timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import { claimIdOf } from '../recovery/sessions.js';
+import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';
 import { type GapPorts, judgeGap } from '../step-backs/gaps.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 export class DeletedSegments {
+  /** False until the cursors of the deleted segments were compared with their notes. */
+  private hasCompared = false;
+
   constructor(
     private readonly host: OwnershipHost,
     private readonly ownership: Ownership,
     private readonly cursors: CursorStore,
     private readonly reports: {
       dontStart(segmentId: number): void;
+      written(segmentId: number, record: CursorRecord): void;
       deleted(segmentId: number, loss: SourceLoss | 'passed'): void;
     },
   ) {}
@@ -50,6 +60,30 @@ export class DeletedSegments {
         this.ownership.giveUp?.((id) => id === segmentId);
       } else records.set(segmentId, record);
       if (loss !== undefined) this.reports.deleted(segmentId, loss);
+      this.hasCompared = false;
+    }
+    const { run, retry, signal } = this.host;
+    if (!this.hasCompared)
+      run(
+        undefined,
+        retry('the notes', signal, () => this.noteRestores(layout)),
+      );
+    this.hasCompared = true;
+  }
+
+  /** Nothing is left to send again in a deleted segment, but a switch must know what the source has forgotten there. */
+  private async noteRestores(layout: Layout): Promise<void> {
+    const { source, records, clock } = this.host;
+    if (![...records].some(([id, { noted }]) => noted !== undefined && !layout.segments.has(id))) return;
+    const stored = await loadAsWritten(this.cursors);
+    const notes = await source.notes?.load();
+    for (const [segmentId, { noted: _, ...record }] of notes ? prunedAfterRestore(layout, stored, notes) : []) {
+      const from = noteOf(notes ?? [], segmentId, record.createdAtMs)?.last;
+      const next = withStepBack(record, stepBack('source', Math.floor(timeOfDay(clock)), from, record.settled));
+      const { type } = await this.cursors.write(new Map([[segmentId, next]]));
+      if (type === 'fenced')
+        throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
+      this.reports.written(segmentId, next);
     }
   }
 

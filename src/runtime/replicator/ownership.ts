@@ -38,5 +38,5 @@ export interface OwnershipHost
   startReady(): void;
   isPaused(segmentId: number): boolean;
   /** Runs a task in the background, and reports its failure. */
-  run(segmentId: number, task: Promise<void>): void;
+  run(segmentId: number | undefined, task: Promise<void>): void;
 }

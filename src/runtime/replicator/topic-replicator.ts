@@ -120,6 +120,7 @@ export class TopicReplicator implements Run {
     );
     this.deleted = new DeletedSegments(this.host, this.ownership, ports.cursors, {
       dontStart: (segmentId) => this.waiting.delete(segmentId),
+      written: (segmentId, record) => this.context.written(segmentId, record),
       deleted: (segmentId, loss) =>
         this.context.notice(segmentId, loss === 'passed' ? { type: 'gapPassed' } : countLoss(shared.counters, loss)),
     });

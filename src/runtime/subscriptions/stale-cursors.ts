@@ -1,7 +1,14 @@
 /** Finds cursors from before a step back of their source. They would say that entries have arrived which were never sent. */
 
 import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
-import { type Evidence, entryFact, type Fact, noteFact, recordOf } from '../../core/replication/index.js';
+import {
+  type Evidence,
+  entryFact,
+  type Fact,
+  noteFact,
+  prunedAfterRestore,
+  recordOf,
+} from '../../core/replication/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
 import { ask } from '../step-backs/ask.js';
@@ -38,7 +45,8 @@ export async function staleSegment(
     });
     return answer === 'wentBack' ? [segmentId] : [];
   });
-  return (await allEnded(checks)).flat()[0];
+  const [pruned] = layout && notes ? prunedAfterRestore(layout, records, notes) : [];
+  return (await allEnded(checks)).flat()[0] ?? pruned?.[0];
 }
 
 /** The present state of an entry that a segment has had. `end` is undefined if the segment stores nothing. */

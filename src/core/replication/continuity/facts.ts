@@ -1,8 +1,10 @@
 /** Turns layouts, entries, notes and limits into the facts of the decision. */
+
 import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { type Evidence, entryChecksum } from '../cursor/evidence.js';
+import { KEPT_PRUNED } from '../cursor/step-backs.js';
 import type { StoredEntry } from '../remote-values.js';
 import { type ContinuityFacts, continuity, type Verdict } from './decision.js';
 
@@ -101,4 +103,21 @@ export function noteOf(notes: SourceNotes, segmentId: number, createdAtMs: numbe
 
 export function noteFact(notes: SourceNotes, segmentId: number, record: CursorRecord): Fact<'note'> {
   return hasReached(noteOf(notes, segmentId, record.createdAtMs)?.last, record.noted) ? 'same' : 'earlier';
+}
+
+/**
+ * Of the cursors of pruned segments, returns those that have passed their notes. The source was then restored, and has pruned the
+ * segment before a check could see that. Load the notes after the cursors.
+ */
+export function prunedAfterRestore(
+  layout: Segments,
+  records: ReadonlyMap<number, CursorRecord>,
+  notes: SourceNotes,
+): readonly (readonly [number, CursorRecord])[] {
+  const mayBeSwept = Math.max(...layout.segments.keys()) + 1 - layout.segments.size > KEPT_PRUNED;
+  return [...records].filter(([id, record]) => {
+    if (record.noted === undefined || segmentFact(layout, id, record.createdAtMs ?? 0) !== 'pruned') return false;
+    if (mayBeSwept && noteOf(notes, id, record.createdAtMs) === undefined) return false;
+    return continuity({ entry: 'deleted', note: noteFact(notes, id, record) }).answer === 'wentBack';
+  });
 }
