@@ -109,6 +109,20 @@ export class Record {
     );
   }
 
+  /** True if the source was restored, and then the destination, from a backup that is older than the report of that. */
+  hasBackupFromBeforeReport(direction: Direction): boolean {
+    const restores = this.causesOf(direction).filter(({ kind }) => kind === 'restore');
+    const wasReported = (afterMs: number, beforeMs = 0) =>
+      this.restoreReports.some((one) => isAt(one, direction) && one.atMs > afterMs && one.atMs < beforeMs);
+    return restores.some(
+      ({ cluster, atMs }) =>
+        cluster === direction.from &&
+        restores.some(
+          (later) => later.cluster === direction.to && later.atMs > atMs && !wasReported(atMs, later.backupAtMs),
+        ),
+    );
+  }
+
   /** The causes that have had an effect. */
   effectsOf(direction: Direction): readonly Cause[] {
     return this.causesOf(direction).filter(({ kind }) => kind !== 'policy');

@@ -103,16 +103,7 @@ function mayBeSilent(world: World, direction: Direction, message: Missing, codes
   const deletedAtMs =
     message.deletions.findLast(({ cluster }) => cluster === direction.from)?.atMs ?? Number.POSITIVE_INFINITY;
   const causes = world.record.causesOf(direction);
-  const restores = causes.filter(({ kind }) => kind === 'restore');
-  const wasReported = (afterMs: number, beforeMs = 0) =>
-    world.record.restoreReports.some((one) => isAt(one, direction) && one.atMs > afterMs && one.atMs < beforeMs);
-  const hasBackupFromBeforeRestore = restores.some(
-    ({ cluster, atMs }) =>
-      cluster === direction.from &&
-      restores.some(
-        (later) => later.cluster === direction.to && later.atMs > atMs && !wasReported(atMs, later.backupAtMs),
-      ),
-  );
+  const hasBackupFromBeforeRestore = world.record.hasBackupFromBeforeReport(direction);
   const droppedBy = message.drops.get(`isthmus.${direction.to}`);
   const { backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
   const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
