@@ -171,3 +171,14 @@ for (const [state, before] of Object.entries({ active: [], drained: [at(5, 'spli
     at(110, 'switch', 'b'),
   );
 }
+
+story(
+  'a process that has hung reports a segment that the source has made and pruned meanwhile without the subscription',
+  { broker: { ...PLAIN.broker, workMs: 40 } },
+  at(5, 'suspendProcess', 'a', { ms: 19_000 }),
+  at(5.5, 'unloadAll', 'a'),
+  at(6, 'deleteSubscription', 'a'),
+  at(7, 'split', 'a'),
+  at(13, 'produce', 'a', { choice: 1 }),
+  at(15, 'split', 'a', { choice: 1 }),
+);

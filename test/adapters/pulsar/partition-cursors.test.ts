@@ -26,6 +26,8 @@ it('the statistics give the ends of the ledgers, and the acknowledged ranges by 
   expect(parseCursors(STATISTICS)).toEqual({
     ledgers: [at('3:9'), at('9:4')],
     deleted: [[undefined, at(`2:${2n ** 63n - 1n}`)]],
+    floor: at(`8:${2n ** 63n - 1n}`),
+    replicated: new Map(),
     acknowledged: new Map([
       ['a b/c+', ranges],
       ['fresh', [[undefined, at(`2:${2n ** 63n - 1n}`)]]],

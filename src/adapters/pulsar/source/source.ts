@@ -158,8 +158,12 @@ class TopicSource implements PulsarSource {
     // A segment that has just been pruned is still to be judged.
     for (const id of this.known.keys()) if (!segments.has(id) && !before?.segments.has(id)) this.known.delete(id);
     this.options.notes?.sweep(layout);
+    const added = [...segments.values()].filter(({ segmentId }) => before?.segments.has(segmentId) === false);
     // Segments were sealed. The broker would prune them unread if the subscription had been deleted.
-    if (before !== undefined && [...segments.keys()].some((id) => !before.segments.has(id))) this.subscription.renew();
+    if (added.length > 0) this.subscription.renew();
+    // If it has pruned a parent already, each lock must first ask, because it would create the subscription and hide that.
+    if (added.some(({ parentIds }) => parentIds.length === 0))
+      for (const { segmentId } of added) this.knownOf(segmentId).attempt ??= 'made';
   }
 
   async discardRules(): Promise<readonly DiscardRule[]> {
