@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
 /** In the last one, a source is restored before the audit has ended a comparison. */
-const SEEDS = [4, 5, 9, 13, 26, 47, 6_000_024];
+const SEEDS = [4, 5, 9, 12, 13, 26, 47, 6_000_024];
 
 /** The events that these seeds must have, so that the judges have something to judge. */
 const EVENTS = [
