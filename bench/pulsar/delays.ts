@@ -1,5 +1,8 @@
 /** Measures how long messages wait: at the start of a process, in steady operation, at a takeover and after a split. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Options } from './options.js';
+import type { ReplicatorOptions } from './replicator-process.js';
 import { rest } from './rest.js';
 import type { Testbed } from './testbed.js';
 import { Traffic } from './traffic.js';
@@ -22,6 +25,8 @@ export interface Delays {
 
 export interface DelayResult {
   readonly roundTripMs: number;
+  /** Another build; undefined for the one in `dist`. */
+  readonly program: string | undefined;
   readonly rounds: readonly Delays[];
 }
 
@@ -29,42 +34,51 @@ const STEADY_MS = 5_000;
 /** After a takeover or a split, the delays of this many round trips count. */
 const WATCHED_ROUND_TRIPS = 30;
 
+/** Returns the result of the build in `dist`, and then those of the others. They take turns, in a changing order. */
 export async function measureDelays(
   bed: Testbed,
   roundTripMs: number,
-  rounds: number,
+  { rounds, otherPrograms }: Pick<Options, 'rounds' | 'otherPrograms'>,
   say: (text: string) => void,
-): Promise<DelayResult> {
+): Promise<readonly DelayResult[]> {
   await bed.network.setRoundTrip(roundTripMs);
-  const namespace = `public/delays${roundTripMs}`;
-  await bed.createNamespace(namespace, [bed.source, bed.far]);
-  // The very first process creates the state topics. That happens once in the life of a cluster, so it does not count.
-  const first = start(bed, namespace, 'first');
-  await first.ready();
-  await first.stop();
-  const results: Delays[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    const delays = await oneRound(bed, namespace, `${namespace}/topic${round}`, roundTripMs);
-    const texts = Object.entries(delays).map(([name, ms]: [string, number]) => `${name} ${ms.toFixed(0)}`);
-    say(`  round ${round}: ${texts.join(', ')}`);
-    results.push(delays);
+  const builds = [undefined, ...otherPrograms].map((program, i) => ({
+    ...{ roundTripMs, program, rounds: [] as Delays[] },
+    namespace: `public/delays${roundTripMs}-${i}`,
+  }));
+  for (const build of builds) {
+    await bed.createNamespace(build.namespace, [bed.source, bed.far]);
+    // The very first process creates the state topics. That happens once in the life of a cluster, so it does not count.
+    const first = start(bed, build, 'first');
+    await first.ready();
+    await first.stop();
   }
-  return { roundTripMs, rounds: results };
+  for (let round = 1; round <= rounds; round++) {
+    for (const build of round % 2 === 0 ? builds.toReversed() : builds) {
+      const delays = await oneRound(bed, build, `${build.namespace}/topic${round}`, roundTripMs);
+      const texts = Object.entries(delays).map(([name, ms]: [string, number]) => `${name} ${ms.toFixed(0)}`);
+      say(`  round ${round}, ${build.program ?? 'this build'}: ${texts.join(', ')}`);
+      build.rounds.push(delays);
+    }
+  }
+  return builds;
 }
 
-function start(bed: Testbed, namespace: string, name: string) {
+type Build = Pick<ReplicatorOptions, 'namespace' | 'program'>;
+
+function start(bed: Testbed, { namespace, program }: Build, name: string) {
   const { source, far } = bed;
   const [directions, settings] = [`${source.name} -> ${far.name}`, { name, nearCluster: source.name }];
-  return bed.startProcess({ sites: [source, far], distant: [far], namespace, directions, settings });
+  return bed.startProcess({ sites: [source, far], distant: [far], namespace, program, directions, settings });
 }
 
-async function oneRound(bed: Testbed, namespace: string, topic: string, roundTripMs: number): Promise<Delays> {
+async function oneRound(bed: Testbed, build: Build, topic: string, roundTripMs: number): Promise<Delays> {
   const sites = [bed.source, bed.far];
   await Promise.all(sites.map((site) => createScalable(site, topic)));
   const traffic = await Traffic.start(bed.source, bed.far, topic);
   const timedStart = async (message: number) => {
     const startedAtMs = performance.now();
-    const process = start(bed, namespace, 'one');
+    const process = start(bed, build, 'one');
     return [process, (await traffic.arrivalOf(message)) - startedAtMs] as const;
   };
   const delaysDuring = async (action: () => Promise<unknown>) => {
@@ -87,7 +101,7 @@ async function oneRound(bed: Testbed, namespace: string, topic: string, roundTri
   const steady = await delaysDuring(() => sleep(STEADY_MS));
   const [medianMs = Number.NaN, p99Ms = Number.NaN] = [0.5, 0.99].map((q) => steady[Math.floor(steady.length * q)]);
 
-  const successor = start(bed, namespace, 'two');
+  const successor = start(bed, build, 'two');
   await successor.until('the second process knows the topic', ({ topics }) => topics.length > 0);
   // The status also has the topics of the other process, so give this one time to ask for the segment.
   await sleep((WATCHED_ROUND_TRIPS * roundTripMs) / 2);

@@ -40,7 +40,7 @@ async function run(options: Options): Promise<void> {
     const delays: DelayResult[] = [];
     for (const roundTripMs of delayRoundTripsMs) {
       begin(delaysName(roundTripMs));
-      delays.push(await measureDelays(bed, roundTripMs, rounds, say));
+      delays.push(...(await measureDelays(bed, roundTripMs, options, say)));
     }
     if (delays.length > 0) tables.push(delayTable(delays));
   } finally {

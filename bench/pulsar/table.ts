@@ -41,15 +41,21 @@ export function crossingTable({ withNearCluster, without }: Crossing): string {
   return aligned(lines, 1);
 }
 
+/** The column of another build also has the delay of this build, divided by its own. */
 export function delayTable(results: readonly DelayResult[]): string {
-  const lines = Object.entries(DELAYS).map(([key, name]) => [
-    name,
-    ...results.map(({ rounds }) => shown(middle(rounds.map((round) => round[key as keyof Delays])))),
-  ]);
-  return aligned(
-    [['milliseconds at a round trip of', ...results.map(({ roundTripMs }) => `${roundTripMs} ms`)], ...lines],
-    1,
+  const lines = Object.entries(DELAYS).map(([key, name]) => {
+    const delayOf = (result?: DelayResult) =>
+      result && middle(result.rounds.map((round) => round[key as keyof Delays]));
+    const cells = results.map((result) => {
+      const [own, ms] = [results.find(({ roundTripMs }) => roundTripMs === result.roundTripMs), result].map(delayOf);
+      return shown(ms) + (result.program === undefined || !own || !ms ? '' : ` (${(own / ms).toFixed(2)})`);
+    });
+    return [name, ...cells];
+  });
+  const heads = results.map(
+    ({ roundTripMs, program }) => `${roundTripMs} ms${program === undefined ? '' : `, ${program}`}`,
   );
+  return aligned([['milliseconds at a round trip of', ...heads], ...lines], 1);
 }
 
 /** Returns the median rate, in bytes per second. */
