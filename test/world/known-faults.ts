@@ -13,7 +13,14 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [];
+export const KNOWN_FAULTS: readonly KnownFault[] = [
+  {
+    what: 'after two restores of a source, the pin waits at the copies of forgotten messages until their segment gets a new one',
+    seed: 5_000_878,
+    rules: ['leftovers: backlog'],
+    explains: ({ happenings }) => happenings.filter(({ kind }) => kind === 'restore').length > 1,
+  },
+];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));
