@@ -5,6 +5,7 @@
  *
  * `--compare FILE` measures only the start, also with another build of `dist/cli/index.js`. `--rounds` sets the starts of each.
  */
+
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -13,6 +14,7 @@ import { createPulsarClient, PulsarAdmin } from 'isthmus/adapters/pulsar';
 import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
 import { expectOk } from '../../scripts/real-brokers/rest.js';
 import { median } from '../harness.js';
+import { cpuSeconds } from './cpu.js';
 import {
   MEASURED_MS,
   NAMESPACE,
@@ -65,11 +67,20 @@ async function compareStarts(others: readonly string[], rounds: number): Promise
   }));
   for (let round = 0; round < rounds; round++) {
     for (const { program, name, seconds } of round % 2 === 0 ? all : [...all].reverse()) {
-      await onNewBrokers(async (a, b) => {
+      const cpu = await onNewBrokers(async (a, b) => {
+        const before = await Promise.all([a.pid, b.pid].map(cpuSeconds));
         const programs = startSleeping(1, { clusters: [a, b], namespace: NAMESPACE, profileFolder, program });
-        seconds.push(await untilAllSleep(programs, topics).finally(() => programs[0]?.stop()));
+        try {
+          seconds.push(await untilAllSleep(programs, topics));
+          const after = await Promise.all([a.pid, b.pid, programs[0]?.pid].map(cpuSeconds));
+          return after.map((total = Number.NaN, i) => (total - (before[i] ?? 0)).toFixed(0));
+        } finally {
+          await programs[0]?.stop();
+        }
       });
-      console.log(`  ${name}: all have run after ${seconds.at(-1)?.toFixed(1)} s`);
+      console.log(
+        `  ${name}: all have run after ${seconds.at(-1)?.toFixed(1)} s; CPU seconds of both brokers and isthmus: ${cpu.join(', ')}`,
+      );
     }
   }
   const [own = Number.NaN, ...theirs] = all.map(({ seconds }) => median(seconds));
