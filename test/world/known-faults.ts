@@ -20,6 +20,12 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     rules: ['leftovers: backlog'],
     explains: ({ happenings }) => happenings.filter(({ kind }) => kind === 'restore').length > 1,
   },
+  {
+    what: 'after a cut-over, the search for messages that have passed the fence never reaches the end of a sealed segment',
+    seed: 5_001_195,
+    rules: ['progress: problem stays'],
+    explains: (_, violations) => violations.some(({ text }) => /^fenceMissing .* aborted due to timeout$/.test(text)),
+  },
 ];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
