@@ -58,7 +58,7 @@ async function onNewBrokers<T>(measure: (a: Broker, b: Broker) => Promise<T>): P
   }
 }
 
-/** Each start gets new brokers, because it leaves subscriptions, cursors and compiled code behind. The order changes each round. */
+/** Each start gets new brokers, because its subscriptions, cursors and compiled code remain. The order changes each round. */
 async function compareStarts(others: readonly string[], rounds: number): Promise<void> {
   const all = [undefined, ...others].map((program) => ({
     program,

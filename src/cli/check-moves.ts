@@ -42,8 +42,8 @@ export function headingOf({ fate, due, isAccepted }: InventoryItem): string {
 /** How the last line of a check without faults begins. */
 export function verdictOf(moves: readonly PlannedMove[], replicates: boolean): string {
   const lacking = moves.filter(({ inventory }) => inventory.some(({ fate }) => fate === 'leftBehind'));
-  if (lacking.length === 0)
-    return `ready to ${moves.length === 0 ? (replicates ? 'replicate' : 'run') : replicates ? 'replicate and move' : 'move'}`;
+  if (moves.length === 0) return `ready to ${replicates ? 'replicate' : 'run'}`;
+  if (lacking.length === 0) return `ready to ${replicates ? 'replicate and move' : 'move'}`;
   const stopped = lacking.filter(({ inventory }) => inventory.some(stopsCutover)).length;
   const stops = stopped === 0 ? '' : `, and ${stopped} cannot be cut over yet`;
   const begins = moves.some(({ stage }) => stage === undefined) ? '. Copying can begin' : '';

@@ -56,7 +56,7 @@ const MAX_BLOCKS = 10_000;
 
 /**
  * The entries of a backlog, in limited memory. Each ledger has one run without gaps, and bits for its other entries. When
- * no room is left for bits, the run is widened over its gaps. The publish times of a ledger show positions that a restore repeats.
+ * the bits have reached their limit, the run is widened over its gaps. The publish times of a ledger show positions that a restore repeats.
  */
 export class BacklogSet {
   private readonly runs = new Map<string, Run>();
@@ -75,7 +75,7 @@ export class BacklogSet {
       if (id < run.first) run.first = id;
       if (id > run.last) run.last = id;
     } else if (run.last - run.first < BLOCK_ENTRIES) {
-      // A short run makes room for the next one, because most gaps are at the start of a backlog.
+      // A short run becomes bits, and a new one begins, because most gaps are at the start of a backlog.
       for (let entryId = run.first; entryId <= run.last; entryId++)
         this.bits.add({ ...entry, position: { ...entry.position, entryId } });
       [run.first, run.last] = [id, id];

@@ -77,8 +77,9 @@ export class DeletedSegments {
     if (![...records].some(([id, { noted }]) => noted !== undefined && !layout.segments.has(id))) return;
     const stored = await loadAsWritten(this.cursors);
     const notes = await source.notes?.load();
-    for (const [segmentId, { noted: _, ...record }] of notes ? prunedAfterRestore(layout, stored, notes) : []) {
-      const from = noteOf(notes ?? [], segmentId, record.createdAtMs)?.last;
+    if (notes === undefined) return;
+    for (const [segmentId, { noted: _, ...record }] of prunedAfterRestore(layout, stored, notes)) {
+      const from = noteOf(notes, segmentId, record.createdAtMs)?.last;
       const next = withStepBack(record, stepBack('source', Math.floor(timeOfDay(clock)), from, record.settled));
       const { type } = await this.cursors.write(new Map([[segmentId, next]]));
       if (type === 'fenced')
