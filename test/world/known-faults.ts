@@ -13,20 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'after two restores of a source, the pin waits at the copies of forgotten messages until their segment gets a new one',
-    seed: 5_000_878,
-    rules: ['leftovers: backlog'],
-    explains: ({ happenings }) => happenings.filter(({ kind }) => kind === 'restore').length > 1,
-  },
-  {
-    what: 'after a cut-over, the search for messages that have passed the fence never reaches the end of a sealed segment',
-    seed: 5_001_195,
-    rules: ['progress: problem stays'],
-    explains: (_, violations) => violations.some(({ text }) => /^fenceMissing .* aborted due to timeout$/.test(text)),
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

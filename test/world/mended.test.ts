@@ -6,6 +6,7 @@ it.for([
   [700_123, 'a layout controller follows a restore that its leader outlasts'],
   [700_064, 'a process that is cut off gives up its segments, although the other one was dead at that time'],
   [810_064, 'a restored segment that is sealed again has new entries after a deleted ledger'],
+  [5_000_878, 'the pin passes the copies of entries that a restore brings back into a deleted range'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -182,3 +182,15 @@ story(
   at(13, 'produce', 'a', { choice: 1 }),
   at(15, 'split', 'a', { choice: 1 }),
 );
+
+const KEEPS_ALL = { ...PLAIN.policies, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
+const LONG_LEDGERS = { ...PLAIN.broker, entriesPerLedger: 5_000 };
+
+story(
+  'the fence reads a segment to its end that is sealed after an unload, and so ends with an empty ledger',
+  { move: { partitions: undefined, destination: { segments: 1 } }, policies: KEEPS_ALL, broker: LONG_LEDGERS },
+  at(1, 'produce', 'a'),
+  at(10, 'cutOver', 'a', { ms: 100_000 }),
+  at(60, 'unloadAll', 'a'),
+  at(61, 'split', 'a'),
+);

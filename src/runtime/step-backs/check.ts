@@ -99,8 +99,8 @@ export class StepBackCheck {
     }
     if (entry === 'shifted') {
       const { emptyUpTo: _, ...rest } = this.record();
-      // The checkpoints may have passed the copies of lost entries that are back.
-      return own(isAfter(rest.incompleteUpTo, rest.settled) ? withoutCheckpoints(rest) : rest);
+      // The checkpoints may have passed the copies of deleted entries that are back.
+      return own(withoutCheckpoints(rest));
     }
     if (!withRemote) return new Map();
     const record = this.evidence.addTo(this.record());

@@ -200,7 +200,7 @@ export class LinkChecks implements DirectionChecks {
   private checkCheckpoints(
     process: ReplicatorProcess,
     sourceSegmentId: number,
-    { settled, emptyUpTo, incompleteUpTo, checkpoints }: CursorRecord,
+    { settled, emptyUpTo, checkpoints }: CursorRecord,
   ): void {
     const { source, remote } = this.link;
     const checked = process.checkedCheckpoints.get(sourceSegmentId);
@@ -213,7 +213,7 @@ export class LinkChecks implements DirectionChecks {
         if (copied === undefined || copied.cluster !== source.cluster || copied.segmentId !== sourceSegmentId) continue;
         if (copied.isDeleted || (settled !== undefined && comparePositions(copied.position, settled) <= 0)) continue;
         // No successor reads an entry that the cursor has passed as lost.
-        if (hasReached(emptyUpTo, copied.position) && hasReached(incompleteUpTo, copied.position)) continue;
+        if (hasReached(emptyUpTo, copied.position)) continue;
         const where = formatSourcePosition(copied.position);
         return this.link.broken(
           `checkpoint: ${process.name} would not find its copy of ${where} in segment ${segmentId}`,

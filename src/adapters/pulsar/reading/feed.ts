@@ -4,7 +4,7 @@
  */
 
 import { backoffMs } from '../../../core/backoff.js';
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, publishTimeOf, type SourceGap } from '../../../core/replication/index.js';
 import {
   Notifier,
@@ -26,6 +26,7 @@ import {
 } from '../protocol/index.js';
 import { boundAt, entryAt, isNext, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
+import { entryUpTo } from './probes.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
 
@@ -213,7 +214,7 @@ export class Feed {
 
   /** True if the reads have returned all entries up to a position, which may be the end of a ledger. */
   async hasPassed(position: SourcePosition): Promise<boolean> {
-    return !isAfter(position, boundAt(await this.cursor()));
+    return this.covers(await this.cursor(), position);
   }
 
   async close(): Promise<void> {
@@ -386,8 +387,19 @@ export class Feed {
     if (answer === undefined) return 'due';
     if (answer.type !== 'answered')
       throw new Error(this.failure ?? `reading ${this.options.topic}: ${reasonOf(answer)}`);
-    if (!isAfter(position, answer.markDelete)) return 'reached';
+    if (await this.covers(answer.markDelete, position)) return 'reached';
     return isAfter(entryAt(answer.last), this.newest) ? 'due' : 'heldBack';
+  }
+
+  /**
+   * True if a reader at `cursor` has passed all entries up to a position. A segment that was sealed after an unload ends with an
+   * empty ledger, which no reader enters. So the end of a ledger counts as reached at the last entry before it.
+   */
+  private async covers(cursor: EntryPosition | undefined, position: SourcePosition): Promise<boolean> {
+    if (!isAfter(position, boundAt(cursor))) return true;
+    if (position.entryId !== LAST_ID || !this.buffer.isEmpty || entryAt(cursor) === undefined) return false;
+    const last = await entryUpTo(this.options, { ledgerId: position.ledgerId + 1n, entryId: -1n });
+    return last !== undefined && !isAfter(last, cursor);
   }
 
   /** True if all entries of a sealed segment were read. Otherwise, the question is repeated later. */

@@ -4,7 +4,7 @@
  * crash could undo the skip, and the entry could be sent after the later ones.
  */
 
-import { comparePositions, earliest, hasReached, isSameEntry, later, type SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, isSameEntry, later, type SourcePosition } from '../../entry/index.js';
 import { show } from '../../errors.js';
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
 import { createdAtMsOf } from '../continuity/facts.js';
@@ -142,9 +142,9 @@ export class Cursor {
     return hasReached(this.settled, this.emptyUpTo) ? this.settled : this.emptyUpTo;
   }
 
-  /** Like `settled`, but also past entries that are reported as lost. No successor reads those, so none needs their copies. */
+  /** Like `settled`, but also past entries that the source has deleted. No successor reads those, so none needs their copies. */
   get passed(): SourcePosition | undefined {
-    return later(this.settled, earliest(this.storableEmptyUpTo, this.incompleteUpTo));
+    return later(this.settled, this.storableEmptyUpTo);
   }
 
   /** Records that the source has nothing to read up to a position. `lastUnsettled` is an earlier entry that was read. */
