@@ -88,12 +88,15 @@ export class Maintenance {
     const { from, to } = chosen(happening, this.world.directions) ?? { from: 'a', to: 'b' };
     if (!this.take(`reset ${topic}`)) return;
     const startAt = choice % 3 === 0 ? undefined : uses(mix, 'resetsToEnd') ? 'latest' : 'earliest';
-    const reset = { topic, from, to, startAt, untilMs: Number.POSITIVE_INFINITY };
+    const reset: (typeof record.resets)[number] = { topic, from, to, startAt, untilMs: Number.POSITIVE_INFINITY };
     record.resets.push(reset);
     const work = async (process: string) => {
       const supervisor = product.supervisor(process);
       await supervisor.reset(topic, { from, to, startAt, isDryRun: true });
-      return supervisor.reset(topic, { from, to, startAt });
+      return supervisor.reset(topic, { from, to, startAt }).catch((error: unknown) => {
+        reset.hasFailed = true;
+        throw error;
+      });
     };
     operator.insist('reset', work, () => {
       reset.untilMs = loop.nowMs;

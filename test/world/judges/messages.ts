@@ -42,7 +42,11 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           continue;
         }
         const isLate = before !== undefined && before.number > message.number;
-        if (isLate && (hasReturned || isTakenUpAgain(world, message, name))) continue;
+        if (
+          isLate &&
+          (hasReturned || isTakenUpAgain(world, message, name) || isRepeatInNewTopic(world, message, name, atMs))
+        )
+          continue;
         if (isLate && atMs < world.record.repairsFromMs) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
@@ -73,4 +77,18 @@ function mayBeSentAgain({ record }: World, direction: Direction, atMs: number): 
 function isTakenUpAgain({ record }: World, { topic, origin: from, publishedAtMs }: Message, to: string): boolean {
   const earlier = record.resets.filter((one) => isAt(one, { topic, from, to })).slice(0, -1);
   return earlier.some(({ startAt, untilMs }) => startAt === 'latest' && publishedAtMs <= untilMs);
+}
+
+/** The deletion of a topic deletes its copies, and their history too. So the judge cannot see that such a copy is a second one. */
+function isRepeatInNewTopic(
+  world: World,
+  { topic, origin, publishedAtMs }: Message,
+  to: string,
+  atMs: number,
+): boolean {
+  const direction = { topic, from: origin, to };
+  const wasDeleted = world.record
+    .causesOf(direction)
+    .some((one) => one.kind === 'recreation' && one.cluster === to && one.atMs > publishedAtMs && one.atMs < atMs);
+  return wasDeleted && mayBeSentAgain(world, direction, atMs);
 }

@@ -59,7 +59,7 @@ export class Record {
   /** By topic. `firstAtMs` is the start of the first attempt. */
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
   readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];
-  readonly resets: (Direction & { readonly startAt: string | undefined; untilMs: number })[] = [];
+  readonly resets: (Direction & { readonly startAt: string | undefined; untilMs: number; hasFailed?: true })[] = [];
   /** Each time that a status has shown `clusterWentBack`. */
   readonly restoreReports: (Direction & { readonly atMs: number })[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */

@@ -65,6 +65,9 @@ function hasCause(world: World, direction: Direction, where: string, code: strin
   if (code === 'copiesDiffer' && text.includes('too many') && hasDuplicate) return true;
   if (code === 'copiesDiffer' && uses(mix, 'startsAtEnd')) return true;
   if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
+  // The manual: a reset to the end that fails halfway has deleted the subscription.
+  const isHalfReset = record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest' && one.hasFailed);
+  if (isHalfReset && LOSS_CODES.includes(code)) return true;
   if (code !== 'messagesMaybeLost') return false;
   const hasLimit = record.causesOf(direction).some(({ kind }) => kind === 'policy');
   return (hasLimit && LIMIT.test(text)) || (!mix.broker.hasSuperUser && text.includes('its limits cannot be read'));
