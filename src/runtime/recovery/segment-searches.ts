@@ -55,7 +55,7 @@ export class SegmentSearches {
   /** The remote segment that is being read back, and the number of entries read so far. */
   progress: { readonly segmentId: number; readonly entries: number } | undefined;
   private readonly early = new EarlySearches();
-  /** The remote segments on which this session has had a producer. */
+  /** The remote segments in which a lane of this session has got a checkpoint. */
   private readonly reached = new Set<number>();
 
   constructor(
@@ -116,7 +116,6 @@ export class SegmentSearches {
   ): Promise<Extract<SegmentEvent, { type: 'opened' | 'openFailed' }>> {
     const { laneId, segmentId } = effect;
     const { source, remote } = this.context;
-    this.reached.add(segmentId);
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
       const known = later(watermark, await this.underFirstName(segmentId));
@@ -129,9 +128,9 @@ export class SegmentSearches {
     const [position] = await Promise.all([asking, checker.checkBoth()]);
     const found = await this.readBack(effect, { producer, sourceEnd: { position } });
     if (found === undefined) throw new Error(`segment ${segmentId} is not in the layout`);
-    return 'failure' in found
-      ? { type: 'openFailed', laneId, failure: found.failure }
-      : { type: 'opened', laneId, ...found };
+    if ('failure' in found) return { type: 'openFailed', laneId, failure: found.failure };
+    this.reached.add(segmentId);
+    return { type: 'opened', laneId, ...found };
   }
 
   /**

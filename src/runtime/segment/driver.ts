@@ -454,8 +454,7 @@ export class SegmentDriver {
   private async write(given: CursorRecord): Promise<void> {
     const { segmentId } = this.segment;
     try {
-      // No later check covers a drained segment.
-      if (given.drained) await this.checker.checkBoth();
+      if (given.drained) await this.checker.checkDrained(given);
       else if (this.failing.has('write')) await this.checker.checkUnstored();
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given);
       if (this.ending.signal.aborted) return;

@@ -49,6 +49,12 @@ export class StepBackChecker {
     if (hasLayout) this.remoteAskedAtMs = askedAtMs;
   }
 
+  /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */
+  checkDrained({ settled, stepBack }: CursorRecord): Promise<void> {
+    const wasEmpty = settled === undefined && stepBack === undefined && this.evidence.lastCopies.length === 0;
+    return wasEmpty && this.context.remote.supports.dedup === 'readBack' ? this.checkSource() : this.checkBoth();
+  }
+
   /** Call this before a failed cursor write is repeated, because the remote may have lost the copies that it would confirm. */
   async checkUnstored(): Promise<void> {
     const isUnstored = (copy: LastCopy) => !hasCopy(this.record(), copy);
