@@ -41,7 +41,7 @@ export { classicTopics } from './replicated-classic.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
-export { TerminatedWatch } from './terminated-watch.js';
+export { terminatedWatchOf } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';
 export {
   appliedPolicies,

@@ -2,7 +2,7 @@
  * Finds active segments that accept no messages. If a broker of 5.0.1 refuses a merge because one of the two segments has just been
  * sealed, it has already terminated the other one, and leaves it in the layout. No notification reports that.
  */
-import { systemClock } from '../../../platform/index.js';
+import { getOrCreate, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { PulsarAdmin } from './admin.js';
 
@@ -36,4 +36,10 @@ export class TerminatedWatch {
       this.topics--;
     }
   }
+}
+
+const WATCHES = new WeakMap<PulsarAdmin, TerminatedWatch>();
+
+export function terminatedWatchOf(admin: PulsarAdmin): TerminatedWatch {
+  return getOrCreate(WATCHES, admin, () => new TerminatedWatch(admin));
 }

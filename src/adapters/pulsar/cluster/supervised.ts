@@ -3,7 +3,7 @@ import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
 import { deferred, orAborted } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
-import { TerminatedWatch, twinFilter } from '../admin/index.js';
+import { twinFilter } from '../admin/index.js';
 import {
   checkAccess,
   checkTopicOn,
@@ -45,7 +45,6 @@ const CONNECTIONS = new WeakMap<object, PulsarConnection>();
 
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
-  const terminated = new TerminatedWatch(admin);
   const idle = new IdleWatches(connection);
   const cluster: SupervisedCluster = {
     name,
@@ -71,7 +70,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       idle.watch(topic, destinations.flatMap((one) => CONNECTIONS.get(one) ?? []).slice(), onChange),
     meetProcesses: (own) => state.meet(own),
     async openTopic(topic, { onRecreated }) {
-      return new PulsarTopic(connection, topic, caps, onRecreated, terminated);
+      return new PulsarTopic(connection, topic, caps, onRecreated);
     },
     async openMove(move, destination, context) {
       const to = CONNECTIONS.get(destination);

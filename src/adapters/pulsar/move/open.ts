@@ -8,6 +8,7 @@ import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { directionNames, keeperOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
+import { keepWritable } from './destination-repair.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
 import { createByConsumer, MoveInventory } from './inventory/index.js';
@@ -62,6 +63,9 @@ export async function openMove(
   const fence = earlyFence ?? new Fence(origin, move, records, context);
   const cutover = cutoverPorts(ends, begun);
   const watch = inventory.watch(begun, context.isLeader);
+  const closing = new AbortController();
+  const mayRepair = () => context.isLeader() && (fence.stage ?? 'fencing') === 'fencing';
+  void keepWritable(to.admin, destination.topic, mayRepair, { notify: context.notify, signal: closing.signal });
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>
@@ -82,6 +86,7 @@ export async function openMove(
     },
     conditions: () => [...fence.conditions(), ...watch.conditions()],
     async close() {
+      closing.abort();
       watch.close();
       await fence.close();
       await Promise.all([origin.layouts.close(), target.layouts.close()]);
