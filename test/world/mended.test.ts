@@ -7,6 +7,9 @@ it.for([
   [700_064, 'a process that is cut off gives up its segments, although the other one was dead at that time'],
   [810_064, 'a restored segment that is sealed again has new entries after a deleted ledger'],
   [5_000_878, 'the pin passes the copies of entries that a restore brings back into a deleted range'],
+  [7_000_275, 'a move replaces the segments of its destination that an interrupted merge has left terminated'],
+  [7_000_625, 'a cluster is not ready while its state namespace lacks compaction because a broker was busy'],
+  [7_100_317, 'a restored source reaches the position of a cursor that a restore of the destination brings back'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -194,12 +194,3 @@ story(
   at(60, 'unloadAll', 'a'),
   at(61, 'split', 'a'),
 );
-
-story(
-  'a move replaces the segments of its destination that an interrupted merge has left terminated',
-  { move: { partitions: 2, destination: { segments: 2 } } },
-  at(1, 'produce', 'a'),
-  at(10, 'killBroker', 'b', { ms: 5_000, trigger: 'terminated' }),
-  at(11, 'merge', 'b'),
-  at(30, 'produce', 'a'),
-);

@@ -13,6 +13,7 @@ import {
   type Evidence,
   type Fact,
   hasCopy,
+  notedEntry,
   noteFact,
   readFromOf,
   recordOf,
@@ -54,7 +55,7 @@ export class StepBackCheck {
   ) {}
 
   /** The present state of the entry that was read last. Its deletion is checked only if its note is missing. */
-  private async sourceEntry(note: Promise<Fact<'note'>>): Promise<Fact<'entry'>> {
+  private async sourceEntry(noted: Promise<ContinuityFacts>): Promise<Fact<'entry'>> {
     const [{ source }, { segmentId }, record] = [this.ports, this.segment, this.record()];
     const holds = async (upTo: SourcePosition | undefined) => {
       const lastRead = this.evidence.lastRead ?? (upTo && { position: upTo });
@@ -64,16 +65,21 @@ export class StepBackCheck {
     const isSame = await holds(readFromOf(record));
     if (!isSame && !(isAfter(record.emptyUpTo, record.settled) && (await holds(record.settled)))) return 'gone';
     const position = this.evidence.lastRead?.position;
-    if ((await note) !== 'same' && hasReached(await source.deletedUpTo?.(segmentId), position)) return 'deleted';
+    const { note, entry } = await noted;
+    if (entry !== undefined) return entry;
+    if (note !== 'same' && hasReached(await source.deletedUpTo?.(segmentId), position)) return 'deleted';
     return isSame ? 'same' : 'shifted';
   }
 
   /** A source cannot go back in time while this process has its segment, so only the first check needs the note. */
-  private async note(): Promise<Fact<'note'>> {
+  private async note(): Promise<ContinuityFacts> {
     const [{ notes }, record] = [this.ports.source, this.record()];
-    if (this.hasNote || notes === undefined || record.noted === undefined) return 'same';
+    if (this.hasNote || notes === undefined || record.noted === undefined) return { note: 'same' };
     const loaded = await orUndefined(() => notes.load());
-    return loaded === undefined ? 'unknown' : noteFact(loaded, this.segment.segmentId, record);
+    if (loaded === undefined) return { note: 'unknown' };
+    const { segmentId } = this.segment;
+    const entry = notedEntry(loaded, segmentId, record);
+    return { note: noteFact(loaded, segmentId, record), ...(entry && { entry }) };
   }
 
   /** Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. */
@@ -85,7 +91,7 @@ export class StepBackCheck {
     };
     const stored = this.record();
     const noting = withSource ? this.note() : undefined;
-    const [note = 'same', entry = 'same'] = await Promise.all([noting, noting && this.sourceEntry(noting)]);
+    const [{ note = 'same' } = {}, entry = 'same'] = await Promise.all([noting, noting && this.sourceEntry(noting)]);
     // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
     const mayReopen = entry !== 'gone' && stored.drained && !this.signal.aborted;
     const facts = { segment: mayReopen && !(await this.hasEnded(stored)) ? 'reopened' : 'same', entry, note } as const;

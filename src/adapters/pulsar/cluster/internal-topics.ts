@@ -4,7 +4,9 @@ import type { Finding, Notify } from '../../../ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { checkAnswers, checkUrlsByState, stateRights } from '../connection/index.js';
-import { prepareState } from '../state/index.js';
+import { prepareState, tryToPrepare } from '../state/index.js';
+
+const CHECK_BROKERS = 'check that the brokers run, and that isthmus check can reach all of them';
 
 /** Checks a cluster and creates what it lacks. Changes nothing on a cluster that fails the first check. */
 export async function prepareCluster(
@@ -19,7 +21,10 @@ export async function prepareCluster(
   const findings = await checkAnswers(connection, needsScalable);
   if (signal.aborted || findings.length > 0) return findings;
   if (await isPrepared) connection.brokerName().catch(() => undefined);
-  else await createState(connection, notify);
+  else {
+    const unprepared = await createState(connection, notify);
+    if (unprepared.length > 0) return unprepared;
+  }
   const [lock, urls] = await Promise.all([createLock(connection, signal), checkUrlsByState(connection)]);
   const faults = lock.length > 0 ? lock : urls;
   // Wait for the name now, so that directions can start later while this cluster is down.
@@ -34,10 +39,14 @@ function hasState({ admin, stateTopic }: PulsarConnection): Promise<boolean> {
   );
 }
 
-async function createState({ admin, stateTopic }: PulsarConnection, notify: Notify): Promise<void> {
-  const { steps, problems } = await prepareState(admin, { topic: stateTopic });
+/** Without its policies, a broker deletes the records of the state topic. So a request that got no answer must be repeated first. */
+async function createState({ name, admin, stateTopic }: PulsarConnection, notify: Notify): Promise<readonly Finding[]> {
+  const { steps, problems, unanswered } = await tryToPrepare(admin, { topic: stateTopic });
   for (const step of steps) notify(`prepared the state namespace: ${step}`);
+  if (unanswered !== undefined)
+    return [{ severity: 'fault', where: `cluster ${name}`, what: unanswered, remedy: CHECK_BROKERS }];
   for (const problem of problems) notify(problem);
+  return [];
 }
 
 async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {
@@ -49,7 +58,7 @@ async function createLock(connection: PulsarConnection, signal: AbortSignal): Pr
   const { type, reason } = failure;
   const remedy =
     type === 'unavailable'
-      ? 'check that the brokers run, and that isthmus check can reach all of them'
+      ? CHECK_BROKERS
       : type === 'unauthorized'
         ? stateRights(stateNamespace)
         : lock.type === 'unauthorized'

@@ -115,8 +115,10 @@ class TopicSource implements PulsarSource {
     this.subscription = new SourceSubscription({ ...options, topics: this.topics });
     this.notes = notes && {
       load: () => notes.load(),
-      write: (segmentId, { session, createdAtMs = 0, settled: last }, { settled: stored }) =>
-        notes.write({ segmentId, session, createdAtMs, first: this.claims.lock(segmentId)?.first, stored, last }),
+      write: (segmentId, { session, createdAtMs = 0, settled: last, lastRead }, { settled: stored }) => {
+        const first = this.claims.lock(segmentId)?.first;
+        return notes.write({ segmentId, session, createdAtMs, first, stored, last, lastRead });
+      },
     };
     this.claims = new Claims({
       clock,

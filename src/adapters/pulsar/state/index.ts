@@ -8,6 +8,12 @@ export type { UnreadableRecord } from './fold.js';
 export type { Members, PausableMembers, ProcessPlacement } from './members.js';
 export type { StateNotes } from './notes.js';
 export { answerPeers, statePeerChannel } from './peers.js';
-export { type PrepareStateOptions, prepareState, type StateAdmin, type StatePreparation } from './prepare.js';
+export {
+  type PrepareStateOptions,
+  prepareState,
+  type StateAdmin,
+  type StatePreparation,
+  tryToPrepare,
+} from './prepare.js';
 export type { StoreName, SubscriptionRecord } from './records.js';
 export { StateTopic, type StateTopicOptions } from './topic.js';

@@ -18,6 +18,7 @@ const NOTE = versioned(
   record<Stored>({
     ...{ segmentId: integer, session: integer, createdAtMs: integer },
     ...{ first: optional(position), stored: optional(position), last: optional(position) },
+    lastRead: optional(record({ position, checksum: optional(integer) })),
   }),
 );
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));

@@ -1,6 +1,6 @@
 /** Prepares the state topic of a destination cluster, in which processes store their progress, or reports what is missing. */
 import { IsthmusError, show } from '../../../core/errors.js';
-import type { AdminResult, PulsarAdmin } from '../admin/index.js';
+import type { AdminFailure, AdminResult, PulsarAdmin } from '../admin/index.js';
 
 /** The requests to the admin REST that `prepareState` needs. */
 export type StateAdmin = Pick<
@@ -32,15 +32,28 @@ const COMPACTION_BYTES = 1024 * 1024;
  * record is written, because the broker could otherwise delete the records. Throws `invalidArgument` for an invalid topic name.
  */
 export async function prepareState(admin: StateAdmin, options: PrepareStateOptions): Promise<StatePreparation> {
-  const { topic, checkOnly = false } = options;
+  const { steps, problems } = await tryToPrepare(admin, options);
+  return { steps, problems };
+}
+
+/** `unanswered` is a problem that a later attempt may not have, because a broker was busy or down. */
+export async function tryToPrepare(
+  admin: StateAdmin,
+  { topic, checkOnly = false }: PrepareStateOptions,
+): Promise<StatePreparation & { readonly unanswered: string | undefined }> {
   const namespace = namespaceOf(topic);
   const steps: string[] = [];
   const problems: string[] = [];
+  let unanswered: string | undefined;
+  const failed = (what: string, { type, reason }: AdminFailure) => {
+    problems.push(`${what}: ${type}, ${reason}`);
+    if (type === 'unavailable') unanswered ??= `${what}: ${reason}`;
+  };
   const step = async (what: string, work: () => Promise<AdminResult<void>>) => {
     const result = checkOnly ? ({ type: 'ok' } as const) : await work();
     if (result.type === 'ok') steps.push(what);
     // Ignore a conflict, because it means that another process has performed this step at the same time.
-    else if (result.type !== 'conflict') problems.push(`${what}: ${result.type}, ${result.reason}`);
+    else if (result.type !== 'conflict') failed(what, result);
   };
 
   const [threshold, ttl, topics] = await Promise.all([
@@ -55,20 +68,21 @@ export async function prepareState(admin: StateAdmin, options: PrepareStateOptio
       admin.setNamespacePolicy(namespace, 'compactionThreshold', COMPACTION_BYTES),
     );
   } else if (threshold.type !== 'ok') {
-    problems.push(`compaction threshold of ${namespace}: ${threshold.type}, ${threshold.reason}`);
+    failed(`compaction threshold of ${namespace}`, threshold);
   }
   if (!isMissing) {
     // `notFound` means that another process has just created the namespace.
     if (ttl.type !== 'ok' && ttl.type !== 'notFound') {
-      problems.push(`time to live in ${namespace}: ${ttl.type}, ${ttl.reason}`);
+      failed(`time to live in ${namespace}`, ttl);
     } else if (ttl.type === 'ok' && isPositive(ttl.value)) {
       await step(`no time to live in ${namespace}`, () => admin.setNamespacePolicy(namespace, 'messageTTL', 0));
     }
   }
   if (topics.type === 'ok' ? !topics.value.includes(topic) : topics.type === 'notFound') {
-    await step(`topic ${topic}`, () => admin.createPersistent(topic));
-  } else if (topics.type !== 'ok') problems.push(`topic ${topic}: ${topics.type}, ${topics.reason}`);
-  return { steps, problems };
+    // A broker looks at the policies when it loads the topic.
+    if (unanswered === undefined) await step(`topic ${topic}`, () => admin.createPersistent(topic));
+  } else if (topics.type !== 'ok') failed(`topic ${topic}`, topics);
+  return { steps, problems, unanswered };
 }
 
 function isPositive(value: unknown): boolean {

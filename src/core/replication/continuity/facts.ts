@@ -91,6 +91,8 @@ export interface SourceNote {
   readonly last?: SourcePosition | undefined;
   /** The position of the cursor that was stored before. The write of the one at `last` may have failed. */
   readonly stored?: SourcePosition | undefined;
+  /** The entry that was read last. */
+  readonly lastRead?: Evidence | undefined;
 }
 
 /** A segment id can have several notes, of several processes or topics. */
@@ -103,6 +105,16 @@ export function noteOf(notes: SourceNotes, segmentId: number, createdAtMs: numbe
 
 export function noteFact(notes: SourceNotes, segmentId: number, record: CursorRecord): Fact<'note'> {
   return hasReached(noteOf(notes, segmentId, record.createdAtMs)?.last, record.noted) ? 'same' : 'earlier';
+}
+
+/**
+ * `gone` if the note names another entry at the position that the cursor has read last. Then the source was restored and has reached
+ * that position again, and a restore of the destination has brought back a cursor from before.
+ */
+export function notedEntry(notes: SourceNotes, segmentId: number, record: CursorRecord): Fact<'entry'> | undefined {
+  const [noted, own] = [noteOf(notes, segmentId, record.createdAtMs)?.lastRead, record.lastRead];
+  if (noted?.checksum === undefined || own?.checksum === undefined) return undefined;
+  return isSameEntry(noted.position, own.position) && noted.checksum !== own.checksum ? 'gone' : undefined;
 }
 
 /**
