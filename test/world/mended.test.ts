@@ -10,6 +10,8 @@ it.for([
   [7_000_275, 'a move replaces the segments of its destination that an interrupted merge has left terminated'],
   [7_000_625, 'a cluster is not ready while its state namespace lacks compaction because a broker was busy'],
   [7_100_317, 'a restored source reaches the position of a cursor that a restore of the destination brings back'],
+  [7_000_933, 'a pin that a restore brings back is deleted again before its topic sleeps'],
+  [7_000_976, 'a segment waits for its grandparent, whose cursor a restore has removed'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -238,10 +238,11 @@ export class StepBackCheck {
     const rewinds = new Map<number, CursorRecord>();
     for (const segmentId of segments?.get(childId)?.parentIds ?? []) {
       const parent = segments?.get(segmentId);
-      const record = parent && recordOf(parent, this.ports.records);
-      if (parent === undefined || record === undefined || seen.has(segmentId)) continue;
+      if (parent === undefined || seen.has(segmentId)) continue;
       seen.add(segmentId);
-      if (!record.drained) throw new Error(`the parent segment ${segmentId} is being replicated again`);
+      // A restore can remove the cursor of an ancestor, just before that of an empty segment between the two is stored.
+      const record = recordOf(parent, this.ports.records);
+      if (record?.drained !== true) throw new Error(`the parent segment ${segmentId} is being replicated again`);
       const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
       const all = await Promise.all((record.lastCopies ?? []).map((copy) => copies.factsOf(copy)));
       if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });

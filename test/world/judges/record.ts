@@ -16,7 +16,7 @@ export interface Message {
   readonly subscriptions: ReadonlySet<string>;
   /** Each time that a cluster has deleted it, or a copy of it. */
   readonly deletions: { readonly cluster: string; readonly atMs: number }[];
-  /** When a backup has first brought it back to its origin, which had deleted or forgotten it. */
+  /** When a backup has first brought it back to its origin, which had deleted or forgotten it, or taken it out of the backlog. */
   returnedAtMs?: number;
   /** True if it has returned after an older backup, or the deletion of its topic, had removed it. */
   wasForgotten?: true;
@@ -95,7 +95,7 @@ export class Record {
     const known = new Set(payloadsOn(present));
     for (const message of payloadsOn(backup).flatMap((payload) => this.messages.get(payload) ?? [])) {
       if (!known.has(message.payload)) message.wasForgotten = true;
-      if (message.wasForgotten || message.deletions.some((one) => one.cluster === cluster))
+      if (message.wasForgotten || message.drops.size > 0 || message.deletions.some((one) => one.cluster === cluster))
         message.returnedAtMs ??= this.loop.nowMs;
     }
   }

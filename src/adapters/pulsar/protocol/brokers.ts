@@ -25,7 +25,7 @@ const FIRST_WAIT_MS = 100;
 const MAX_OWNERS = 50_000;
 
 export class Brokers {
-  private readonly pool: Pool;
+  readonly pool: Pool;
   /** The broker that was last known to own a topic, by topic. This saves the round trip of a look-up. */
   private readonly owners = new Map<string, Target>();
   /** The service URLs. The one that accepted the last connection comes first. */

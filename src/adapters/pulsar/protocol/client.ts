@@ -51,6 +51,7 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
       return connection instanceof Connection ? { type: 'answered', bytes: connection.maxMessageBytes } : connection;
     },
     locate: (topic, purposes) => void brokers.locate(topic, purposes),
+    lostConnections: () => brokers.pool.lost,
     stuckTopics: () => settings.failures.stuckTopics(),
     async close() {
       closing.abort();

@@ -41,6 +41,8 @@ class Slot {
 }
 
 export class Pool {
+  /** How many connections were found ended, or could not be opened. */
+  lost = 0;
   private readonly slots = new Map<string, Slot[]>();
 
   constructor(private readonly settings: Settings) {}
@@ -101,6 +103,7 @@ export class Pool {
       if (connection?.isRetired && connection.isUnused && waiting === 0) connection.end('closedHere', 'replaced');
     }
     const slots = all.filter(({ isDead }) => !isDead);
+    this.lost += all.length - slots.length;
     this.slots.set(key, slots);
     return slots;
   }

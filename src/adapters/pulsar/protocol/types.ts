@@ -395,6 +395,8 @@ export interface PulsarClient {
   maxMessageBytes(): Promise<{ readonly type: 'answered'; readonly bytes: number } | Refusal>;
   /** @internal Finds the broker of a topic and connects to it, in the background. That creates and loads no topic. */
   locate?(topic: string, connections: readonly ('control' | 'reading' | 'sending')[]): void;
+  /** @internal A number that changes when a connection has ended, as it does when a cluster is restored. */
+  lostConnections?(): number;
   /** @internal The topics for which a request keeps failing, also on a new connection. */
   stuckTopics?(): readonly StuckTopic[];
   /** Ends all connections immediately, with the reason `closedHere`. The client cannot be used afterwards. */

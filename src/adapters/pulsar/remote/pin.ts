@@ -14,7 +14,10 @@ import { isMissing, PinConsumers, type PinPlace } from './pin-consumers.js';
 
 /** How long another process may keep trying to delete the pin. */
 const RELEASING_MS = 10_000;
-/** A released pin is deleted again after this time. A restore can bring it back, and so can a process that then crashes. */
+/**
+ * A released pin is deleted again after this time, because a process that then crashes can bring it back. So can a restore, which
+ * also ends the connections.
+ */
 const RELEASED_MS = 300_000;
 
 /** An active segment may lack the pin, so the request to the topic must wait. */
@@ -40,8 +43,8 @@ export class TopicPin implements RemotePin {
   /** The number of producers that are open or opening, and the number of all that ever were. */
   private readonly holders = { now: 0, ever: 0 };
   private releasing: Promise<unknown> = Promise.resolve();
-  /** When this process deleted the pin; undefined if it has used the pin since. */
-  private releasedAtMs: number | undefined;
+  /** When this process deleted the pin, and its count of lost connections then. Undefined if it has used the pin since. */
+  private released: { readonly atMs: number; readonly lost: number | undefined } | undefined;
 
   constructor(private readonly place: PinPlace & { readonly requests: TopicRequests }) {
     this.consumers = new PinConsumers(place);
@@ -75,8 +78,9 @@ export class TopicPin implements RemotePin {
   }
 
   async release(isUnused: () => Promise<boolean>): Promise<boolean> {
-    const { clock, requests, subscription } = this.place;
-    if (this.releasedAtMs !== undefined && clock.now() - this.releasedAtMs < RELEASED_MS) return true;
+    const { client, clock, requests, subscription } = this.place;
+    const [{ released }, lost] = [this, client.lostConnections?.()];
+    if (released !== undefined && released.lost === lost && clock.now() - released.atMs < RELEASED_MS) return true;
     const { now, ever } = this.holders;
     if (now > 0 || !(await isUnused()) || this.holders.ever !== ever) return false;
     const { ensured } = this;
@@ -85,7 +89,7 @@ export class TopicPin implements RemotePin {
       const wasConnected = await this.consumers.disconnect();
       // Brokers log an error if a subscription that does not exist is deleted.
       if (wasConnected || (await requests.hasSubscription(subscription))) await this.delete();
-      this.releasedAtMs = clock.now();
+      this.released = { atMs: clock.now(), lost };
     });
     this.releasing = deleting.catch(() => undefined);
     await deleting;
@@ -168,7 +172,7 @@ export class TopicPin implements RemotePin {
     let isMissingOnAny = false;
     await this.releasing;
     if (this.consumers.isClosed) throw new Error('the remote is closed');
-    this.releasedAtMs = undefined;
+    this.released = undefined;
     const segments = [...(await topics.all())].filter(([segmentId]) => !this.consumers.finished.has(segmentId));
     const sealed = await topics.all('sealed');
     const checking = orUndefined(async () => requests.checkAhead?.(subscription));
