@@ -79,7 +79,7 @@ export class TopicPin implements RemotePin {
 
   async release(isUnused: () => Promise<boolean>): Promise<boolean> {
     const { client, clock, requests, subscription } = this.place;
-    const [{ released }, lost] = [this, client.lostConnections?.()];
+    const [released, lost] = [this.released, client.lostConnections?.()];
     if (released !== undefined && released.lost === lost && clock.now() - released.atMs < RELEASED_MS) return true;
     const { now, ever } = this.holders;
     if (now > 0 || !(await isUnused()) || this.holders.ever !== ever) return false;
