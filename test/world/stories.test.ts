@@ -194,3 +194,11 @@ story(
   at(60, 'unloadAll', 'a'),
   at(61, 'split', 'a'),
 );
+
+story(
+  'a destination loses a stored cursor and later copies, and deletes the ledger that had both',
+  { sleepAfterMs: 5_000, broker: LONG_LEDGERS },
+  at(0, 'restore', 'b', { ms: 5_410, choice: 41_858 }),
+  at(3.9, 'produce', 'a', { ms: 70 }),
+  at(5.2, 'produce', 'a', { ms: 15 }),
+);

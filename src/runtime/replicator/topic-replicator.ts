@@ -195,12 +195,18 @@ export class TopicReplicator implements Run {
     const least = sessions.get(finderId) ?? 0;
     const records = new Map<number, CursorRecord>();
     this.segments.get(finderId)?.abandon();
+    const isNew = (segmentId: number, { stepBack }: CursorRecord) =>
+      stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
+    if (![...rewinds].some((one) => isNew(...one))) {
+      // Such records would hide that the store has lost later ones. The load notices that, and ends this run.
+      await this.retry('the cursors', signal, () => this.ownership.cursors.load());
+      if (signal.aborted) return;
+    }
     for (const [segmentId, record] of rewinds) {
       // The higher session number fences the writes of the abandoned segment that are still on their way.
       const next = { ...record, session: Math.max(least, record.session) + 1 };
       const { stepBack } = record;
-      const isNew = stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
-      if (isNew) this.shared.emit({ type: 'wentBack', segmentId, ...stepBack });
+      if (stepBack && isNew(segmentId, record)) this.shared.emit({ type: 'wentBack', segmentId, ...stepBack });
       records.set(segmentId, next);
       this.records.set(segmentId, next);
     }

@@ -126,7 +126,7 @@ export class StepBackCheck {
       const rewound = afterRemoteWentBack(record, step, ids);
       return own(this.withDeletedParents(rewound) ?? rewound, ofCopy);
     }
-    // A remote that has lost only the copies since the last cursor write has lost no cursor, so the stored one is still right.
+    // If the remote has lost only the copies since the last cursor write, the stored cursor is still right.
     if (states.some(([copy, state]) => !hasCopy(this.record(), copy) && isLost({ ...state, pin: 'keeps' })))
       return own(this.record());
     const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;

@@ -79,6 +79,8 @@ export function* judgeVerdicts({ record, mix }: World): Iterable<Violation> {
     // The manual: messages from before a start at the end count as missing, and so do deleted copies from before a reset.
     if (uses(mix, 'startsAtEnd')) continue;
     if (record.resets.some((one) => isAt(one, verdict) && one.startAt !== 'earliest')) continue;
+    // The judge of messages decides whether a second copy is excused. It is out of order, and can make deleted ones seem missing.
+    if ([...record.duplicates].some((one) => one.startsWith(`${verdict.to} `))) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }
