@@ -150,6 +150,8 @@ export class TopicReplicator implements Run {
       written: (segmentId, record) => {
         this.records.set(segmentId, record);
         if ((record.losses ?? record.stepBack) !== undefined) this.run(undefined, this.awaitAcceptance());
+        // The children need not wait until the producers of their parent are closed.
+        if (record.drained) this.startReady();
       },
     };
   }

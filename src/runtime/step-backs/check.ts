@@ -82,8 +82,11 @@ export class StepBackCheck {
     return { note: noteFact(loaded, segmentId, record), ...(entry && { entry }) };
   }
 
-  /** Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. */
-  async rewinds(withRemote: boolean, withSource: boolean): Promise<Rewinds> {
+  /**
+   * Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. `isSent`: all entries of the segment are
+   * settled, although no stored cursor says so yet.
+   */
+  async rewinds(withRemote: boolean, withSource: boolean, isSent = false): Promise<Rewinds> {
     const { segmentId } = this.segment;
     const own = (rewound: CursorRecord, facts?: ContinuityFacts) => {
       if (facts !== undefined) this.onFound(facts, rewound);
@@ -136,7 +139,7 @@ export class StepBackCheck {
     }
     const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
     // Before that, the evidence can be the last entry of a search and no copy, so it does not vouch for the parents.
-    if (lastCopies.length > 0 && isResent) return new Map();
+    if (lastCopies.length > 0 && (isResent || isSent)) return new Map();
     // The source can delete a parent after the step back was found, and before the parent is sent again.
     const reported = isResent && !record.losses ? undefined : this.withDeletedParents(record);
     return reported === undefined ? this.ancestorsWithLostCopies(segmentId, new Set()) : own(reported);

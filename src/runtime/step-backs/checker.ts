@@ -41,18 +41,19 @@ export class StepBackChecker {
   }
 
   /** Rejects if a cluster has gone back in time, or does not answer. */
-  async checkBoth(asksSource = true): Promise<void> {
+  async checkBoth(asksSource = true, isSent = false): Promise<void> {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
-    this.act(await this.check.rewinds(hasLayout, asksSource));
+    this.act(await this.check.rewinds(hasLayout, asksSource, isSent));
     if (hasLayout) this.remoteAskedAtMs = askedAtMs;
   }
 
   /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */
   checkDrained({ settled, stepBack }: CursorRecord): Promise<void> {
-    const wasEmpty = settled === undefined && stepBack === undefined && this.evidence.lastCopies.length === 0;
-    return wasEmpty && this.context.remote.supports.dedup === 'readBack' ? this.checkSource() : this.checkBoth();
+    if (stepBack !== undefined || this.context.remote.supports.dedup === 'window') return this.checkBoth();
+    const wasEmpty = settled === undefined && this.evidence.lastCopies.length === 0;
+    return wasEmpty ? this.checkSource() : this.checkBoth(true, settled !== undefined);
   }
 
   /** Call this before a failed cursor write is repeated, because the remote may have lost the copies that it would confirm. */
