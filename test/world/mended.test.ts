@@ -12,6 +12,8 @@ it.for([
   [7_100_317, 'a restored source reaches the position of a cursor that a restore of the destination brings back'],
   [7_000_933, 'a pin that a restore brings back is deleted again before its topic sleeps'],
   [7_000_976, 'a segment waits for its grandparent, whose cursor a restore has removed'],
+  [7_001_563, 'a restored source gives the id of a forgotten segment to a new one'],
+  [7_101_118, 'after a crash, a topic falls asleep only when it needs no pin any more'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

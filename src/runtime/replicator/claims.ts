@@ -8,6 +8,7 @@ import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js'
 import {
   deletedAt,
   hasStartedChild,
+  predecessorFact,
   readFromOf,
   recordAfter,
   recordOf,
@@ -19,6 +20,7 @@ import { Backoff, orAborted, orUndefined, RETRY, timeOfDay, withSignals } from '
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
 import { loadAsWritten, storeClaim } from '../recovery/sessions.js';
 import type { SegmentDriver } from '../segment/driver.js';
+import { decided } from '../step-backs/ask.js';
 import { lossIn } from '../step-backs/gaps.js';
 
 export interface ClaimHost {
@@ -146,8 +148,7 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
     const { session, isTrusted } = await storeClaim(segment, cursors, random);
     const records = await loadAsWritten(cursors);
     const stored = recordOf(host.latest(segment), records);
-    const loaded =
-      stored ?? withRestore(await firstRecord(segment, records, host, signal), records.get(segment.segmentId), host);
+    const loaded = stored ?? withRestore(await firstRecord(segment, records, host, signal), segment, records, host);
     const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
     const hasChild = hasStartedChild(host.latest(segment), host.sourceLayout(), records);
     const isUnproven = record.drained && host.source.holds !== undefined && !hasChild;
@@ -157,10 +158,17 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
   });
 }
 
-/** Only a backup brings back a segment that is older than the one of the `replaced` cursor. The forgotten range is unknown. */
-function withRestore(first: CursorRecord, replaced: CursorRecord | undefined, { clock }: ClaimHost): CursorRecord {
-  const isOlder = first.createdAtMs && first.createdAtMs < (replaced?.createdAtMs ?? 0);
-  return isOlder ? withStepBack(first, stepBack('source', Math.floor(timeOfDay(clock)), undefined, undefined)) : first;
+/** Reports a restore if the cursor that `first` replaces shows one. The forgotten range is unknown. */
+function withRestore(
+  first: CursorRecord,
+  segment: Segment,
+  records: ReadonlyMap<number, CursorRecord>,
+  host: ClaimHost,
+): CursorRecord {
+  const layout = host.sourceLayout() ?? { segments: new Map() };
+  const fact = predecessorFact(layout, host.latest(segment), records.get(segment.segmentId));
+  if (decided({ segment: fact }).answer !== 'wentBack') return first;
+  return withStepBack(first, stepBack('source', Math.floor(timeOfDay(host.clock)), undefined, undefined));
 }
 
 /**

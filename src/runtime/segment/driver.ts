@@ -238,6 +238,8 @@ export class SegmentDriver {
   async proveRest(): Promise<boolean> {
     if (this.isUnchecked) return false;
     if (this.isDrained) return this.backlog.isEmptyNow();
+    // After a crash, the pin is needed until the lanes have searched for copies.
+    if (this.machine.report().lanes.some(({ state }) => state !== 'open')) return false;
     const [read, stored] = [this.reads.pending, readFromOf(this.latestRecord)];
     if (read === undefined || !hasReached(stored, read.after)) return false;
     const [isEmpty] = await Promise.all([this.backlog.isEmptyNow(), this.checker.checkBoth()]);

@@ -6,12 +6,13 @@ import {
   entryFact,
   type Fact,
   noteFact,
+  predecessorFact,
   prunedAfterRestore,
   recordOf,
 } from '../../core/replication/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
-import { ask } from '../step-backs/ask.js';
+import { ask, decided } from '../step-backs/ask.js';
 import { firstEntryOn } from './first-entry.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
@@ -37,7 +38,10 @@ export async function staleSegment(
   const checks = Array.from(layout?.segments.values() ?? [], async (segment) => {
     const { segmentId } = segment;
     const record = recordOf(segment, records);
-    if (record === undefined) return [];
+    if (record === undefined) {
+      const fact = layout && predecessorFact(layout, segment, records.get(segmentId));
+      return decided({ segment: fact ?? 'same' }).answer === 'wentBack' ? [segmentId] : [];
+    }
     const { answer } = await ask({
       segment: async () => (record.drained && segment.state === 'active' ? 'reopened' : 'same'),
       entry: async () => record.lastRead && entryOn(from, segmentId, record.lastRead, ends.get(segmentId), signal),

@@ -27,6 +27,16 @@ export function segmentFact({ segments }: Segments, segmentId: number, createdAt
   return hasOlder && now?.createdAtEpoch !== 0 ? 'undone' : 'replaced';
 }
 
+/**
+ * The state of the segment that a cursor was stored for, if another one has its id now. Only a backup brings back an older one, or
+ * lets a topic give an id twice.
+ */
+export function predecessorFact(layout: Segments, segment: Segment, record: CursorRecord | undefined): Fact<'segment'> {
+  const [nowMs, thenMs] = [createdAtMsOf(segment), record?.createdAtMs];
+  if (!nowMs || !thenMs || nowMs === thenMs) return 'same';
+  return nowMs < thenMs ? 'undone' : segmentFact(layout, segment.segmentId, thenMs);
+}
+
 /** True if the topic was recreated between the two layouts, for example if the same segment ids have new creation times. */
 export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout, 'segments'>): boolean {
   const known = [...later.segments.values()].flatMap((now) => before.segments.get(now.segmentId) ?? []);
