@@ -5,7 +5,7 @@ import { cpuSeconds } from './cpu.js';
 import { type ReplicatorOptions, ReplicatorProcess } from './replicator-process.js';
 
 export const NAMESPACE = 'public/idle';
-const START_LIMIT_MS = 1_800_000;
+const START_LIMIT_MS = 3_600_000;
 /** V8 gives memory back within this time. */
 export const SETTLE_MS = 45_000;
 /** The work at rest is spread evenly, or repeats every minute. */

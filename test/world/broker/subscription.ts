@@ -188,7 +188,7 @@ export class Subscription {
   private next(): Entry | undefined {
     const { ledgers, stored } = this.topic;
     const { horizon = 0, entries = [] } = (this.readsCompacted && stored.compacted) || {};
-    const compacted = this.read < horizon ? entries.find(({ position }) => position > this.read) : undefined;
+    const compacted = this.read < horizon ? firstAfter(entries, this.read) : undefined;
     return compacted ?? ledgers.after(Math.max(this.read, horizon));
   }
 
@@ -206,4 +206,15 @@ export class Subscription {
     this.tellEnd();
     this.topic.replication.subscriptions.onMoved(this);
   }
+}
+
+/** A binary search, because the state topic of a benchmark has 100,000s of entries. */
+function firstAfter(entries: readonly Entry[], position: Position): Entry | undefined {
+  let [low, high] = [0, entries.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((entries[middle] as Entry).position > position) high = middle;
+    else low = middle + 1;
+  }
+  return entries[low];
 }
