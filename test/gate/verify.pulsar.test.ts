@@ -22,6 +22,8 @@ it.concurrent('verify finds messages that were removed, doubled or swapped on th
   const replicator = await stage.replicate(topic, FORTH);
   await write(a, topic, { count: 500, seed: 1 });
   expectOk(await a.admin.split(topic, 0));
+  // isthmus replaces both new segments to restore their buckets. A producer would then store some messages twice.
+  await waitFor('the buckets are restored', async () => expectOk(await a.admin.scalableLayout(topic)).epoch >= 3);
   await write(a, topic, { count: 500, seed: 2 });
   await settle(stage, topic, replicator);
   expect(await replicator.call('verify', topic)).toEqual({

@@ -3,11 +3,18 @@ import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
 import { loadAsWritten } from '../recovery/sessions.js';
 
+interface Loaded {
+  readonly records: ReadonlyMap<number, CursorRecord>;
+  readonly hasGoneBack: boolean;
+}
+
 /** A cursor store that notices when it has lost a write, because its cluster has gone back in time. */
 export class WatchedCursors implements CursorStore {
   private readonly confirmed = new Map<number, CursorRecord>();
   /** The result of the last load, which has the writes of other processes too. */
   private loaded: ReadonlyMap<number, CursorRecord> = new Map();
+  /** True from a failed write until the next load. */
+  private isDoubted = false;
 
   constructor(
     private readonly store: CursorStore,
@@ -16,15 +23,15 @@ export class WatchedCursors implements CursorStore {
     private readonly onWentBack: () => void,
   ) {}
 
-  load(): Promise<ReadonlyMap<number, CursorRecord>> {
-    return this.watched(() => this.store.load());
+  async load(): Promise<ReadonlyMap<number, CursorRecord>> {
+    return (await this.watched(() => this.store.load())).records;
   }
 
-  loadAsWritten(): Promise<ReadonlyMap<number, CursorRecord>> {
-    return this.watched(() => loadAsWritten(this.store));
+  async loadAsWritten(): Promise<ReadonlyMap<number, CursorRecord>> {
+    return (await this.watched(() => loadAsWritten(this.store))).records;
   }
 
-  private async watched(load: CursorStore['load']): Promise<ReadonlyMap<number, CursorRecord>> {
+  private async watched(load: CursorStore['load']): Promise<Loaded> {
     const [before, loaded] = [[...this.confirmed], [...this.loaded]];
     const records = await load();
     const isLost = ([id, record]: [number, CursorRecord]) => {
@@ -35,11 +42,16 @@ export class WatchedCursors implements CursorStore {
     const hasLostSession = ([id, { session }]: [number, CursorRecord]) =>
       this.exists(id) && (records.get(id)?.session ?? session) < session;
     this.loaded = records;
-    if (before.some(isLost) || loaded.some(hasLostSession)) this.onWentBack();
-    return records;
+    this.isDoubted = false;
+    const hasGoneBack = before.some(isLost) || loaded.some(hasLostSession);
+    if (hasGoneBack) this.onWentBack();
+    return { records, hasGoneBack };
   }
 
   async write(changes: ReadonlyMap<number, CursorRecord | undefined>): Promise<CursorWrite> {
+    // The failure can come from a restore. A repeated write could then replace a cursor that the backup has brought.
+    if (this.isDoubted && (await this.watched(() => this.store.load())).hasGoneBack)
+      throw new Error('the cursor store has gone back in time');
     for (const [id, record] of changes) if (record === undefined) this.confirmed.delete(id);
     try {
       const result = await this.store.write(changes);
@@ -47,6 +59,7 @@ export class WatchedCursors implements CursorStore {
       return result;
     } catch (error) {
       // The store may have refused the write because it has lost the previous one.
+      this.isDoubted = true;
       void orUndefined(() => this.load());
       throw error;
     }
