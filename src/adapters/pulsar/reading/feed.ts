@@ -396,9 +396,10 @@ export class Feed {
    * empty ledger, which no reader enters. So the end of a ledger counts as reached at the last entry before it.
    */
   private async covers(cursor: EntryPosition | undefined, position: SourcePosition): Promise<boolean> {
-    if (!isAfter(position, boundAt(cursor))) return true;
-    if (position.entryId !== LAST_ID || !this.buffer.isEmpty || entryAt(cursor) === undefined) return false;
-    const last = await entryUpTo(this.options, { ledgerId: position.ledgerId + 1n, entryId: -1n });
+    if (!isAfter(position, cursor)) return true;
+    const bound = boundAt(position);
+    if (bound?.entryId !== LAST_ID || !this.buffer.isEmpty || entryAt(cursor) === undefined) return false;
+    const last = await entryUpTo(this.options, { ledgerId: bound.ledgerId + 1n, entryId: -1n });
     return last !== undefined && !isAfter(last, cursor);
   }
 
