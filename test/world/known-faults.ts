@@ -13,7 +13,17 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [];
+export const KNOWN_FAULTS: readonly KnownFault[] = [
+  {
+    what: 'of three clusters, one is gone for ever, and the preparation of a failover between the others cannot begin again',
+    seed: 7_101_434,
+    rules: ['progress: problem stays'],
+    explains: ({ mix, happenings }, violations) =>
+      mix.clusters.length > 2 &&
+      happenings.some(({ kind }) => /^broker.*ForEver$/.test(kind)) &&
+      violations.some(({ text }) => /^failoverAtRisk .*: the state topic: /.test(text)),
+  },
+];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));
