@@ -23,6 +23,16 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
       happenings.some(({ kind }) => /^broker.*ForEver$/.test(kind)) &&
       violations.some(({ text }) => /^failoverAtRisk .*: the state topic: /.test(text)),
   },
+  {
+    what: 'a later backup of the source brings back acknowledged messages whose copies a restore of the destination has removed',
+    seed: 7_002_242,
+    rules: ['progress: stuck'],
+    explains({ happenings }, violations) {
+      const restored = happenings.flatMap(({ kind, cluster }) => (kind === 'restore' ? cluster : []));
+      const isSilent = violations.some(({ text }) => /The status shows clusterWentBack/.test(text));
+      return isSilent && restored.length > 2 && new Set(restored).size > 1;
+    },
+  },
 ];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
