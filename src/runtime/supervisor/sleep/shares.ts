@@ -39,9 +39,12 @@ export class Shares {
   refresh(calls: readonly string[]): boolean {
     const { key, views, basis: before } = this;
     const own = { key, calls, nearCluster: this.context.options.nearCluster };
-    for (const [name, cluster] of this.ready) views.set(name, cluster.meetProcesses?.(own));
+    const present = Array.from(this.ready, ([name, cluster]) => [name, cluster.meetProcesses?.(own)] as const);
+    // A process that reads all its state topics again would otherwise take all topics for that time, and lose all its watches.
+    if (present.some(([, view]) => view !== undefined) || !this.hasOthers)
+      for (const [name, view] of present) views.set(name, view);
     this.called = new Set(
-      [...views.values()].flatMap((view) => [...(view?.others.values() ?? [])].flatMap((one) => one.calls)),
+      present.flatMap(([, view]) => [...(view?.others.values() ?? [])].flatMap((one) => one.calls)),
     );
     this.basis = JSON.stringify(
       Array.from(views, ([name, view]) => [
