@@ -34,12 +34,6 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     },
   },
   {
-    what: 'the source deletes expired ledgers just while a new process reads the entries before them, and no loss is reported',
-    seed: 7_002_472,
-    rules: ['truth: silent loss'],
-    explains: (plan) => plan.seed === 7_002_472,
-  },
-  {
     what: 'a backup of the destination brings back a topic that was created again, and its last copy is sent a second time',
     seed: 7_102_126,
     rules: ['messages: duplicate of a deleted copy'],

@@ -14,6 +14,7 @@ it.for([
   [7_000_976, 'a segment waits for its grandparent, whose cursor a restore has removed'],
   [7_001_563, 'a restored source gives the id of a forgotten segment to a new one'],
   [7_101_118, 'after a crash, a topic falls asleep only when it needs no pin any more'],
+  [7_002_472, 'the source deletes expired ledgers just while a new reader begins'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -24,7 +24,7 @@ import {
   type ReceivedEntry,
   reasonOf,
 } from '../protocol/index.js';
-import { boundAt, entryAt, isNext, readerStart } from './positions.js';
+import { boundAt, entryAt, isNext, LATEST, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { entryUpTo } from './probes.js';
 import { newReaderName } from './reader-name.js';
@@ -55,8 +55,8 @@ export type ReaderStart = Readonly<Record<'markDelete' | 'last', EntryPosition |
 export interface GapFinder {
   /** Returns the range that a new reader has passed. It should resume after `after`. */
   gapOf(after: SourcePosition | undefined, start: Promise<ReaderStart>): Promise<SourceGap | undefined>;
-  /** True if the broker may have moved the reader past entries after `position`. `wasFull`: it had no flow permits there. */
-  wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean>;
+  /** True if the broker may have moved the reader past entries after `position`. `wasBehind`: it did not wait at the end there. */
+  wasMoved(position: SourcePosition | undefined, wasBehind: boolean): Promise<boolean>;
 }
 
 /** A segment had no entry after a position until a time, in milliseconds since the epoch. */
@@ -100,8 +100,12 @@ export class Feed {
   private patienceMs: number;
   /** The range after `at` that the next read reports instead of entries. */
   private gap: SourceGap | undefined;
-  /** True until the reader has returned an entry. The gap finder has checked its start, so it has missed nothing before that. */
+  /** True until the reader has returned an entry. */
   private isNew = false;
+  /** The last entry of the segment when the reader was opened. */
+  private lastAtStart: SourcePosition | undefined;
+  /** The latest new reader that was replaced, and how far it had come without an entry. */
+  private doubted: { readonly reader: Consumer | undefined; readonly upTo: EntryPosition } | undefined;
   /** True if the reader may have missed entries after `at`, and has to be replaced. */
   private isMoved = false;
   /** The entries that used up the flow permits. The reader may have waited long after them. */
@@ -147,14 +151,16 @@ export class Feed {
     if (this.isAtEnd) [this.wasEmpty, this.isAtEnd] = [this.emptiness, false];
   }
 
-  /** Lets the next read report that the segment has no entries up to a position. */
-  passEmpty(upTo: SourcePosition): void {
-    if (!this.isCaughtUp || this.isUnread || !isAfter(upTo, this.at)) return;
+  /** Lets the next read report that the segment has no entries up to a position. False if a new reader has to show that. */
+  passEmpty(upTo: SourcePosition): boolean {
+    if (!this.isCaughtUp || this.isUnread || !isAfter(upTo, this.at)) return true;
+    if (isAfter(this.lastAtStart, this.at) && this.distrust(upTo)) return false;
     this.gap = { upTo, held: 'nothing' };
     this.changed.wake();
+    return true;
   }
 
-  /** Replaces the reader, because the broker may have moved it. */
+  /** Replaces a reader that has returned entries, because the broker may have moved it. */
   readAgain(): void {
     this.isMoved ||= !this.isNew;
     this.changed.wake();
@@ -200,16 +206,12 @@ export class Feed {
       await this.reads.run(() => this.open(settled));
     }
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
-    const { reached } = this.end;
-    if (reached !== undefined) return isAfter(reached, settled) ? reached : undefined;
-    this.acknowledge();
     const { reader } = this;
-    const answer = await reader.lastMessageId();
-    // Discard the broker's reply as stale if the segment's reader was replaced while the request was in flight.
-    if (reader !== this.reader) return undefined;
-    // If the reader's position advanced although no entry arrived, the broker skipped only undeliverable entries (markers).
-    if (answer.type !== 'answered' || isAfter(this.newest, settled)) return undefined;
-    return isAfter(answer.markDelete, settled) ? answer.markDelete : undefined;
+    const passed = this.end.reached ?? (await this.cursor());
+    // If the reader's position advanced although no entry arrived, the broker skipped markers, or has moved the reader.
+    const isEmpty = () => reader === this.reader && !isAfter(this.newest, settled);
+    if (passed === undefined || !isAfter(passed, settled) || !isEmpty()) return undefined;
+    return !(await this.wasMoved(settled, passed)) && isEmpty() ? passed : undefined;
   }
 
   /** True if the reads have returned all entries up to a position, which may be the end of a ledger. */
@@ -246,12 +248,11 @@ export class Feed {
         const count = await this.safeCount(firstEntries(this.buffer.entries, limits).length);
         signal.throwIfAborted();
         if (count > 0) return this.take(count);
-        this.isMoved = true;
         continue;
       }
       if (this.failure !== undefined) throw new Error(this.failure);
       if (this.at !== undefined && this.wasFull(this.at)) {
-        this.isMoved ||= await this.wasMoved(this.at);
+        if (!this.isNew) await this.wasMoved(this.at, LATEST);
         this.fullAt.delete(this.at);
         continue;
       }
@@ -261,6 +262,7 @@ export class Feed {
         if (!this.buffer.isEmpty) continue;
         const endsEarly = state === 'heldBack' && onHeldBack !== undefined && polls >= MARKER_POLLS;
         if (endsEarly) onHeldBack();
+        if (state === 'reached' && isAfter(through, this.at) && (await this.wasMoved(this.at, through))) continue;
         if (endsEarly || state === 'reached') return { entries: [], ended: true };
         await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
       } else if (!this.mayHaveEnded) {
@@ -268,7 +270,7 @@ export class Feed {
         // Wait one turn of the event loop to return more entries at once, which reduces the overhead per entry.
         await new Promise<void>(onNextTurn);
       } else if (await this.hasEnded()) {
-        this.isMoved ||= await this.wasMoved(this.at);
+        await this.wasMoved(this.at, LATEST);
         if (!this.isMoved && this.buffer.isEmpty) return { entries: [], ended: true };
       }
     }
@@ -277,18 +279,39 @@ export class Feed {
   /** Returns how many of the first `count` buffered entries follow `at` without a missed entry between them. */
   private async safeCount(count: number): Promise<number> {
     if (this.gapFinder === undefined) return count;
-    for (let i = this.isNew ? 1 : 0; i < count; i++) {
+    for (let i = 0; i < count; i++) {
       const before = i === 0 ? this.at : this.buffer.entries[i - 1]?.position;
-      if (isNext(before, (this.buffer.entries[i] as StoredEntry).position)) continue;
+      const { position } = this.buffer.entries[i] as StoredEntry;
+      if (isNext(before, position)) continue;
       // One question is enough: a subscription that has not passed this position has not passed the later ones.
-      return (await this.gapFinder.wasMoved(before, this.wasFull(before))) ? i : count;
+      if (!(await this.mayBeMoved(before))) return count;
+      return i > 0 || this.distrust(position) ? i : 1;
     }
     return count;
   }
 
-  /** True if the broker may have moved the reader past entries after a position. */
-  async wasMoved(position: SourcePosition | undefined): Promise<boolean> {
-    return !this.isNew && (await this.gapFinder?.wasMoved(position, this.wasFull(position))) === true;
+  /** True if the reader is replaced, because it has come from one position to another, and the broker may have moved it there. */
+  private async wasMoved(from: SourcePosition | undefined, upTo: EntryPosition): Promise<boolean> {
+    const { reader } = this;
+    const mayBeMoved = await this.mayBeMoved(from);
+    return reader !== this.reader || (mayBeMoved && this.distrust(upTo));
+  }
+
+  private async mayBeMoved(from: SourcePosition | undefined): Promise<boolean> {
+    return (await this.gapFinder?.wasMoved(from, this.wasFull(from) || isAfter(this.lastAtStart, from))) === true;
+  }
+
+  /**
+   * Replaces a reader that has come to a position without an entry, and returns true. A deletion can move even a reader that has
+   * just been opened. So a new reader is believed only if the new reader before it has come at least as far.
+   */
+  private distrust(upTo: EntryPosition): boolean {
+    const { reader, doubted, isNew } = this;
+    if (isNew && doubted && doubted.reader !== reader && !isAfter(upTo, doubted.upTo)) return false;
+    this.doubted = isNew ? { reader, upTo } : undefined;
+    this.isMoved = true;
+    this.changed.wake();
+    return true;
   }
 
   private wasFull(position: SourcePosition | undefined): boolean {
@@ -296,6 +319,7 @@ export class Feed {
   }
 
   private async standAt(after: SourcePosition | undefined): Promise<void> {
+    if (isAfter(this.at, after)) this.doubted = undefined;
     if (this.isUnread || isAfter(this.at, after)) return this.open(after);
     if (!isAfter(after, this.at)) return;
     this.at = after;
@@ -314,6 +338,7 @@ export class Feed {
     this.unacknowledged = undefined;
     this.failure = undefined;
     this.gap = undefined;
+    this.end.reached = undefined;
     this.isNew = true;
     this.isMoved = false;
     this.at = after;
@@ -344,6 +369,7 @@ export class Feed {
   private async startOf(reader: Consumer): Promise<ReaderStart> {
     const start = await reader.lastMessageId();
     if (start.type !== 'answered') throw new Error(`reading ${this.options.topic}: ${reasonOf(start)}`);
+    this.lastAtStart = entryAt(start.last);
     return start;
   }
 
@@ -425,7 +451,7 @@ export class Feed {
 
   private take(count: number): EntryRead {
     const entries = this.drop(count);
-    this.isNew = false;
+    [this.isNew, this.doubted] = [false, undefined];
     const last = entries.at(-1);
     this.at = last?.position;
     if (last && this.gapFinder)

@@ -196,12 +196,10 @@ export class SegmentLock implements GapFinder {
     const isAhead = () => this.isCaughtUp && isAfter(upTo, this.settled);
     if (cursor !== undefined && upTo !== undefined && isAhead()) {
       const last = await entryUpTo(this.options, cursor);
-      if (!isAfter(last, this.settled)) this.feed.passEmpty(upTo);
-      else if (isAhead()) {
-        this.feed.readAgain();
-        // The replicator would take the entries up to there for markers. The new reader shows what they are.
-        return undefined;
-      }
+      const hasEntries = isAfter(last, this.settled);
+      if (hasEntries && isAhead()) this.feed.readAgain();
+      // The replicator would take the entries up to there for markers. The new reader shows what they are.
+      if (hasEntries || !this.feed.passEmpty(upTo)) return undefined;
     }
     return entryAt(cursor);
   }
@@ -227,10 +225,11 @@ export class SegmentLock implements GapFinder {
     return { upTo, held: after && cursor && isSameEntry(cursor, after) ? 'nothing' : 'unknown' };
   }
 
-  async wasMoved(position: SourcePosition | undefined, wasFull: boolean): Promise<boolean> {
+  /** A deletion or a time to live moves the reader as markers do, but only up to the subscription. */
+  async wasMoved(position: SourcePosition | undefined, wasBehind: boolean): Promise<boolean> {
     const cursor = await this.markDelete();
     if (!isAfter(boundAt(cursor), later(position, this.settled))) return false;
-    const isLedgerChange = entryAt(cursor) === undefined && !isAfter(position, this.settled) && !wasFull;
+    const isLedgerChange = entryAt(cursor) === undefined && !isAfter(position, this.settled) && !wasBehind;
     return !isLedgerChange;
   }
 
@@ -260,9 +259,7 @@ export class SegmentLock implements GapFinder {
 
   private async reportMarkers(onMarkers: (position: SourcePosition) => void): Promise<void> {
     const empty = this.isCaughtUp ? await this.lastMarker(this.settled) : undefined;
-    // A time to live moves the reader as markers do, but it moves the subscription too.
-    if (empty === undefined || (await this.feed.wasMoved(this.settled))) return;
-    if (this.isCaughtUp) onMarkers(empty);
+    if (empty !== undefined && this.isCaughtUp) onMarkers(empty);
   }
 
   /** Returns the last entry after a position, if the reader has found only entries there that the broker never delivers. */
