@@ -33,12 +33,6 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
       return isSilent && restored.length > 2 && new Set(restored).size > 1;
     },
   },
-  {
-    what: 'a backup of the destination brings back a topic that was created again, and its last copy is sent a second time',
-    seed: 7_102_126,
-    rules: ['messages: duplicate of a deleted copy'],
-    explains: (plan) => plan.seed === 7_102_126,
-  },
 ];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {

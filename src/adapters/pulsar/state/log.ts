@@ -48,8 +48,8 @@ export interface StateLogOptions {
   readonly timeoutMs: number;
 }
 
-/** Maximum number of prefetched entries. */
-const PERMITS = 1_000;
+/** The number of records that can be on their way. A replay needs a round trip for so many, and a lag beyond them risks one. */
+const PERMITS = 10_000;
 /** How long to retry opening the producer, in milliseconds. After a disconnect, the broker may still consider its name in use. */
 const BUSY_MS = 3_000;
 /** Key of the dummy record that a process writes and reads back to confirm that it has read the state topic to its end. */

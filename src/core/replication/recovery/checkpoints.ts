@@ -35,13 +35,21 @@ export class CheckpointTable {
     return this.positions.get(segmentId);
   }
 
-  /** Discards the checkpoints of remote segments that were deleted and created again. */
+  /**
+   * Discards the checkpoints of remote segments that were deleted and created again. The layout can also be an outdated one, if a
+   * backup has brought back the record together with the deleted topic. So the remaining checkpoints do not count as complete.
+   */
   setLayout(layout: RemoteTopicLayout): void {
-    for (const segment of layout.segments.values()) {
-      const isNew = this.layout?.segments.has(segment.segmentId) !== true;
-      if (isNew && checkpointOf(segment, this.record) === undefined) this.positions.delete(segment.segmentId);
-    }
+    const before = this.layout;
     this.layout = layout;
+    for (const id of this.record.checkpoints.keys()) {
+      if (before?.segments.has(id) === true) continue;
+      const segment = layout.segments.get(id);
+      const isReplaced = segment
+        ? checkpointOf(segment, this.record) === undefined
+        : this.isPruned(id) && layout.active.every(({ segmentId }) => segmentId < id);
+      if (isReplaced && this.positions.delete(id)) this.isComplete = false;
+    }
   }
 
   advance(segmentId: number, to: SourcePosition): void {
