@@ -13,27 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'of three clusters, one is gone for ever, and the preparation of a failover between the others cannot begin again',
-    seed: 7_101_434,
-    rules: ['progress: problem stays'],
-    explains: ({ mix, happenings }, violations) =>
-      mix.clusters.length > 2 &&
-      happenings.some(({ kind }) => /^broker.*ForEver$/.test(kind)) &&
-      violations.some(({ text }) => /^failoverAtRisk .*: the state topic: /.test(text)),
-  },
-  {
-    what: 'a later backup of the source brings back acknowledged messages whose copies a restore of the destination has removed',
-    seed: 7_002_242,
-    rules: ['progress: stuck'],
-    explains({ happenings }, violations) {
-      const restored = happenings.flatMap(({ kind, cluster }) => (kind === 'restore' ? cluster : []));
-      const isSilent = violations.some(({ text }) => /The status shows clusterWentBack/.test(text));
-      return isSilent && restored.length > 2 && new Set(restored).size > 1;
-    },
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

@@ -15,6 +15,8 @@ it.for([
   [7_001_563, 'a restored source gives the id of a forgotten segment to a new one'],
   [7_101_118, 'after a crash, a topic falls asleep only when it needs no pin any more'],
   [7_002_472, 'the source deletes expired ledgers just while a new reader begins'],
+  [7_002_242, 'a later backup of the source has entries whose copies a restore of the destination has removed'],
+  [7_101_434, 'the preparation of a failover goes on while a third cluster is gone for ever'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

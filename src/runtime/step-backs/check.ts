@@ -3,7 +3,7 @@
  * records from which replication has to start again.
  */
 
-import { earliest, hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   afterRemoteWentBack,
@@ -17,6 +17,7 @@ import {
   noteFact,
   readFromOf,
   recordOf,
+  replicatedUpTo,
   stepBack,
   withLoss,
   withoutCheckpoints,
@@ -177,12 +178,9 @@ export class StepBackCheck {
     const acknowledged = await source.acknowledged(this.segment.segmentId, { isStart: true });
     // A subscription that has passed the lost entry has passed new entries too.
     const hasPassedNew = hasReached(acknowledged, reached) || (await this.isNewerThanCursor(acknowledged));
-    const from = hasPassedNew ? undefined : earliest(acknowledged, record.settled);
-    return afterSourceWentBack(
-      record,
-      stepBack('source', this.nowMs, from, reached),
-      remote.supports.dedup === 'window',
-    );
+    const hasWindows = remote.supports.dedup === 'window';
+    const from = hasPassedNew ? undefined : replicatedUpTo(record, acknowledged, hasWindows);
+    return afterSourceWentBack(record, stepBack('source', this.nowMs, from, reached), hasWindows);
   }
 
   /**

@@ -29,6 +29,8 @@ export interface ArrivalOptions {
   readonly judged?: string | undefined;
   /** If true, the cursors are not compared with their source. A replicator that runs does that itself. */
   readonly trustsCursors?: boolean;
+  /** Is called for a source that cannot be asked. If it returns true, the arrivals lack that source, and prove none of its entries. */
+  readonly mayLeaveOut?: (cluster: string) => boolean;
   /** Called repeatedly while entries are missing, with a sentence for operators. */
   readonly onWaiting?: (reason: string) => void;
 }
@@ -52,7 +54,10 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
     const waits = sources.map(async (name) => {
       const [from, destination] = [clusterOf(topic, name), clusterOf(topic, to)];
       const wait = () => waitFor(from, destination, { ...options, signal });
-      const omissions = await (judged === undefined ? wait() : withLostEntries(from, destination, judged, wait));
+      const waiting = judged === undefined ? wait() : withLostEntries(from, destination, judged, wait);
+      const omissions = await waiting.catch((error: unknown) => {
+        if (signal.aborted || options.mayLeaveOut?.(name) !== true) throw error;
+      });
       return omissions === undefined ? [] : [[name, omissions] as const];
     });
     const arrivals = new Map((await Promise.all(waits)).flat());

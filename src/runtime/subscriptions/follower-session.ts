@@ -129,7 +129,12 @@ export class FollowerSession {
         const before = this.counter.tallies;
         // A later step back of one of the two clusters ends the session, but that of a third cluster does not.
         const trustsCursors = covered !== '' && new Set(topic.directions().flat()).size <= 2;
-        const waiting = { topic, clock, signal, trustsCursors };
+        let isComplete = true;
+        const mayLeaveOut = (cluster: string) => {
+          isComplete = false;
+          return cluster !== this.from.cluster && cluster !== this.to.cluster;
+        };
+        const waiting = { topic, clock, signal, trustsCursors, mayLeaveOut };
         const stepBackMs = lastStepBackMs(await cursorsOf(this.from, this.to));
         if (!(await waitForArrivals(this.to.cluster, waiting)).has(this.from.cluster)) {
           throw new Error(`nothing is replicated from ${this.from.cluster} to ${this.to.cluster}`);
@@ -139,7 +144,7 @@ export class FollowerSession {
         const createdAtMs = new Map(Array.from(segments, ([segmentId, segment]) => [segmentId, segment.createdAtMs]));
         const arrivals = await waitForArrivals(this.from.cluster, { ...waiting, judged: this.to.cluster });
         this.prepared = { before, standby: { ends, createdAtMs, arrivals, ...(stepBackMs > 0 && { stepBackMs }) } };
-        covered = version;
+        if (isComplete) covered = version;
         this.reportAll('candidate', undefined);
       } catch (error) {
         signal.throwIfAborted();

@@ -7,7 +7,7 @@ import { getOrCreate } from '../../../platform/index.js';
 import type { ReplicatedTopics, Replication } from '../../../ports/index.js';
 import { persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
-import { boundAt, entryUpTo } from '../reading/index.js';
+import { boundAt, lastOfLedger } from '../reading/index.js';
 import { parseCursors } from '../subscriptions/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { type AuditedCluster, auditedTopic } from './audited.js';
@@ -84,7 +84,7 @@ async function keep({ client }: Cluster, topic: string, subscription: string, af
   // Only an entry can be acknowledged, and `after` can be the end of a ledger that does not exist.
   const upTo =
     after?.entryId === LAST_ID
-      ? await entryUpTo({ client, topic, readerName: subscription }, { ledgerId: after.ledgerId + 1n, entryId: -1n })
+      ? await lastOfLedger({ client, topic, readerName: subscription }, after.ledgerId)
       : after;
   const ignore = () => undefined;
   // At the first entry, all that the topic retains would count against its backlog quota.

@@ -26,7 +26,7 @@ import {
 } from '../protocol/index.js';
 import { boundAt, entryAt, isNext, LATEST, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
-import { entryUpTo } from './probes.js';
+import { lastOfLedger } from './probes.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
 
@@ -425,7 +425,7 @@ export class Feed {
     if (!isAfter(position, cursor)) return true;
     const bound = boundAt(position);
     if (bound?.entryId !== LAST_ID || !this.buffer.isEmpty || entryAt(cursor) === undefined) return false;
-    const last = await entryUpTo(this.options, { ledgerId: bound.ledgerId + 1n, entryId: -1n });
+    const last = await lastOfLedger(this.options, bound.ledgerId);
     return last !== undefined && !isAfter(last, cursor);
   }
 

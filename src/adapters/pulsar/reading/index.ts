@@ -3,7 +3,7 @@
 export { deliversEntry, entryIn, firstEntry } from './evidence.js';
 export { type Emptiness, Feed, type FeedOptions, type GapFinder, type Read, type ReaderStart } from './feed.js';
 export { boundAt, entryAt, LATEST, readerStart } from './positions.js';
-export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastPositionOf } from './probes.js';
+export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastOfLedger, lastPositionOf } from './probes.js';
 export { type ReadBackWait, readBack } from './range.js';
 export { newReaderName } from './reader-name.js';
 export { RepeatedReads } from './repeated-reads.js';

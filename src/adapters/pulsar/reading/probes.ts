@@ -41,6 +41,11 @@ export async function entryUpTo(
   return entryAt(position) ?? entryAt((await askReader(client, topic, readerName, first)).markDelete);
 }
 
+/** Returns the last entry in a ledger or before it; undefined if the broker knows no such entry. */
+export function lastOfLedger(place: Place, ledgerId: bigint): Promise<SourcePosition | undefined> {
+  return entryUpTo(place, { ledgerId: ledgerId + 1n, entryId: -1n });
+}
+
 /** Returns the position before the oldest entry that a topic keeps. A new reader at its beginning stands there. */
 export async function deletedUpTo({ client, topic, readerName }: Place): Promise<SourcePosition | undefined> {
   const { markDelete } = await askReader(client, topic, readerName, FIRST_POSITION);

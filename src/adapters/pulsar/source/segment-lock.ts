@@ -6,7 +6,14 @@
  * ledger. A subscription whose entries have expired ends at the same position. Only a reader that was waiting all the time, or
  * the entries that are left, can show the difference.
  */
-import { isAfter, isSameEntry, later, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+import {
+  isAfter,
+  isSameEntry,
+  LAST_ID,
+  later,
+  positionBefore,
+  type SourcePosition,
+} from '../../../core/entry/index.js';
 import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../core/replication/index.js';
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead, StoredEntry } from '../../../ports/index.js';
@@ -22,6 +29,7 @@ import {
   type FeedOptions,
   firstEntry,
   type GapFinder,
+  lastOfLedger,
   lastPositionOf,
   type Read,
   type ReaderStart,
@@ -153,10 +161,15 @@ export class SegmentLock implements GapFinder {
     // The subscription goes back together with the entries. So it is proof enough if it stands where the replicator has left it.
     if (cursor !== undefined && isSameEntry(cursor, upTo)) return 'same';
     const entry = await entryIn(options, evidence);
+    if (entry === 'gone' || entry === 'unknown' || !isAfter(upTo, evidence.position)) return entry;
+    // A restored subscription can be anywhere, so the marker at which the cursor stands must be there too.
+    const isMarker = upTo.entryId !== LAST_ID;
     const from = later(evidence.position, boundAt(cursor));
-    if (entry === 'gone' || entry === 'unknown' || !isAfter(upTo, from)) return entry;
+    if (!isMarker && !isAfter(upTo, from)) return entry;
     const end = await lastPositionOf(options.client, options.topic, options.readerName);
-    if (isAfter(upTo, end)) return isAfter(upTo, await this.deletedUpTo()) ? 'shifted' : entry;
+    const isMissing = isAfter(upTo, end) || (isMarker && isAfter(upTo, await lastOfLedger(options, upTo.ledgerId)));
+    if (isMissing) return isAfter(upTo, await this.deletedUpTo()) ? 'shifted' : entry;
+    if (!isAfter(upTo, from)) return entry;
     const last = await entryUpTo(options, end);
     if (last === undefined || !isAfter(last, from)) return entry;
     const next = await firstEntry(options, from, isAfter(last, upTo) ? upTo : last);

@@ -77,6 +77,21 @@ export function restorableIds(
 }
 
 /**
+ * The position up to which the remote has the entries of a restored source, whose subscription is at `acknowledged`. If the remote
+ * has lost copies before that position, the source may have lacked their entries when they were sent again. Only a remote that is
+ * read back can get them once more without a second copy.
+ */
+export function replicatedUpTo(
+  { settled, stepBack: step }: CursorRecord,
+  acknowledged: SourcePosition | undefined,
+  hasWindows: boolean,
+): SourcePosition | undefined {
+  const upTo = earliest(acknowledged, settled);
+  const wasSentAgain = step !== undefined && step.side !== 'source' && hasReached(step.to, upTo);
+  return wasSentAgain && !hasWindows ? earliest(upTo, step.from) : upTo;
+}
+
+/**
  * The source has given other entries the positions after `from`. A remote with dedup windows would take them for duplicates, so
  * the segment gets a new producer name.
  */
