@@ -75,8 +75,8 @@ export interface EntrySource {
   /**
    * The position up to which the subscription has acknowledged all entries; undefined if there is none. After a crash, it can be
    * lower than that of the last `acknowledge`. It is higher only if the source itself has skipped entries, for example because
-   * they expired. With `isStart`, the replicator asks where `startAtEnd` has left the subscription. It would replicate old entries
-   * after a result that is too low, so find the exact position even if that is expensive.
+   * they expired. With `isStart`, the replicator decides where a segment begins. After a result that is too low, it would replicate
+   * entries from before `startAtEnd` or miss a restore, so find the exact position even if that is expensive.
    */
   acknowledged(segmentId: number, options?: { readonly isStart?: boolean }): Promise<SourcePosition | undefined>;
   /**

@@ -17,6 +17,7 @@ it.for([
   [7_002_472, 'the source deletes expired ledgers just while a new reader begins'],
   [7_002_242, 'a later backup of the source has entries whose copies a restore of the destination has removed'],
   [7_101_434, 'the preparation of a failover goes on while a third cluster is gone for ever'],
+  [8_000_276, 'a restored destination lacks deleted entries, and the subscription stands at the start of a ledger'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

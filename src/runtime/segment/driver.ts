@@ -282,8 +282,10 @@ export class SegmentDriver {
     const { signal } = this.ending;
     if (signal.aborted) return;
     try {
+      // A cursor that has gone back shows only if the position is exact.
+      const exact = { isStart: record.settled !== undefined };
       const [acknowledged] = await Promise.all([
-        this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId),
+        this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId, exact),
         this.isUnchecked && this.checker.checkSource(),
       ]);
       this.isUnchecked = false;

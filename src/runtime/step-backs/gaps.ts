@@ -107,9 +107,10 @@ export async function lossIn(
       if (from === undefined && side === 'source') return 'current';
       const { first, stored, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
       if (place.settled !== undefined && hasReached(place.settled(), last)) return 'current';
+      if (!first || !isAfter(last, from) || !hasReached(upTo, first)) return 'current';
       // Only a stored cursor lets the subscription move, and so lets the source delete the entries before it.
-      const wasStored = isAfter(stored, from) || isResent || hasReached(upTo, last);
-      return first && wasStored && isAfter(last, from) && hasReached(upTo, first) ? 'behind' : 'current';
+      if (isAfter(stored, from) || isResent || hasReached(upTo, last)) return 'behind';
+      return hasReached(await ports.source.acknowledged(segmentId, { isStart: true }), last) ? 'behind' : 'current';
     },
   });
   return typeof loss === 'object' ? { ...loss, to: upTo } : loss;

@@ -70,22 +70,23 @@ export const CONTINUITY: readonly Verdict[] = [
   CONTINUES,
 ];
 
-function conditionsOf({ when }: Verdict): readonly [FactName, readonly unknown[]][] {
-  return Object.entries(when) as [FactName, readonly unknown[]][];
-}
+const ROWS = CONTINUITY.map((verdict) => ({
+  verdict,
+  conditions: Object.entries(verdict.when) as [FactName, readonly unknown[]][],
+}));
 
 /** The first row that the facts match, or can still match when those in `open` are known. */
-function firstRow(facts: ContinuityFacts, open: readonly FactName[]): Verdict {
-  const mayMatch = (verdict: Verdict) =>
-    conditionsOf(verdict).every(([name, values]) => open.includes(name) || values.includes(facts[name]));
-  return CONTINUITY.find(mayMatch) ?? CONTINUES;
+function firstRow(facts: ContinuityFacts, open: readonly FactName[]) {
+  return ROWS.find(({ conditions }) =>
+    conditions.every(([name, values]) => open.includes(name) || values.includes(facts[name])),
+  );
 }
 
 export function continuity(facts: ContinuityFacts): Verdict {
-  return firstRow(facts, []);
+  return firstRow(facts, [])?.verdict ?? CONTINUES;
 }
 
 /** Facts cost requests. Of those in `open`, returns the one that the decision needs next; undefined if it needs none. */
 export function neededFact(facts: ContinuityFacts, open: readonly FactName[]): FactName | undefined {
-  return conditionsOf(firstRow(facts, open)).find(([name]) => open.includes(name))?.[0];
+  return firstRow(facts, open)?.conditions.find(([name]) => open.includes(name))?.[0];
 }
