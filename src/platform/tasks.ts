@@ -1,4 +1,4 @@
-import { sharedAbortController } from './with-signals.js';
+import { ABORTED, sharedAbortController } from './with-signals.js';
 
 /** The tasks that an object runs in the background until it is stopped. */
 export class Tasks {
@@ -19,7 +19,7 @@ export class Tasks {
 
   /** Aborts the signal, and waits until all tasks have ended. */
   async stop(): Promise<void> {
-    this.stopping.abort();
+    this.stopping.abort(ABORTED);
     while (this.running.size > 0) await Promise.all(this.running);
   }
 }

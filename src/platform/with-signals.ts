@@ -7,7 +7,8 @@ export function sharedAbortController(): AbortController {
   return controller;
 }
 
-/** The reason for `abort`. Without one, `abort` would create an error with a stack trace each time, which is slow. */
+/** Reasons for `abort`. Without one, it creates an error like the first with a stack trace each time, which is slow. */
+export const ABORTED: Error = new DOMException('This operation was aborted', 'AbortError');
 const ENDED = new Error('the call has ended');
 
 /**

@@ -16,7 +16,7 @@ import {
   stepBack,
   withStepBack,
 } from '../../core/replication/index.js';
-import { Backoff, orAborted, orUndefined, RETRY, timeOfDay, withSignals } from '../../platform/index.js';
+import { ABORTED, Backoff, orAborted, orUndefined, RETRY, timeOfDay, withSignals } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
 import { loadAsWritten, storeClaim } from '../recovery/sessions.js';
 import type { SegmentDriver } from '../segment/driver.js';
@@ -76,7 +76,7 @@ async function replicateClaimed(
   signal: AbortSignal,
 ): Promise<boolean> {
   const ending = new AbortController();
-  void claim.ending.then(() => ending.abort());
+  void claim.ending.then(() => ending.abort(ABORTED));
   const whileClaimed = [signal, ending.signal];
   void orUndefined(() => readAhead(segment, host));
   // If the claim is lost while the cursor loads, give up and claim again: the source refuses calls for unclaimed segments.

@@ -4,7 +4,7 @@
  */
 import type { SourcePosition } from '../../core/entry/index.js';
 import { newCounters, type ReplicatorCounters } from '../../core/replication/index.js';
-import { EventStream, sleepOrAbort } from '../../platform/index.js';
+import { ABORTED, EventStream, sleepOrAbort } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { Activity, Replicator, ReplicatorEvent, ReplicatorStatus } from './types.js';
 
@@ -68,7 +68,7 @@ export class RestartingReplicator implements Replicator {
   }
 
   async stop(): Promise<void> {
-    this.stopping.abort();
+    this.stopping.abort(ABORTED);
     await this.run.stop();
     this.events.close();
   }

@@ -1,7 +1,7 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
 import type { Segment } from '../../core/layout/index.js';
 import { ACCEPTED_ID, hasStartedChild, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
-import { orUndefined } from '../../platform/index.js';
+import { ABORTED, orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { claimedSessionOf, claimIdOf } from '../recovery/sessions.js';
 import { type ClaimHost, shareSegment } from './claims.js';
@@ -35,7 +35,7 @@ export class SharedOwnership implements Ownership {
     private readonly drainDelayMs: number,
   ) {
     host.signal.addEventListener('abort', () => {
-      for (const competing of this.competing.values()) competing.abort();
+      for (const competing of this.competing.values()) competing.abort(ABORTED);
     });
   }
 
@@ -110,7 +110,7 @@ export class SharedOwnership implements Ownership {
       const isAcknowledged = await this.isAcknowledged(id);
       const segment = host.sourceLayout()?.segments.get(id);
       if (!isAcknowledged || segment === undefined || !isCandidate(id)) return;
-      this.competing.get(id)?.abort();
+      this.competing.get(id)?.abort(ABORTED);
       this.competing.delete(id);
       this.finished.set(id, segment);
     };
@@ -148,7 +148,7 @@ export class SharedOwnership implements Ownership {
   private compete(segment: Segment): void {
     const { segmentId } = segment;
     const competing = new AbortController();
-    if (this.host.signal.aborted) competing.abort();
+    if (this.host.signal.aborted) competing.abort(ABORTED);
     this.competing.set(segmentId, competing);
     const shared = shareSegment(segment, this.claimHost(), competing.signal).then(
       () => {
@@ -199,7 +199,7 @@ export class SharedOwnership implements Ownership {
   giveUp(selects: (segmentId: number) => boolean): void {
     for (const id of new Set([...this.unclaimed, ...this.competing.keys()])) {
       if (!selects(id)) continue;
-      this.competing.get(id)?.abort();
+      this.competing.get(id)?.abort(ABORTED);
       this.competing.delete(id);
       this.unclaimed.delete(id);
       this.finished.delete(id);

@@ -20,7 +20,7 @@ import {
   stepBack,
 } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
-import { after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
+import { ABORTED, after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
@@ -413,7 +413,7 @@ export class SegmentDriver {
 
   private finish(end: SegmentEnd): void {
     if (this.ending.signal.aborted) return;
-    this.ending.abort();
+    this.ending.abort(ABORTED);
     this.backlog.forget();
     this.timer.clear();
     this.reads.cancel();

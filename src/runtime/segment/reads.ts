@@ -1,7 +1,9 @@
 /** Reads the entries of one source segment for its state machine, within the rate limit. A new read cancels the one before. */
+
 import { countMessages, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { Amount, SegmentEffect, SegmentEvent } from '../../core/replication/index.js';
+import { ABORTED } from '../../platform/index.js';
 import type { CursorRecord, StoredEntry } from '../../ports/index.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { StepBackChecker } from '../step-backs/checker.js';
@@ -32,7 +34,7 @@ export class SegmentReads {
   ) {}
 
   cancel(): void {
-    this.pending?.cancelling.abort();
+    this.pending?.cancelling.abort(ABORTED);
     this.context.rate?.release(this);
   }
 

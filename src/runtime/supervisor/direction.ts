@@ -1,6 +1,6 @@
 /** Replicates a topic from one cluster to another. Restarts the replicator when its settings or one of its two topics change. */
 import type { Rate, TopicSettings } from '../../core/selection/index.js';
-import { orAborted, sleepOrAbort } from '../../platform/index.js';
+import { ABORTED, orAborted, sleepOrAbort } from '../../platform/index.js';
 import type { DirectionConnection } from '../../ports/index.js';
 import { createReplicator, type Replicator, type ReplicatorOptions } from '../replicator.js';
 import { SharedLimit } from '../shared-limit.js';
@@ -137,7 +137,7 @@ export class Direction implements DirectionControl {
   }
 
   release(): void {
-    this.halted.abort();
+    this.halted.abort(ABORTED);
   }
 
   pause(segmentId?: number): void {

@@ -2,7 +2,7 @@
  * Runs at most one instance of something, such as a replicator. A new instance starts only after the one before has stopped, and a
  * failed start is repeated.
  */
-import { Sequence } from '../../platform/index.js';
+import { ABORTED, Sequence } from '../../platform/index.js';
 import { type Context, reportFailure } from './context.js';
 import { Step } from './obstacles.js';
 import type { Obstacle, Place } from './types.js';
@@ -57,7 +57,7 @@ export class Restarter<Running extends Instance> {
   }
 
   private stopCurrent(): AbortSignal {
-    this.request.abort();
+    this.request.abort(ABORTED);
     this.request = new AbortController();
     this.stopped = this.steps.run(async () => {
       await reportFailure(this.context, this.options.place, () => this.current?.stop());

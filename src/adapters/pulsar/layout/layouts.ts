@@ -7,6 +7,7 @@ import { messageOf } from '../../../core/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { layoutVerdict } from '../../../core/replication/index.js';
 import {
+  ABORTED,
   Backoff,
   callHost,
   deferred,
@@ -127,7 +128,7 @@ export class PulsarLayouts implements LayoutReader {
   }
 
   async close(): Promise<void> {
-    this.closing.abort();
+    this.closing.abort(ABORTED);
     this.session?.close();
     this.session = undefined;
     this.failure = 'it is not followed any more';

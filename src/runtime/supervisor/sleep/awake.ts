@@ -3,7 +3,7 @@
  * hands, the owner calls all processes, and they run it together as if no topic slept.
  */
 import { equalShapes } from '../../../core/layout/index.js';
-import { deferred, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
+import { ABORTED, deferred, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
 import type { SupervisedTopic } from '../../../ports/index.js';
 import type { Activity } from '../../replicator/types.js';
 import type { Context } from '../context.js';
@@ -80,7 +80,7 @@ export class AwakeTopic {
   }
 
   stop(): Promise<void> {
-    this.ending.abort();
+    this.ending.abort(ABORTED);
     return this.topic.stop();
   }
 
