@@ -35,10 +35,10 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           const direction = { topic, from: message.origin, to: name };
           const isExcused =
             (hasReturned && message.wasForgotten) || (wasDeleted && mayBeSentAgain(world, direction, atMs));
-          if (!isExcused && !world.record.duplicates.has(`${name} ${payload} ${atMs}`)) {
+          if (!isExcused && !world.record.duplicates.has(`${name} ${topic} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
-          world.record.duplicates.add(`${name} ${payload} ${atMs}`);
+          world.record.duplicates.add(`${name} ${topic} ${payload} ${atMs}`);
           continue;
         }
         const isLate = before !== undefined && before.number > message.number;

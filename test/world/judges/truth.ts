@@ -61,26 +61,32 @@ function hasCause(world: World, direction: Direction, where: string, code: strin
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
   // The judge of messages decides whether a second copy is excused. To report one is right.
-  const hasDuplicate = [...record.duplicates].some((one) => one.startsWith(`${direction.to} `));
-  if (code === 'copiesDiffer' && text.includes('too many') && hasDuplicate) return true;
+  if (code === 'copiesDiffer' && text.includes('too many') && hasDuplicate(world, direction)) return true;
   if (code === 'copiesDiffer' && uses(mix, 'startsAtEnd')) return true;
   if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
   // The manual: a reset to the end that fails halfway has deleted the subscription.
-  const isHalfReset = record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest' && one.hasFailed);
+  const isHalfReset = record.resets.some(
+    (one) => isAt(one, direction) && one.startAt === 'latest' && one.hasFailed && one.untilMs > sinceMs,
+  );
   if (isHalfReset && LOSS_CODES.includes(code)) return true;
   if (code !== 'messagesMaybeLost') return false;
   const hasLimit = record.causesOf(direction).some(({ kind }) => kind === 'policy');
   return (hasLimit && LIMIT.test(text)) || (!mix.broker.hasSuperUser && text.includes('its limits cannot be read'));
 }
 
+function hasDuplicate({ record }: World, { topic, to }: Direction): boolean {
+  return [...record.duplicates].some((one) => one.startsWith(`${to} ${topic} `));
+}
+
 /** `verify` may find a difference only after a fault that can delete messages. */
-export function* judgeVerdicts({ record, mix }: World): Iterable<Violation> {
+export function* judgeVerdicts(world: World): Iterable<Violation> {
+  const { record, mix } = world;
   for (const verdict of record.verdicts) {
     // The manual: messages from before a start at the end count as missing, and so do deleted copies from before a reset.
     if (uses(mix, 'startsAtEnd')) continue;
     if (record.resets.some((one) => isAt(one, verdict) && one.startAt !== 'earliest')) continue;
     // The judge of messages decides whether a second copy is excused. It is out of order, and can make deleted ones seem missing.
-    if ([...record.duplicates].some((one) => one.startsWith(`${verdict.to} `))) continue;
+    if (hasDuplicate(world, verdict)) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }
