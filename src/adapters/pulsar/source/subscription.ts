@@ -74,11 +74,12 @@ export class SourceSubscription {
   }
 
   private async noteMissing(): Promise<void> {
-    const { notes, requests, subscription, clock } = this.options;
+    const { notes, clock } = this.options;
     this.missingAtMs = timeOfDay(clock);
     // Before its first start, a direction has no notes. Another process may have started it since the subscription was looked up.
     if (notes === undefined || (await notes.load()).length === 0) return;
-    if (!(await requests.hasSubscription(subscription))) await notes.noteMissing(timeOfDay(clock));
+    // The temporary subscription of an unfinished reset has kept the entries.
+    if (!(await this.lookUp()).includes(true)) await notes.noteMissing(timeOfDay(clock));
   }
 
   /**
