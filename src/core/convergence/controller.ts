@@ -3,7 +3,7 @@
  * next change towards it. When no change remains, the controller answers the pending requests from peer clusters.
  */
 
-import { applyShape, equalShapes, goalShape, type Layout, planOperations } from '../layout/index.js';
+import { applyShape, equalShapes, goalShape, type Layout, planOperations, shapeOf } from '../layout/index.js';
 import { unionBoundaries } from '../ring/index.js';
 import { foldLimits } from './caps.js';
 import { Draft } from './controller-draft.js';
@@ -72,6 +72,12 @@ export function stepController(state: ControllerState, event: ControllerEvent): 
   const step = new Step(state, event.nowMs);
   step.handle(event);
   return step.end();
+}
+
+/** True if the topic was restored or created again. It can then also have another layout with the same epoch. */
+function isRestored(layout: Layout, known: Layout): boolean {
+  if (layout.epoch !== known.epoch) return layout.epoch < known.epoch;
+  return layout.nextSegmentId !== known.nextSegmentId || !equalShapes(shapeOf(layout), shapeOf(known));
 }
 
 class Step extends Draft {
@@ -200,7 +206,8 @@ class Step extends Draft {
   }
 
   private seen(layout: Layout, reloaded: boolean): void {
-    const isOther = reloaded ? layout.epoch !== this.state.layout.epoch : layout.epoch > this.state.layout.epoch;
+    const known = this.state.layout;
+    const isOther = layout.epoch > known.epoch || (reloaded && isRestored(layout, known));
     if (reloaded) {
       this.isAntiEntropy = true;
       for (const { cluster } of this.state.peers.values()) this.setPeer(cluster, { dirty: true });
@@ -230,8 +237,7 @@ class Step extends Draft {
   private adopt(layout: Layout): void {
     const { layout: before, options, performing } = this.state;
     if (options.operations === undefined) return this.set({ layout });
-    // A lower epoch means that the topic was created again or restored.
-    if (layout.epoch < before.epoch) return this.set({ layout, goal: goalShape(layout) });
+    if (isRestored(layout, before)) return this.set({ layout, goal: goalShape(layout) });
     const changes = outsideChanges(before, layout, performing);
     const segments = this.neededByPeers(changes.merged);
     const goal = withAdded(alteredGoal(statedShape(this.state), layout, changes), { segments, buckets: [] });
