@@ -1,7 +1,7 @@
 /** Moves the pin regularly, so that the remote can delete the entries that will not be read back. Releases it when it is unused. */
 import type { SourcePosition } from '../../core/entry/index.js';
 import { isPinUnused } from '../../core/replication/index.js';
-import { getOrCreate, orAborted, orUndefined } from '../../platform/index.js';
+import { getOrCreate, orAborted, orUndefined, within } from '../../platform/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from '../replicator/ownership.js';
 import { PinKeeper } from './pin-keeper.js';
@@ -19,6 +19,8 @@ export interface PinHost
 const IDLE_FACTOR = 12;
 /** Asking the remote where its segments end is expensive, so only every sixth update of the pin does it. */
 const END_INTERVALS = 6;
+/** A stop waits this long for an update, in milliseconds. After a lost request, it would have no time left to release the pin. */
+const STOPPING_MS = 5_000;
 
 /** Runs until the signal aborts. Ignores failures: until the next attempt, the remote only keeps more entries than necessary. */
 export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): Promise<void> {
@@ -50,8 +52,8 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
     // Advancing creates the pin, so that is left out while it is unused, unless it could not be released.
     for (let isKept = false; ; isKept = seemsUnused() && !(await release())) {
       await host.pacing.interval(delayMs, signal, pin, IDLE_FACTOR);
-      // A stop does not wait for a lost request, because it would have no time left to release the pin.
-      if (isKept || !seemsUnused()) await orAborted(advance(), signal);
+      const advancing = isKept || !seemsUnused() ? advance() : undefined;
+      if (advancing) await orAborted(advancing, signal).catch(() => within(clock, STOPPING_MS, () => advancing));
       // A process without a segment may be cut off from the source, and would then hold the pin where an old layout needs it.
       if ([...host.drivers.values()].every((one) => one.isDrained)) await orUndefined(async () => pin.offer?.());
       if (host.isMove && pin.release === undefined) await orUndefined(() => passUnused(pin, host));

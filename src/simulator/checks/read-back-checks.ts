@@ -55,7 +55,10 @@ export class ReadBackChecks {
     }
     this.isFirstSearchOver ||= source.layout.active.every((segment) => {
       const record = records.get(segment.segmentId);
-      return record?.readBack !== undefined && isRecordOf(segment, record);
+      const isOfDeletedRemote = Object.entries(record?.remoteCreatedAtMs ?? {}).some(
+        ([id, createdAtMs]) => !['same', 'pruned'].includes(segmentFact(remote.layout, Number(id), createdAtMs)),
+      );
+      return record?.readBack !== undefined && isRecordOf(segment, record) && !isOfDeletedRemote;
     });
   }
 

@@ -241,7 +241,7 @@ describe('retries (C15 round trip, C16 push and retry)', () => {
 });
 
 describe('layouts that were read from the store (C16 push and retry)', () => {
-  it('a controller ignores a change notification with a lower layout epoch, but accepts a lower epoch when it reloads the layout itself', () => {
+  it('a controller ignores a change notification without a higher epoch, but accepts such a layout when it reloads it itself', () => {
     const bench = met('0/1 8000/1');
     const first = bench.state.layout;
     const later = splitSegment(first, 1, { nowMs: START_MS });
@@ -250,7 +250,7 @@ describe('layouts that were read from the store (C16 push and retry)', () => {
     const other = splitSegment(first, 2, { nowMs: START_MS });
     for (const layout of [first, other]) expect(bench.send({ type: 'layout', layout })).toEqual([]);
     bench.send({ type: 'layout', layout: other, reloaded: true });
-    expect(bench.layout).toBe('e2  0/1 4000/1 8000/1');
+    expect(bench.layout).toBe('e2  0/1 8000/1 c000/1');
     bench.send({ type: 'layout', layout: first, reloaded: true });
     expect(bench.layout).toBe('e1  0/1 8000/1');
   });
