@@ -51,8 +51,8 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'the notes do not show that a restored destination lacks a deleted ledger',
     file: 'runtime/step-backs/gaps.ts',
-    from: 'first && wasStored && isAfter(last, from) && hasReached(upTo, first)',
-    to: 'false',
+    from: '!first || !isAfter(last, from) || !hasReached(upTo, first)',
+    to: 'true',
     test: 'adapters/pulsar/ledgers.test.ts',
   },
   {
@@ -71,8 +71,8 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
   inLedgers(
     'the cursor does not follow the subscription into a new ledger',
     'segment-lock.ts',
-    'this.feed.passEmpty(upTo);',
-    'void upTo;',
+    '!this.feed.passEmpty(upTo)',
+    'false',
   ),
   inLedgers(
     'a topic that is acknowledged up to an empty ledger counts as empty',
