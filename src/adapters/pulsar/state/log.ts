@@ -48,7 +48,7 @@ export interface StateLogOptions {
   readonly timeoutMs: number;
 }
 
-/** The number of records that can be on their way. A replay needs a round trip for so many, and a lag beyond them risks one. */
+/** The number of records that can be on their way. It is high, so that a replay is quick and a compaction rarely overtakes the reader. */
 const PERMITS = 10_000;
 /** How long to retry opening the producer, in milliseconds. After a disconnect, the broker may still consider its name in use. */
 const BUSY_MS = 3_000;

@@ -76,7 +76,7 @@ const ROWS = CONTINUITY.map((verdict) => ({
 }));
 
 /** The first row that the facts match, or can still match when those in `open` are known. */
-function firstRow(facts: ContinuityFacts, open: readonly FactName[]) {
+function firstRow(facts: ContinuityFacts, open: readonly FactName[]): (typeof ROWS)[number] | undefined {
   return ROWS.find(({ conditions }) =>
     conditions.every(([name, values]) => open.includes(name) || values.includes(facts[name])),
   );
