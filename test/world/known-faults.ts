@@ -13,14 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'an empty segment is terminated just before the first subscription, whose cursor then hangs until an unload',
-    seed: 8_101_814,
-    rules: ['progress: stuck'],
-    explains: (plan) => plan.seed === 8_101_814,
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

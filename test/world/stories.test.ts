@@ -88,6 +88,20 @@ story(
 );
 
 story(
+  'a reset to the end holds although an unload moves the subscription to the start of a ledger',
+  {
+    features: ['resets', 'resetsToEnd'],
+    policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } },
+  },
+  at(1, 'produce', 'a'),
+  at(10, 'stopAllProcesses', 'a', { ms: 60_000 }),
+  at(15, 'produce', 'a'),
+  at(25, 'reset', 'a'),
+  at(35, 'unloadAll', 'a'),
+  at(40, 'unloadTopic', 'a'),
+);
+
+story(
   'a restore undoes only the last acknowledgement of a drained segment',
   { policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } } },
   at(0, 'blockRoute', 'b', { ms: 15_000 }),

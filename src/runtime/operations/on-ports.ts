@@ -126,7 +126,7 @@ class DirectionOnPorts implements StoredDirection {
         const settled =
           start === 'latest'
             ? await source.lastPosition(segmentId)
-            : ((await source.acknowledged(segmentId)) ?? (await source.deletedUpTo?.(segmentId)));
+            : ((await source.acknowledged(segmentId, { isStart: true })) ?? (await source.deletedUpTo?.(segmentId)));
         const drained = start === 'latest' && segment.state === 'sealed';
         changes.set(segmentId, { ...recordAfter(segment, settled), drained, session });
       }

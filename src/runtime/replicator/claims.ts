@@ -186,10 +186,11 @@ async function firstRecord(
   const whole = recordAfter(segment, undefined);
   const { firstNewSegmentId = Number.POSITIVE_INFINITY } = host.resume(segment, whole, records, false);
   if (createdAtEpoch > 0 && segmentId >= firstNewSegmentId) return whole;
-  const { source, startsAtEnd } = host;
-  const acknowledged = await source.acknowledged(segmentId, { isStart: startsAtEnd });
+  const { source } = host;
+  const isStart = host.startsAtEnd || resetSessionOf(records) > 0;
+  const acknowledged = await source.acknowledged(segmentId, { isStart });
   // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
-  const mayHaveGoneBack = acknowledged !== undefined && !startsAtEnd && resetSessionOf(records) === 0;
+  const mayHaveGoneBack = acknowledged !== undefined && !isStart;
   const rest = recordAfter(segment, acknowledged);
   if (!mayHaveGoneBack || source.deletedUpTo === undefined) return rest;
   if (!hasReached(await source.deletedUpTo(segmentId), acknowledged)) return whole;

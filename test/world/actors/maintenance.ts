@@ -1,7 +1,8 @@
 /** The commands with which the operator looks after replication: check, pause, skip, accept-loss, reset, repair and end. */
 import { askMembers, type PulsarConnection, storeOf } from '../../../src/adapters/pulsar/cluster/index.js';
+import type { Broker } from '../broker/broker.js';
 import { missingOf } from '../judges/copies.js';
-import type { Direction } from '../judges/record.js';
+import type { Direction, Reset } from '../judges/record.js';
 import { uses } from '../plan/features.js';
 import { chosen, type Happening } from '../plan/happening.js';
 import type { World } from '../world.js';
@@ -68,6 +69,19 @@ export class Maintenance {
     );
   }
 
+  /** Follows the remedy of `topicStuck`, once a status names the segment. */
+  unloadWhenStuck(broker: Broker, segment: string): void {
+    const { programs, loop } = this.world;
+    if (!broker.loaded.get(segment)?.blocked.size) return;
+    for (const program of programs) {
+      program.askStatus(({ problems }) => {
+        const isNamed = problems.some(({ code, cause }) => code === 'topicStuck' && cause.includes(segment));
+        if (isNamed) loop.after(0, () => broker.unload(segment));
+      });
+    }
+    loop.after(10_000, () => this.unloadWhenStuck(broker, segment));
+  }
+
   /** A command that fails may have closed the reports too. */
   acceptLosses(topic: string): void {
     const { world } = this;
@@ -88,7 +102,7 @@ export class Maintenance {
     const { from, to } = chosen(happening, this.world.directions) ?? { from: 'a', to: 'b' };
     if (!this.take(`reset ${topic}`)) return;
     const startAt = choice % 3 === 0 ? undefined : uses(mix, 'resetsToEnd') ? 'latest' : 'earliest';
-    const reset: (typeof record.resets)[number] = { topic, from, to, startAt, untilMs: Number.POSITIVE_INFINITY };
+    const reset: Reset = { topic, from, to, startAt, fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY };
     record.resets.push(reset);
     const work = async (process: string) => {
       const supervisor = product.supervisor(process);

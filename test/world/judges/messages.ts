@@ -55,12 +55,31 @@ export function* judgeMessages(world: World): Iterable<Violation> {
     }
   }
   for (const direction of world.directions) {
+    yield* givenUpCopies(world, direction);
     if (world.record.effectsOf(direction).length > 0) continue;
     const lost = missingOf(world, direction).filter(({ isRetained }) => !isRetained);
     if (lost.length === 0) continue;
     const text = `${showDirection(direction)}: the source has deleted ${showMessages(lost)} without a cause`;
     yield { rule: 'messages: lost', text };
   }
+}
+
+/** A reset to the end gives up the earlier messages. The manual: it cannot halt a process that does not answer. */
+function* givenUpCopies(world: World, direction: Direction): Iterable<Violation> {
+  const { resets, counts, repairsFromMs } = world.record;
+  const [reset, another] = resets.filter((one) => isAt(one, direction));
+  if (reset?.startAt !== 'latest' || reset.hasFailed || another !== undefined) return;
+  if (counts.has('suspendProcess') || counts.has('blockRoute')) return;
+  const storedOn = (cluster: string, fromMs: number, untilMs: number) =>
+    world
+      .broker(cluster)
+      .disk.history.filter(({ topic, atMs }) => topic === direction.topic && atMs > fromMs && atMs < untilMs);
+  const originals = storedOn(direction.from, 0, reset.fromMs).filter(({ entry }) => entry.origin === undefined);
+  const givenUp = new Set(originals.flatMap(({ entry }) => entry.payloads));
+  const copies = storedOn(direction.to, reset.untilMs, repairsFromMs).flatMap(({ entry }) => entry.payloads);
+  const late = copies.find((payload) => givenUp.has(payload));
+  if (late !== undefined)
+    yield { rule: 'messages: given up', text: `${showDirection(direction)}: ${late} is sent after a reset to the end` };
 }
 
 /** The manual: a deleted copy can come again after a reset, after a restore of the source, and in a repair after a loss. */

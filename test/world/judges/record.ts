@@ -46,6 +46,13 @@ export interface Cause {
   readonly atMs: number;
 }
 
+export interface Reset extends Direction {
+  readonly startAt: string | undefined;
+  readonly fromMs: number;
+  untilMs: number;
+  hasFailed?: true;
+}
+
 export class Record {
   /** By payload. */
   readonly messages = new Map<string, Message>();
@@ -59,7 +66,7 @@ export class Record {
   /** By topic. `firstAtMs` is the start of the first attempt. */
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
   readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];
-  readonly resets: (Direction & { readonly startAt: string | undefined; untilMs: number; hasFailed?: true })[] = [];
+  readonly resets: Reset[] = [];
   /** Each time that a status has shown `clusterWentBack`. */
   readonly restoreReports: (Direction & { readonly atMs: number })[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */

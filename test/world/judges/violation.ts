@@ -5,6 +5,7 @@ export type Rule =
   | 'messages: order'
   | 'messages: unknown'
   | 'messages: lost'
+  | 'messages: given up'
   | 'messages: schema'
   | 'commands: check changes'
   | 'commands: pause'

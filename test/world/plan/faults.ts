@@ -55,13 +55,17 @@ export const FAULTS = {
   terminateSegment: {
     share: 0.2,
     fits: ({ move }) => move === undefined,
-    apply(_, happening, broker) {
+    apply(world, happening, broker) {
       const layout = broker.isUp ? broker.disk.scalables.get(happening.topic) : undefined;
       const segment = layout && chosen(happening, activeOf(layout));
       if (segment === undefined) return;
       const name = segmentName(happening.topic, segment);
       broker.topic(name)?.terminate();
       if (happening.choice % 2 === 0) broker.unload(name);
+      // The manual: a subscription that is created in this moment can hang, and then needs an unload.
+      world.loop.after(1_000, () => {
+        if (broker.isUp && broker.loaded.get(name)?.blocked.size) world.maintenance.unloadWhenStuck(broker, name);
+      });
     },
   },
   unloadAll: {
