@@ -3,7 +3,8 @@ import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../..
 import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
 import { deferred, within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { Feed, type FeedOptions } from './feed.js';
+import { Feed } from './feed.js';
+import type { FeedOptions } from './feed-types.js';
 import { entryAt } from './positions.js';
 import { deletedUpTo, entryUpTo, lastPositionOf } from './probes.js';
 import { newReaderName } from './reader-name.js';

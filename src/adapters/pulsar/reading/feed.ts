@@ -15,64 +15,15 @@ import {
   timeOfDay,
   withSignals,
 } from '../../../platform/index.js';
-import type { Clock, EntryRead, ReadLimits, StoredEntry } from '../../../ports/index.js';
-import {
-  type Closed,
-  type Consumer,
-  type EntryPosition,
-  type PulsarClient,
-  type ReceivedEntry,
-  reasonOf,
-} from '../protocol/index.js';
+import type { EntryRead, StoredEntry } from '../../../ports/index.js';
+import { type Closed, type Consumer, type EntryPosition, type ReceivedEntry, reasonOf } from '../protocol/index.js';
+import type { Emptiness, FeedOptions, GapFinder, Read, ReaderStart } from './feed-types.js';
 import { boundAt, entryAt, isNext, LATEST, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { lastOfLedger } from './probes.js';
+import { ReaderDoubts } from './reader-doubts.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
-
-export interface FeedOptions {
-  readonly client: PulsarClient;
-  readonly clock: Clock;
-  readonly topic: string;
-  /** Prefix of the reader's subscription name. */
-  readonly readerName: string;
-  /** Maximum number of prefetched bytes. */
-  readonly bufferBytes: number;
-  /** The fraction of them that the reader may ask for now; default 1. */
-  readonly bufferRatio?: () => number;
-  /** The bytes that each prefetched entry counts beside its own; default 0. */
-  readonly entryOverhead?: number;
-  /** True if the layout shows the segment as sealed. Only then is its last position final. */
-  isSealed(): Promise<boolean>;
-  /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */
-  readonly patienceMs?: number;
-}
-
-/** Where the broker has put a new reader, and where it says that the topic ends. */
-export type ReaderStart = Readonly<Record<'markDelete' | 'last', EntryPosition | undefined>>;
-
-/** Finds the entries that a reader misses. The deletion of a ledger moves a reader without any message. */
-export interface GapFinder {
-  /** Returns the range that a new reader has passed. It should resume after `after`. */
-  gapOf(after: SourcePosition | undefined, start: Promise<ReaderStart>): Promise<SourceGap | undefined>;
-  /** True if the broker may have moved the reader past entries after `position`. `wasBehind`: it did not wait at the end there. */
-  wasMoved(position: SourcePosition | undefined, wasBehind: boolean): Promise<boolean>;
-}
-
-/** A segment had no entry after a position until a time, in milliseconds since the epoch. */
-export interface Emptiness {
-  readonly after: SourcePosition | undefined;
-  readonly atMs: number;
-}
-
-export type Read = ReadLimits & {
-  readonly signal: AbortSignal;
-  readonly reportsGaps?: boolean;
-  /** An optional end position. The read stops waiting once the broker has delivered all entries up to this position. */
-  readonly through?: SourcePosition;
-  /** If given, the read also ends before `through` when the broker has nothing to deliver, as during an open transaction. */
-  readonly onHeldBack?: (() => void) | undefined;
-};
 
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
 const POLL = { initialMs: 10, maxMs: 500 };
@@ -100,16 +51,7 @@ export class Feed {
   private patienceMs: number;
   /** The range after `at` that the next read reports instead of entries. */
   private gap: SourceGap | undefined;
-  /** True until the reader has returned an entry. */
-  private isNew = false;
-  /** The last entry of the segment when the reader was opened. */
-  private lastAtStart: SourcePosition | undefined;
-  /** The latest new reader that was replaced, and how far it had come without an entry. */
-  private doubted: { readonly reader: Consumer | undefined; readonly upTo: EntryPosition } | undefined;
-  /** True if the reader may have missed entries after `at`, and has to be replaced. */
-  private isMoved = false;
-  /** The entries that used up the flow permits. The reader may have waited long after them. */
-  private readonly fullAt = new WeakSet<SourcePosition>();
+  private readonly doubts = new ReaderDoubts();
   /** True from an empty backlog until the next entry, or the next reader. */
   private isAtEnd = false;
   private wasEmpty: Emptiness | undefined;
@@ -128,7 +70,7 @@ export class Feed {
 
   /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
   get isCaughtUp(): boolean {
-    const isWaiting = this.buffer.isEmpty && !this.wasFull(this.at) && !this.isMoved;
+    const isWaiting = this.buffer.isEmpty && !this.doubts.wasFull(this.at) && !this.doubts.isMoved;
     return this.reader !== undefined && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
   }
 
@@ -154,7 +96,7 @@ export class Feed {
   /** Lets the next read report that the segment has no entries up to a position. False if a new reader has to show that. */
   passEmpty(upTo: SourcePosition): boolean {
     if (!this.isCaughtUp || this.isUnread || !isAfter(upTo, this.at)) return true;
-    if (isAfter(this.lastAtStart, this.at) && this.distrust(upTo)) return false;
+    if (isAfter(this.doubts.lastAtStart, this.at) && this.distrust(upTo)) return false;
     this.gap = { upTo, held: 'nothing' };
     this.changed.wake();
     return true;
@@ -162,7 +104,7 @@ export class Feed {
 
   /** Replaces a reader that has returned entries, because the broker may have moved it. */
   readAgain(): void {
-    this.isMoved ||= !this.isNew;
+    this.doubts.isMoved ||= !this.doubts.isNew;
     this.changed.wake();
   }
 
@@ -177,7 +119,7 @@ export class Feed {
     if (nowMs - (this.waitingSinceMs ?? nowMs) < this.patienceMs) return;
     this.waitingSinceMs = undefined;
     this.patienceMs *= 2;
-    this.isMoved = true;
+    this.doubts.isMoved = true;
     this.changed.wake();
   }
 
@@ -237,7 +179,7 @@ export class Feed {
     await this.standAt(after);
     for (let polls = 0; ; polls++) {
       signal.throwIfAborted();
-      if (this.isMoved) await this.open(this.at);
+      if (this.doubts.isMoved) await this.open(this.at);
       const { gap } = this;
       if (gap !== undefined) {
         this.gap = undefined;
@@ -251,9 +193,9 @@ export class Feed {
         continue;
       }
       if (this.failure !== undefined) throw new Error(this.failure);
-      if (this.at !== undefined && this.wasFull(this.at)) {
-        if (!this.isNew) await this.wasMoved(this.at, LATEST);
-        this.fullAt.delete(this.at);
+      if (this.at !== undefined && this.doubts.wasFull(this.at)) {
+        if (!this.doubts.isNew) await this.wasMoved(this.at, LATEST);
+        this.doubts.fullAt.delete(this.at);
         continue;
       }
       if (through !== undefined) {
@@ -271,7 +213,7 @@ export class Feed {
         await new Promise<void>(onNextTurn);
       } else if (await this.hasEnded()) {
         await this.wasMoved(this.at, LATEST);
-        if (!this.isMoved && this.buffer.isEmpty) return { entries: [], ended: true };
+        if (!this.doubts.isMoved && this.buffer.isEmpty) return { entries: [], ended: true };
       }
     }
   }
@@ -298,28 +240,18 @@ export class Feed {
   }
 
   private async mayBeMoved(from: SourcePosition | undefined): Promise<boolean> {
-    return (await this.gapFinder?.wasMoved(from, this.wasFull(from) || isAfter(this.lastAtStart, from))) === true;
+    return (await this.gapFinder?.wasMoved(from, this.doubts.wasBehind(from))) === true;
   }
 
-  /**
-   * Replaces a reader that has come to a position without an entry, and returns true. A deletion can move even a reader that has
-   * just been opened. So a new reader is believed only if the new reader before it has come at least as far.
-   */
+  /** True if the reader is replaced, because it has come to a position without an entry. */
   private distrust(upTo: EntryPosition): boolean {
-    const { reader, doubted, isNew } = this;
-    if (isNew && doubted && doubted.reader !== reader && !isAfter(upTo, doubted.upTo)) return false;
-    this.doubted = isNew ? { reader, upTo } : undefined;
-    this.isMoved = true;
-    this.changed.wake();
-    return true;
-  }
-
-  private wasFull(position: SourcePosition | undefined): boolean {
-    return position !== undefined && this.fullAt.has(position);
+    const isReplaced = this.doubts.distrust(this.reader, upTo);
+    if (isReplaced) this.changed.wake();
+    return isReplaced;
   }
 
   private async standAt(after: SourcePosition | undefined): Promise<void> {
-    if (isAfter(this.at, after)) this.doubted = undefined;
+    if (isAfter(this.at, after)) this.doubts.forget();
     if (this.isUnread || isAfter(this.at, after)) return this.open(after);
     if (!isAfter(after, this.at)) return;
     this.at = after;
@@ -339,8 +271,7 @@ export class Feed {
     this.failure = undefined;
     this.gap = undefined;
     this.end.reached = undefined;
-    this.isNew = true;
-    this.isMoved = false;
+    this.doubts.opened();
     this.at = after;
     this.newest = after;
     const subscription = newReaderName(readerName);
@@ -369,7 +300,7 @@ export class Feed {
   private async startOf(reader: Consumer): Promise<ReaderStart> {
     const start = await reader.lastMessageId();
     if (start.type !== 'answered') throw new Error(`reading ${this.options.topic}: ${reasonOf(start)}`);
-    this.lastAtStart = entryAt(start.last);
+    this.doubts.lastAtStart = entryAt(start.last);
     return start;
   }
 
@@ -381,7 +312,7 @@ export class Feed {
     else this.reader?.ack('cumulative', [position]);
     if (hasRoom) {
       this.grant();
-      if (!this.buffer.hasPermits && this.gapFinder !== undefined) this.fullAt.add(position);
+      if (!this.buffer.hasPermits && this.gapFinder !== undefined) this.doubts.fullAt.add(position);
       return;
     }
     // The prefetch buffer is overfull. Flow permits cannot be revoked, so close the reader; the next read opens a new one.
@@ -451,7 +382,7 @@ export class Feed {
 
   private take(count: number): EntryRead {
     const entries = this.drop(count);
-    [this.isNew, this.doubted] = [false, undefined];
+    this.doubts.returnedEntries();
     const last = entries.at(-1);
     this.at = last?.position;
     if (last && this.gapFinder)

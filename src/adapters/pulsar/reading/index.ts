@@ -1,7 +1,8 @@
 /** Reads segments without a durable subscription. Only this folder knows how brokers treat ends, markers and empty ledgers. */
 
 export { deliversEntry, entryIn, firstEntry } from './evidence.js';
-export { type Emptiness, Feed, type FeedOptions, type GapFinder, type Read, type ReaderStart } from './feed.js';
+export { Feed } from './feed.js';
+export type { Emptiness, FeedOptions, GapFinder, Read, ReaderStart } from './feed-types.js';
 export { boundAt, entryAt, LATEST, readerStart } from './positions.js';
 export { askConsumer, deletedUpTo, entryUpTo, keeps, lastEntryOf, lastOfLedger, lastPositionOf } from './probes.js';
 export { type ReadBackWait, readBack } from './range.js';

@@ -6,7 +6,8 @@ import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { Feed, type Read } from './feed.js';
+import { Feed } from './feed.js';
+import type { Read } from './feed-types.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {
