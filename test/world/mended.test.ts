@@ -22,6 +22,10 @@ it.for([
   [8_001_188, 'a reset to the earliest message that fails halfway reports no loss'],
   [8_101_273, 'a second restore brings back another layout with the epoch that the controller knows'],
   [8_101_814, 'the status names a segment whose first cursor hangs, and an unload lets the direction go on'],
+  [
+    9_100_308,
+    'the first subscription does not hang on an empty segment that was sealed while the layout was not watched',
+  ],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

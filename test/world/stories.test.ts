@@ -101,6 +101,21 @@ story(
   at(40, 'unloadTopic', 'a'),
 );
 
+for (const sleepAfterMs of [undefined, 4_000]) {
+  for (const outage of ['killProcess', 'suspendProcess']) {
+    story(
+      `a time to live moves the subscription of a restored source just to the cursor (${outage}, sleep: ${sleepAfterMs})`,
+      { sleepAfterMs, broker: { ...PLAIN.broker, entriesPerLedger: 20 } },
+      at(0, 'lastingTimeToLive', 'a', { choice: 70_492 }),
+      ...[2, 502].flatMap((seconds) => [
+        at(0, 'restore', 'a', { ms: seconds * 1_000, choice: 0 }),
+        at(seconds - 1, outage, 'a', { ms: 20_000 }),
+        at(seconds + 3, 'produce', 'a', { choice: 0 }),
+      ]),
+    );
+  }
+}
+
 story(
   'a restore undoes only the last acknowledgement of a drained segment',
   { policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } } },

@@ -62,6 +62,7 @@ async function stage(broker: Broker, { deletes, later, haveExpired = false, isSe
   const lock = await lockSegment({
     ...{ client, clock: systemClock, topic: TOPIC, subscription: 'isthmus', readerName: 'test', bufferBytes: 1 << 20 },
     isSealed: async () => isSealed,
+    isNoted: async () => false,
     onLeft: () => undefined,
   });
   if (!(lock instanceof SegmentLock)) throw new Error('the segment is not locked');

@@ -39,6 +39,8 @@ export interface SegmentLockOptions extends FeedOptions {
   readonly subscription: string;
   /** If true, a subscription that the segment lacks is created at its end. */
   readonly startsAtEnd?: boolean;
+  /** True if a note on the source names this entry. A restore that forgets the entry forgets the note too. */
+  isNoted(evidence: Evidence): Promise<boolean>;
   /** Is called when the lock is closed, with what its reader has seen last. */
   readonly onLeft: (emptiness: Emptiness | undefined) => void;
 }
@@ -157,9 +159,10 @@ export class SegmentLock implements GapFinder {
   private async entry(evidence: Evidence, emptyUpTo: SourcePosition | undefined): Promise<Fact<'entry'>> {
     const { options } = this;
     const upTo = emptyUpTo ?? evidence.position;
+    const isNoted = evidence.checksum === undefined || options.isNoted(evidence);
     const cursor = await this.markDelete();
-    // The subscription goes back together with the entries. So it is proof enough if it stands where the replicator has left it.
-    if (cursor !== undefined && isSameEntry(cursor, upTo)) return 'same';
+    // The subscription alone is no proof. After a restore, a limit or an operator can move it to the same position over new entries.
+    if (cursor !== undefined && isSameEntry(cursor, upTo) && (await isNoted)) return 'same';
     const entry = await entryIn(options, evidence);
     if (entry === 'gone' || entry === 'unknown' || !isAfter(upTo, evidence.position)) return entry;
     // A restored subscription can be anywhere, so the marker at which the cursor stands must be there too.

@@ -329,7 +329,7 @@ class TopicSource implements PulsarSource {
 
   private async lockSegment(segmentId: number): Promise<SegmentLock | Refusal> {
     if (this.isReleased) throw new Error('the subscription was released');
-    const { client, clock, subscription, bufferBytes, requests } = this.options;
+    const { client, clock, subscription, bufferBytes, requests, notes } = this.options;
     try {
       await this.subscribed();
       const topic = await this.topics.required(segmentId);
@@ -338,8 +338,9 @@ class TopicSource implements PulsarSource {
       const onLeft = (emptiness: Emptiness | undefined) => {
         if (emptiness) this.knownOf(segmentId).left = emptiness;
       };
-      const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, onLeft };
-      const [startsAtEnd] = this.mayLackSubscription(segmentId)
+      const isNoted = async (evidence: Evidence) => (await notes?.hasEntry(segmentId, evidence)) === true;
+      const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, isNoted, onLeft };
+      const [startsAtEnd] = (await this.mayLackSubscription(segmentId, isSealed))
         ? await Promise.all([requests.isSealedEmpty?.(segmentId, subscription), this.subscription.noteIfMissing()])
         : [];
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
@@ -363,12 +364,15 @@ class TopicSource implements PulsarSource {
     }
   }
 
-  /** Notes an attempt to lock. A new active segment has the subscription of the topic, which may be deleted later. */
-  private mayLackSubscription(segmentId: number): boolean {
+  /**
+   * Notes an attempt to lock. A new active segment has the subscription of the topic, which may be deleted later. The layout of the
+   * replicator cannot say which segments are active, because it is outdated while the watch of the broker is broken.
+   */
+  private async mayLackSubscription(segmentId: number, isSealed: () => Promise<boolean>): Promise<boolean> {
     const known = this.knownOf(segmentId);
     const last = known.attempt;
     known.attempt = 'made';
-    return last === undefined ? this.kindOf(segmentId) === 'sealed' : last !== 'taken';
+    return last === undefined ? isSealed() : last !== 'taken';
   }
 
   private knownOf(segmentId: number): KnownSegment {

@@ -2,10 +2,18 @@
  * The notes of one direction, in the state topic of its source: how far each segment is replicated, and when the subscription was
  * found missing. The key of a note has the session of its cursor, so that a late write of an old process replaces no newer one.
  */
-import { earliest, hasReached, later } from '../../../core/entry/index.js';
+
+import { earliest, hasReached, isSameEntry, later } from '../../../core/entry/index.js';
 import { integer, optional, position, record, versioned } from '../../../core/forms/index.js';
 import type { Layout } from '../../../core/layout/index.js';
-import { KEPT_PRUNED, noteOf, type SourceNote, type SourceNotes } from '../../../core/replication/index.js';
+import {
+  type Evidence,
+  KEPT_PRUNED,
+  noteOf,
+  type SourceNote,
+  type SourceNotes,
+} from '../../../core/replication/index.js';
+import { orUndefined } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
@@ -24,6 +32,8 @@ const NOTE = versioned(
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
 
 export class StateNotes {
+  private syncing: Promise<void> | undefined;
+
   constructor(
     private readonly store: string,
     private readonly log: StateLog<CursorWrite>,
@@ -31,8 +41,19 @@ export class StateNotes {
   ) {}
 
   async load(): Promise<SourceNotes> {
-    await this.log.sync();
+    const syncing = this.log.sync().finally(() => {
+      if (this.syncing === syncing) this.syncing = undefined;
+    });
+    this.syncing = syncing;
+    await syncing;
     return this.known();
+  }
+
+  /** True if a note names this entry as the last one read. False if the notes cannot be read. A load in progress is recent enough. */
+  async hasEntry(segmentId: number, { position, checksum }: Evidence): Promise<boolean> {
+    const notes = await orUndefined(() => this.syncing?.then(() => this.known()) ?? this.load());
+    const named = notes?.flatMap((note) => (note.segmentId === segmentId && note.lastRead) || []) ?? [];
+    return named.some((one) => one.checksum === checksum && isSameEntry(one.position, position));
   }
 
   /** Extends the note of a segment, unless it covers the given one already. */
