@@ -26,6 +26,7 @@ it.for([
     9_100_308,
     'the first subscription does not hang on an empty segment that was sealed while the layout was not watched',
   ],
+  [9_000_728, 'a new ledger that begins while the end of an earlier one is read does not look like a restore'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -1,6 +1,7 @@
-/** A broker deletes expired entries between the opening of a reader and its first delivery. That moves the reader in silence. */
+/** A broker deletes expired entries, or begins a ledger, just after a reader was opened. That moves the reader in silence. */
 import { createPulsarClient } from 'isthmus/adapters/pulsar';
 import { describe, expect, it } from 'vitest';
+import { lastOfLedger } from '../../../src/adapters/pulsar/reading/index.js';
 import { lockSegment, SegmentLock } from '../../../src/adapters/pulsar/source/segment-lock.js';
 import { systemClock } from '../../../src/platform/index.js';
 import type { Broker } from '../../world/broker/broker.js';
@@ -109,3 +110,39 @@ it('the deleted entries do not count as markers', () =>
     const { lock, settled, expired } = await stage(broker, { later: 0, deletes: true });
     expect(await lock.hasOnlyMarkers(settled, expired[1] ?? settled, signal)).toBe(false);
   }));
+
+describe('the last entry of a ledger', () => {
+  /** A new ledger begins after each of the first `rolls` openings of a reader. */
+  async function ask(broker: Broker, rolls: number, isDeleted = false) {
+    const retention = { retentionTimeInMinutes: isDeleted ? 0 : -1, retentionSizeInMB: -1 };
+    broker.disk.namespaces.set('public/default', { retention });
+    broker.createTopic(TOPIC);
+    const topic = broker.topic(TOPIC) as Topic;
+    const last = append(broker, topic);
+    topic.roll();
+    append(broker, topic);
+    const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
+    const subscribe = client.subscribe.bind(client);
+    let opened = 0;
+    client.subscribe = async (...args) => {
+      const result = await subscribe(...args);
+      append(broker, topic);
+      if (opened++ < rolls) topic.roll();
+      return result;
+    };
+    return { last, found: await lastOfLedger({ client, topic: TOPIC, readerName: 'test' }, last.ledgerId) };
+  }
+
+  it.for([0, 1, 4])('is found although %i ledgers begin meanwhile', (rolls) =>
+    onModel(async (broker) => {
+      const { last, found } = await ask(broker, rolls);
+      expect(found).toEqual(last);
+    }),
+  );
+
+  it('is undefined if the ledger is deleted, also while entries arrive', () =>
+    onModel(async (broker) => expect((await ask(broker, 0, true)).found).toBeUndefined()));
+
+  it('is not called deleted if each reader is moved', () =>
+    onModel((broker) => expect(ask(broker, 100)).rejects.toThrow('begins new ledgers so often')));
+});

@@ -11,6 +11,8 @@ interface Place {
   readonly readerName: string;
 }
 
+const ATTEMPTS = 5;
+
 /**
  * Returns the last position of a topic. With transactions enabled, the broker reports a position that is too low. So this also
  * opens a reader at the end of the topic, and returns the higher of both positions. An entry id of -1 is before the first entry
@@ -33,12 +35,20 @@ export async function lastEntryOf(client: PulsarClient, topic: string, readerNam
 }
 
 /** Returns the entry at a position, or else the last one before its ledger; undefined if the broker knows no such entry. */
-export async function entryUpTo(
-  { client, topic, readerName }: Place,
-  position: EntryPosition,
-): Promise<SourcePosition | undefined> {
-  const first = { ledgerId: position.ledgerId, entryId: 0n };
-  return entryAt(position) ?? entryAt((await askReader(client, topic, readerName, first)).markDelete);
+export async function entryUpTo(place: Place, position: EntryPosition): Promise<SourcePosition | undefined> {
+  if (position.entryId >= 0n) return entryAt(position);
+  const { client, topic, readerName } = place;
+  let lastBefore: EntryPosition | undefined;
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const first = { ledgerId: position.ledgerId, entryId: 0n };
+    const { markDelete, last } = await askReader(client, topic, readerName, first);
+    if (entryAt(markDelete) !== undefined || entryAt(last) === undefined) return entryAt(markDelete);
+    // When any ledger begins, the broker moves a reader from the last entry of its ledger to the start of the next one.
+    const isRepeated = lastBefore !== undefined && !isAfter(last, lastBefore);
+    if (isRepeated || !isAfter(boundAt(markDelete), await deletedUpTo(place))) return undefined;
+    lastBefore = last;
+  }
+  throw new Error(`${topic} begins new ledgers so often that the end of an earlier one cannot be read`);
 }
 
 /** Returns the last entry in a ledger or before it; undefined if the broker knows no such entry. */
