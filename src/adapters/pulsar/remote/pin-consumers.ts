@@ -33,7 +33,9 @@ export class PinConsumers {
   /** A missing pin starts at the end. At the first entry, all that the topic retains would count against its backlog quota. */
   open(segmentId: number, topic: string): Promise<Subscribed> {
     if (this.isClosed) return Promise.resolve({ type: 'unreachable', reason: 'the remote is closed' });
-    return getOrCreate(this.opened, segmentId, () => this.subscribe(segmentId, topic));
+    const isLatest = (): boolean => this.opened.get(segmentId) === attempt;
+    const attempt = getOrCreate(this.opened, segmentId, () => this.subscribe(segmentId, topic, isLatest));
+    return attempt;
   }
 
   /**
@@ -84,18 +86,19 @@ export class PinConsumers {
     if (!this.isClosed) this.retries.set(segmentId, after(this.place.clock, ms, reopen));
   }
 
-  private async subscribe(segmentId: number, topic: string): Promise<Subscribed> {
+  /** An attempt that fails late must not remove a newer one, whose consumer would then stay connected for ever. */
+  private async subscribe(segmentId: number, topic: string, isLatest: () => boolean): Promise<Subscribed> {
     const { client, subscription, topics } = this.place;
     this.retries.get(segmentId)?.();
     this.retries.delete(segmentId);
-    const lost = (retryMs: number) => this.reopenAfter(retryMs, segmentId, topic);
+    const lost = (retryMs: number) => void (isLatest() && this.reopenAfter(retryMs, segmentId, topic));
     const subscribed = await client.subscribe(
       { topic, subscription, durable: true, startsAtEnd: true },
       { onEntry: () => undefined, onClosed: () => lost(RETRY_MS.closed) },
     );
     if (subscribed.type !== 'subscribed') {
-      if (isMissing(subscribed)) this.opened.delete(segmentId);
-      else lost(isTaken(subscribed) ? RETRY_MS.taken : RETRY_MS.refused);
+      if (!isMissing(subscribed)) lost(isTaken(subscribed) ? RETRY_MS.taken : RETRY_MS.refused);
+      else if (isLatest()) this.opened.delete(segmentId);
       return subscribed;
     }
     const reason = await topics.whyReplaced();
