@@ -600,6 +600,24 @@ describe('pulsarRemote: pin', () => {
     expect([isAsked, calls]).toEqual([true, ['isthmus.pin.a', 'remove isthmus.pin.a', 'remove isthmus.pin.a']]);
   });
 
+  it('the first producer registers the pin again, which this process has only moved while another one sent', async () => {
+    const made = stage({}, ONE_SEGMENT);
+    await made.remote.pin.move(0, at(1));
+    await laneOf(made, 0);
+    expect(made.calls).toEqual(['isthmus.pin.a', 'isthmus.pin.a']);
+  });
+
+  it.for([
+    [1_000, 1],
+    [11_000, 2],
+  ] as const)('after %i ms without a producer, the pin has been registered %i times', async ([pauseMs, times]) => {
+    const made = stage({}, ONE_SEGMENT);
+    await (await laneOf(made, 0)).producer.close();
+    made.clock.advance(pauseMs);
+    await laneOf(made, 0);
+    expect(made.calls).toHaveLength(times);
+  });
+
   it('a move some seconds after a producer was opened creates the pin again, which another process may have released', async () => {
     const { remote, calls, clock } = await laneOf(stage(), 0);
     clock.advance(10_000);

@@ -42,6 +42,7 @@ export class TopicPin implements RemotePin {
   private repeatAtMs: number | undefined;
   /** The number of producers that are open or opening, and the number of all that ever were. */
   private readonly holders = { now: 0, ever: 0 };
+  private usedAtMs = Number.NEGATIVE_INFINITY;
   private releasing: Promise<unknown> = Promise.resolve();
   /** When this process deleted the pin, and its count of lost connections then. Undefined if it has used the pin since. */
   private released: { readonly atMs: number; readonly lost: number | undefined } | undefined;
@@ -52,13 +53,23 @@ export class TopicPin implements RemotePin {
 
   /** Keeps this process from releasing the pin until the returned function is called. */
   hold(): () => void {
+    this.use();
     this.holders.now++;
     this.holders.ever++;
     let isHeld = true;
     return () => {
-      if (isHeld) this.holders.now--;
+      if (!isHeld) return;
+      this.use();
+      this.holders.now--;
       isHeld = false;
     };
+  }
+
+  /** While this process did not need the pin, another one may have released it. So the first use after a pause creates it again. */
+  private use(): void {
+    const nowMs = this.place.clock.now();
+    if (this.holders.now === 0 && nowMs - this.usedAtMs > RELEASING_MS) this.ensured = undefined;
+    this.usedAtMs = nowMs;
   }
 
   /** Creates the pin on a segment, if needed. Entries may be sent only after it is also `registered` on the topic. */
@@ -102,6 +113,7 @@ export class TopicPin implements RemotePin {
   }
 
   async position(segmentId: number): Promise<SourcePosition | undefined> {
+    this.use();
     const consumer = await this.consumerOf(segmentId);
     // Another process is connected to the pin, so report the pin's position as unknown. This is safe: the other process never
     // advances the pin past entries that still have to be read back.
