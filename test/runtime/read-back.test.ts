@@ -104,6 +104,19 @@ describe('R15 (read-back): the pin on the remote', () => {
     },
   );
 
+  it('a remote segment whose pin cannot be moved does not hold back the next one', async () => {
+    const at = { ledgerId: 1n, entryId: 5n };
+    const load = async () => new Map([[0, { ...record(5), checkpoints: new Map([0, 1].map((id) => [id, at])) }]]);
+    const moved: number[] = [];
+    const move = async (segmentId: number) => {
+      if (segmentId === 0) throw new Error('the broker is down');
+      moved.push(segmentId);
+    };
+    const keeper = new PinKeeper({ move }, { load, write: async () => ({ type: 'written' }) });
+    await expect(keeper.move(layoutOf(1), { cluster: 'b', ...layoutOf(2) }, signal)).rejects.toThrow('is down');
+    expect(moved).toEqual([1]);
+  });
+
   it('a stopping replicator does not move the pin, so that stale positions cannot reach a recreated remote topic', async () => {
     const stopping = new AbortController();
     const load = async () => {

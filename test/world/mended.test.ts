@@ -27,6 +27,7 @@ it.for([
     'the first subscription does not hang on an empty segment that was sealed while the layout was not watched',
   ],
   [9_000_728, 'a new ledger that begins while the end of an earlier one is read does not look like a restore'],
+  [9_101_788, 'a pin at the empty last ledger of a sealed segment does not hold back the pins of other segments'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

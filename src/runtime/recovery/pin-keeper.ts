@@ -33,13 +33,26 @@ export class PinKeeper {
     const { places, unneeded } = pinPlan(source, remote, records, this.remote !== undefined);
     for (const id of this.reached.keys()) if (!remote.segments.has(id)) this.reached.delete(id);
     const goals = [...places, ...unneeded.map(({ segmentId }) => [segmentId, 'end'] as const)];
+    const failures: unknown[] = [];
     for (const [segmentId, goal] of goals) {
-      if (hasReached(this.reached.get(segmentId), goal)) continue;
-      const place = goal === 'end' ? await this.endOf(remote.segments.get(segmentId), signal) : goal;
+      // A segment that keeps failing must not hold back the others.
+      await this.moveOne(segmentId, goal, remote, signal).catch((error: unknown) => failures.push(error));
       signal.throwIfAborted();
-      if (place !== undefined) await this.pin.move(segmentId, place);
-      if (!this.pin.isDisconnected?.(segmentId)) this.reached.set(segmentId, goal);
     }
+    if (failures.length > 0) throw failures[0];
+  }
+
+  private async moveOne(
+    segmentId: number,
+    goal: SegmentPlace,
+    remote: RemoteTopicLayout,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (hasReached(this.reached.get(segmentId), goal)) return;
+    const place = goal === 'end' ? await this.endOf(remote.segments.get(segmentId), signal) : goal;
+    signal.throwIfAborted();
+    if (place !== undefined) await this.pin.move(segmentId, place);
+    if (!this.pin.isDisconnected?.(segmentId)) this.reached.set(segmentId, goal);
   }
 
   private async endOf(segment: Segment | undefined, signal: AbortSignal): Promise<SourcePosition | undefined> {

@@ -485,6 +485,14 @@ describe('pulsarRemote: pin', () => {
     expect(await remote.pin.position(0)).toBeUndefined();
   });
 
+  it('a pin at the start of a later ledger is not moved back, which the broker would refuse', async () => {
+    const { remote, client } = stage({}, ONE_SEGMENT);
+    await remote.pin.position(0);
+    client.consumers[0]?.standAt(4n, -1n);
+    for (const ledgerId of [3n, 4n]) await remote.pin.move(0, { ledgerId, entryId: 2n });
+    expect(client.consumers[0]?.acks).toEqual([{ ledgerId: 4n, entryId: 2n }]);
+  });
+
   it('while another process is connected to the pin, the goal of the keeper waits, and is reached once after that process has ended', async () => {
     const { remote, client, clock } = stage({}, ONE_SEGMENT);
     client.subscribeAnswers.push(...Array(3).fill(refusal(5, 'Exclusive consumer is already connected')));

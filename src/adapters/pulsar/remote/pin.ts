@@ -6,8 +6,8 @@ import { hasReached, type SourcePosition } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { allEnded, deferred, orUndefined } from '../../../platform/index.js';
 import type { RemotePin } from '../../../ports/index.js';
-import { type Consumer, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
-import { entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
+import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
+import { boundAt, entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
 import { RequestError, type TopicRequests } from '../topic/index.js';
 import { type OpenFailure, openFailure } from './failures.js';
 import { isMissing, PinConsumers, type PinPlace } from './pin-consumers.js';
@@ -117,7 +117,8 @@ export class TopicPin implements RemotePin {
     const consumer = await this.consumerOf(segmentId);
     // Another process is connected to the pin, so report the pin's position as unknown. This is safe: the other process never
     // advances the pin past entries that still have to be read back.
-    return consumer && positionOf(consumer);
+    // The entry id -1 is ambiguous: the pin is at the start of the segment, or at the end of a deleted ledger.
+    return consumer && entryAt(await positionOf(consumer));
   }
 
   offer(): Promise<void> {
@@ -143,7 +144,8 @@ export class TopicPin implements RemotePin {
     }
     const consumer = await this.consumerOf(segmentId);
     if (consumer === undefined) return;
-    if (!hasReached(await orUndefined(() => positionOf(consumer)), position)) {
+    // A broker refuses a position that the pin has passed, as it has at the start of a later ledger.
+    if (!hasReached(boundAt(await orUndefined(() => positionOf(consumer))), position)) {
       const { ledgerId, entryId } = position;
       const answer = await consumer.ackAnswered('cumulative', [{ ledgerId, entryId }]);
       if (answer.type !== 'answered') throw new Error(`the pin was not moved: ${reasonOf(answer)}`);
@@ -240,9 +242,8 @@ export class TopicPin implements RemotePin {
   }
 }
 
-/** Undefined also for the entry id -1, which is ambiguous: the pin is at the start of the segment, or at the end of a deleted ledger. */
-async function positionOf(consumer: Consumer): Promise<SourcePosition | undefined> {
+async function positionOf(consumer: Consumer): Promise<EntryPosition | undefined> {
   const answer = await consumer.lastMessageId();
   if (answer.type !== 'answered') throw new Error(`the position of the pin is not known: ${reasonOf(answer)}`);
-  return entryAt(answer.markDelete);
+  return answer.markDelete;
 }
