@@ -5,6 +5,9 @@ import type { Mix } from './plan/mix.js';
 import { at, PLAIN } from './plan/plain.js';
 import { runWorld } from './run.js';
 
+const KEEPS_ALL = { ...PLAIN.policies, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
+const LONG_LEDGERS = { ...PLAIN.broker, entriesPerLedger: 5_000 };
+
 function story(title: string, mix: Partial<Mix>, ...happenings: Happening[]): void {
   it(title, { timeout: 120_000 }, async () => {
     expect((await runWorld({ seed: 2, mix: { ...PLAIN, ...mix }, happenings })).violations).toEqual([]);
@@ -116,6 +119,20 @@ for (const sleepAfterMs of [undefined, 4_000]) {
   }
 }
 
+for (const seconds of [4.6, 5, 5.4]) {
+  story(
+    `a reset to the end holds ${seconds} s after a start, when the process makes the source keep the messages`,
+    { features: ['resets', 'resetsToEnd'], latencyMs: 50, policies: KEEPS_ALL },
+    at(1, 'produce', 'a'),
+    at(10, 'stopAllProcesses', 'a', { ms: 20_000 }),
+    at(15, 'produce', 'a'),
+    at(16, 'pause', 'a', { ms: 40_000 }),
+    at(18, 'split', 'a'),
+    at(20, 'produce', 'a'),
+    at(30 + seconds, 'reset', 'a'),
+  );
+}
+
 story(
   'a restore undoes only the last acknowledgement of a drained segment',
   { policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } } },
@@ -211,9 +228,6 @@ story(
   at(13, 'produce', 'a', { choice: 1 }),
   at(15, 'split', 'a', { choice: 1 }),
 );
-
-const KEEPS_ALL = { ...PLAIN.policies, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
-const LONG_LEDGERS = { ...PLAIN.broker, entriesPerLedger: 5_000 };
 
 story(
   'the fence reads a segment to its end that is sealed after an unload, and so ends with an empty ledger',

@@ -55,7 +55,7 @@ export class Direction implements DirectionControl {
   private readonly paused = new Set<number | undefined>();
   /** Aborted to end the latest halt. */
   private halted = new AbortController();
-  /** Resolves when the latest halt has ended. No replicator starts before that. */
+  /** Resolves when the present halt has ended. No replicator starts before that. */
   private released: Promise<void> | undefined;
   /** The latest connection. It is kept after it was closed, until the other processes have been told that this one leaves. */
   private joined: DirectionConnection | undefined;
@@ -89,6 +89,10 @@ export class Direction implements DirectionControl {
 
   get replicator(): Replicator | undefined {
     return this.restarter.current?.replicator;
+  }
+
+  get isHalted(): boolean {
+    return this.released !== undefined;
   }
 
   /** Why this process cannot claim a source segment. */
@@ -131,7 +135,10 @@ export class Direction implements DirectionControl {
   async halt(timeoutMs = HALT_MS): Promise<void> {
     this.release();
     this.halted = new AbortController();
-    this.released = sleepOrAbort(this.context.clock, timeoutMs, this.halted.signal);
+    const released = sleepOrAbort(this.context.clock, timeoutMs, this.halted.signal).then(() => {
+      if (this.released === released) this.released = undefined;
+    });
+    this.released = released;
     this.restart();
     await this.restarter.stopped;
   }

@@ -29,6 +29,8 @@ export interface RetentionOwner {
   settingsOf(topic: string): Pick<TopicSettings, 'directions' | 'startAt'> | undefined;
   /** True if the direction has a replicator that has found the segments of the source. It has subscribed by then. */
   isReplicating(place: DirectionPlace): boolean;
+  /** True while a reset may be deleting the subscription, to create it at another position. */
+  isHalted(place: DirectionPlace): boolean;
 }
 
 interface Keeper {
@@ -95,7 +97,8 @@ export class Retention {
     const isNeeded = () => !signal.aborted && !owner.isReplicating(place);
     let exists: boolean | undefined;
     const retain = async () => {
-      exists = await this.calls.run(async () => isNeeded() && cluster.retain?.(place.topic, place.to, startAt()));
+      const isDue = () => isNeeded() && !owner.isHalted(place);
+      exists = await this.calls.run(async () => isDue() && cluster.retain?.(place.topic, place.to, startAt()));
       return [];
     };
     if (startAt() === 'latest' || owner.isNamed(place.topic)) await sleepOrAbort(clock, DELAY_MS, signal);

@@ -59,6 +59,7 @@ export class Topics {
       isReplicating: ({ topic, from, to }) =>
         this.table.isCaredFor(topic, from, to) ||
         Boolean(this.byName.get(topic)?.direction(from, to)?.replicator?.status().segments.length),
+      isHalted: ({ topic, from, to }) => this.byName.get(topic)?.direction(from, to)?.isHalted === true,
     });
     this.creation = new TopicCreation(context, {
       admins: new Map(

@@ -80,6 +80,16 @@ describe('a topic that the destination lacks', () => {
     await supervisor.stop();
   });
 
+  it('no call creates the subscription while the direction is halted for a reset', async () => {
+    const { a, b, source, supervisor, advance } = start({ [TOPIC]: {} });
+    for (const cluster of [a, b]) cluster.create(TOPIC);
+    await advance();
+    const direction = supervisor.topic(TOPIC)?.direction('a', 'b');
+    await Promise.all([direction?.halt(), advance(30_000)]);
+    expect([direction?.replicator, source.calls]).toEqual([undefined, []]);
+    await supervisor.stop();
+  });
+
   it('the calls end when the topic is removed from the settings', async () => {
     const { a, source, supervisor, advance } = start({ [TOPIC]: { startAt: 'latest' } });
     a.create(TOPIC);

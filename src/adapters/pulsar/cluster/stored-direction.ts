@@ -1,4 +1,5 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
+
 import { resetChanges } from '../../../core/replication/index.js';
 import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
@@ -7,6 +8,7 @@ import type { PulsarConnection } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
 import { reasonOf } from '../protocol/index.js';
+import { entryAt, lastEntryOf } from '../reading/index.js';
 import { pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
 import { segmentTopicsOf } from '../subscriptions/index.js';
@@ -175,6 +177,17 @@ export class DirectionRecords {
       : new PulsarLayouts({ client, topic });
     const requests = topicRequests(admin, topic);
     const source = pulsarSource({ client, cluster: options.from, topic, subscription, requests, layouts });
-    await source.startAtEnd?.().finally(() => Promise.all([source.close(), layouts.close()]));
+    try {
+      await source.startAtEnd?.();
+      // A process that was not halted in time may have created the subscription again, at the start of the active segments.
+      const backlogs = required(await admin.subscriptions(topic), 'the statistics').get(subscription)?.backlogs;
+      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
+        if (backlogs?.get(segmentId) === 0) continue;
+        const end = entryAt(await lastEntryOf(client, name, `${subscription}.read`));
+        if (end !== undefined) await source.acknowledge(segmentId, end);
+      }
+    } finally {
+      await Promise.all([source.close(), layouts.close()]);
+    }
   }
 }
