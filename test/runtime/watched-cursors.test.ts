@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
+import { sessionRecord, TOPIC_ID } from '../../src/core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../src/ports/index.js';
+import { claimIdOf } from '../../src/runtime/recovery/sessions.js';
 import { WatchedCursors } from '../../src/runtime/step-backs/watched-cursors.js';
 
 const at = (entryId: bigint): Map<number, CursorRecord> =>
@@ -33,4 +35,24 @@ it.each([
   [isDown, stored] = [false, at(restored)];
   await cursors.write(at(9n)).catch(() => undefined);
   expect([stored, stepBacks]).toEqual([at(expected), restored === 5n ? 0 : 1]);
+});
+
+it.each([
+  ['the claim of a segment', 1, claimIdOf(0)],
+  ['the session of the whole topic', 1, TOPIC_ID],
+  ['the claim of a pruned segment', 0, claimIdOf(1)],
+])('a store that has lost %s, but no cursor of this process, has gone back %i times', async (_, expected, id) => {
+  let stepBacks = 0;
+  let stored = new Map([...at(5n), [id, sessionRecord(7)]]);
+  const store: CursorStore = { load: async () => stored, write: async () => ({ type: 'written' }) };
+  const cursors = new WatchedCursors(
+    store,
+    (segmentId) => segmentId === 0,
+    () => stepBacks++,
+  );
+  await cursors.write(new Map([[id, sessionRecord(7)]]));
+  await cursors.load();
+  stored = at(2n);
+  await cursors.load();
+  expect(stepBacks).toBe(expected);
 });

@@ -25,7 +25,10 @@ export function nextSession(records: Iterable<CursorRecord>, random: Random): nu
   return latest + 1 + Math.floor(random.next() * MAX_SESSION_STEP);
 }
 
-/** Returns the key of an extra record in the cursor store, which holds the session number of the segment's latest owner. */
+/**
+ * Returns the key of an extra record in the cursor store, which holds the session number of the segment's latest owner. For such a
+ * key, it returns the id of the segment.
+ */
 export function claimIdOf(segmentId: number): number {
   return TOPIC_ID - 1 - segmentId;
 }

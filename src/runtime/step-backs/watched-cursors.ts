@@ -1,7 +1,7 @@
-import { isEarlierRecord, resetSessionOf } from '../../core/replication/index.js';
+import { isEarlierRecord, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
-import { loadAsWritten } from '../recovery/sessions.js';
+import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';
 
 interface Loaded {
   readonly records: ReadonlyMap<number, CursorRecord>;
@@ -32,18 +32,20 @@ export class WatchedCursors implements CursorStore {
   }
 
   private async watched(load: CursorStore['load']): Promise<Loaded> {
-    const [before, loaded] = [[...this.confirmed], [...this.loaded]];
+    const [before, loaded] = [[...this.confirmed], this.loaded];
     const records = await load();
+    // Until the first cursor of a session is stored, only its claim can show that the cursor which it has loaded is lost.
+    const isKept = (id: number) => this.exists(id) || this.exists(claimIdOf(id)) || (id === TOPIC_ID && loaded.has(id));
     const isLost = ([id, record]: [number, CursorRecord]) => {
       const stored = records.get(id);
       const mayBeRemoved = record.drained || record.session < resetSessionOf(records) || !this.confirmed.has(id);
-      return this.exists(id) && !(stored === undefined && mayBeRemoved) && isEarlierRecord(stored, record);
+      return isKept(id) && !(stored === undefined && mayBeRemoved) && isEarlierRecord(stored, record);
     };
     const hasLostSession = ([id, { session }]: [number, CursorRecord]) =>
-      this.exists(id) && (records.get(id)?.session ?? session) < session;
+      isKept(id) && (records.get(id)?.session ?? session) < session;
     this.loaded = records;
     this.isDoubted = false;
-    const hasGoneBack = before.some(isLost) || loaded.some(hasLostSession);
+    const hasGoneBack = before.some(isLost) || [...loaded].some(hasLostSession);
     if (hasGoneBack) this.onWentBack();
     return { records, hasGoneBack };
   }

@@ -111,6 +111,15 @@ it('the deleted entries do not count as markers', () =>
     expect(await lock.hasOnlyMarkers(settled, expired[1] ?? settled, signal)).toBe(false);
   }));
 
+it('before the first read, the position of the subscription is returned although a reader has looked for markers', () =>
+  onModel(async (broker) => {
+    const { lock } = await stage(broker, { later: 1, haveExpired: true, deletes: false });
+    const position = await lock.markDelete();
+    await lock.passMarkers();
+    expect(position?.entryId).toBe(0n);
+    expect(await lock.followSubscription()).toEqual(position);
+  }));
+
 describe('the last entry of a ledger', () => {
   /** A new ledger begins after each of the first `rolls` openings of a reader. */
   async function ask(broker: Broker, rolls: number, isDeleted = false) {

@@ -4,7 +4,9 @@ import { createPulsarClient, pulsarCluster } from 'isthmus/adapters/pulsar';
 import { parseSourcePosition } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { StateTopic } from '../../../src/adapters/pulsar/state/index.js';
+import { sessionRecord } from '../../../src/core/replication/index.js';
 import { systemClock } from '../../../src/platform/index.js';
+import { claimIdOf } from '../../../src/runtime/recovery/sessions.js';
 import { CODECS } from '../../world/actors/product.js';
 import { ADDRESSES, onModel } from '../../world/on-model.js';
 
@@ -39,6 +41,20 @@ it('after a restore, a session cannot continue from a lost cursor, but can close
       await restore(disk);
       expect(await store.write(cursor('7:1', true))).toEqual({ type: 'written' });
     }
+  }));
+
+it('the first cursor of a session fails once if its claim was stored on an earlier connection', () =>
+  onModel(async (broker) => {
+    broker.disk.namespaces.set('public/isthmus', { compactionThreshold: 1 });
+    broker.createTopic(TOPIC);
+    const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
+    const store = new StateTopic({ client, topic: TOPIC, clock: systemClock }).cursors({ topic: 't', remote: 'b>a' });
+    await store.write(new Map([[claimIdOf(0), sessionRecord(1)]]));
+    broker.end('killed');
+    broker.start();
+    await pause(1_000);
+    await expect(store.write(cursor('7:6'))).rejects.toThrow('has a new connection');
+    expect(await store.write(cursor('7:6'))).toEqual({ type: 'written' });
   }));
 
 it('a cluster that answers is not called unreachable while the other cluster of its topics is down', () =>

@@ -67,6 +67,7 @@ export class SegmentLock implements GapFinder {
   private acknowledged: SourcePosition | undefined;
   /** The position up to which the replicator needs no entries. */
   private settled: SourcePosition | undefined;
+  private hasRead = false;
   private handedOut: SourcePosition | undefined;
   /** The latest entries that this lock has seen. A broker cannot go back in time without closing the lock. */
   private seen: readonly Evidence[] = [];
@@ -121,6 +122,7 @@ export class SegmentLock implements GapFinder {
 
   async read(after: SourcePosition | undefined, options: Read): Promise<EntryRead> {
     this.takeAhead(after);
+    this.hasRead = true;
     if (this.isSettled) this.settled = later(after, this.settled);
     const result = await this.feed.read(after, options);
     this.first ??= result.entries[0]?.position;
@@ -293,8 +295,9 @@ export class SegmentLock implements GapFinder {
     return !isAfter(this.handedOut, this.settled);
   }
 
+  /** Before the first read, a waiting reader has only looked for markers. The replicator may begin at an earlier position. */
   private get isCaughtUp(): boolean {
-    return this.isSettled && this.feed.isCaughtUp;
+    return this.hasRead && this.isSettled && this.feed.isCaughtUp;
   }
 
   async close(): Promise<void> {

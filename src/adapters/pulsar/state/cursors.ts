@@ -88,13 +88,22 @@ export class StateCursors implements CursorStore {
     if (isEarlierRecord(records.get(segmentId), last)) throw new Error('the state topic has lost a stored cursor');
   }
 
-  /** A restore may have removed only the copies since the last write. After a failed write, the replicator looks for those. */
+  /**
+   * A restore may have removed the cursor that a new session has loaded, or only the copies since the last write. After a failed
+   * write, the replicator looks for both.
+   */
   private checkConnection(segmentId: number, { session, lastCopies = [] }: CursorRecord): void {
     const [last, connection] = [this.written.get(segmentId), this.connections.get(segmentId)];
-    this.connections.set(segmentId, this.fold.resets);
-    if (connection === this.fold.resets || last?.session !== session) return;
-    if (lastCopies.some((copy) => !hasCopy(last, copy)))
-      throw new Error('the state topic has a new connection, so the latest copies are checked first');
+    const { resets } = this.fold;
+    this.connections.set(segmentId, resets);
+    if (connection === resets) return;
+    const isOnOldConnection = ([id, claim]: [number, CursorRecord]) =>
+      claim.session === session && this.connections.get(id) !== resets;
+    const isDoubted =
+      last?.session === session
+        ? lastCopies.some((copy) => !hasCopy(last, copy))
+        : [...this.written].some(isOnOldConnection);
+    if (isDoubted) throw new Error('the state topic has a new connection, so the latest cursor is checked first');
   }
 
   private writeWhole(changes: Changes): Promise<CursorWrite> {
