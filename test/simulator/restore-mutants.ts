@@ -168,7 +168,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a process does not notice that the cursors of other processes have gone back',
     file: 'runtime/step-backs/watched-cursors.ts',
-    from: ' || loaded.some(hasLostSession)',
+    from: ' || [...loaded].some(hasLostSession)',
     to: '',
     test: BACK_IN_TIME,
   },

@@ -228,4 +228,10 @@ describe('stop reasons', () => {
       expect(STOP_REASONS[stopReason]).toMatch(/\w.*\.$/);
     },
   );
+
+  it('a refusal ends with its remote segment, although no producer has opened since', async () => {
+    const process = await failedOpening('unauthorized');
+    await process.split();
+    expect(process.machine.report().waitingFor).toMatchObject({ for: 'remoteSegment' });
+  });
 });

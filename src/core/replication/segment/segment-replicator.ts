@@ -129,7 +129,7 @@ export class SegmentReplicator {
         this.chunking.waitAgain();
         return this.reading.failed(event.readId, event.reason, this.state.retryAt);
       case 'opened':
-        return this.takeOpened(event);
+        return this.lanes.opened(event);
       case 'found':
       case 'empty':
       case 'searchLost':
@@ -227,11 +227,12 @@ export class SegmentReplicator {
     if (passed !== undefined) this.gaps.reportLoss(undefined, passed);
   }
 
-  private takeOpened(event: Extract<SegmentEvent, { type: 'opened' }>): void {
-    if (this.state.stopReason?.reason === 'unauthorized' || this.state.stopReason?.reason === 'unsupported') {
-      this.state.stopReason = undefined;
-    }
-    this.lanes.opened(event);
+  /** A refusal ends when its lane has opened, or is not needed any more. */
+  private endRefusal(): void {
+    const reason = this.state.stopReason?.reason;
+    if (reason !== 'unauthorized' && reason !== 'unsupported') return;
+    const isRefused = [...this.lanes.bySegment.values()].some(({ failure }) => failure?.type === reason);
+    if (!isRefused) this.state.stopReason = undefined;
   }
 
   private takeWritten(): void {
@@ -264,6 +265,7 @@ export class SegmentReplicator {
       this.waitingFor = this.planner.plan(this.remote);
       if (this.reading.ended && this.planner.isAtEnd) this.chunking.ended();
     }
+    this.endRefusal();
     this.planner.releaseUnused();
     this.moveCursor();
     if (this.mayRead) this.read();
