@@ -133,6 +133,22 @@ for (const seconds of [4.6, 5, 5.4]) {
   );
 }
 
+for (const [layout, before] of Object.entries({ one: [], split: [at(1, 'split', 'a')] })) {
+  for (const downMs of [60_000, 400_000]) {
+    story(
+      `a switch acknowledges no copy of a deleted topic whose successor has pruned its first segment (${layout}, ${downMs} ms)`,
+      { consumer: 'queue' },
+      ...before,
+      at(20, 'pauseConsumer', 'a', { ms: 20_000 }),
+      at(21, 'produce', 'a'),
+      at(30, 'stopAllProcesses', 'a', { ms: downMs }),
+      at(35, 'recreateTopic', 'a', { choice: 0 }),
+      at(45, 'split', 'a'),
+      at(130, 'switch', 'b'),
+    );
+  }
+}
+
 story(
   'a restore undoes only the last acknowledgement of a drained segment',
   { policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } } },

@@ -10,6 +10,7 @@ import {
   type CursorRecord,
   createdAtMsOf,
   DELETED_PARENTS,
+  isDeleted,
   isRemoteReplaced,
   recordOf,
   remoteSegmentsOf,
@@ -30,9 +31,16 @@ export interface History {
  * When the topic was created, in milliseconds since the epoch. The cursor of segment 0 stays when that segment is deleted. 0 for a
  * topic that was once classic, and if both the segment and its cursor are gone.
  */
-export function beginningOf({ layout, cursors }: History): number {
-  const first = layout.segments.get(0);
-  return first === undefined ? (cursors.get(0)?.createdAtMs ?? 0) : createdAtMsOf(first);
+export function beginningOf({ layout, cursors }: Pick<History, 'layout' | 'cursors'>): number {
+  const [first, cursor] = [layout.segments.get(0), cursors.get(0)];
+  if (first !== undefined) return createdAtMsOf(first);
+  const present = [...layout.segments.values()];
+  const isUnfinished = ([id, record]: [number, CursorRecord]) =>
+    record.createdAtMs !== undefined && !record.drained && (layout.segments.has(id) || isDeleted(id, record, layout));
+  // If no known segment is left, and one has vanished before its end, this may be a new topic that has pruned its segment 0 already.
+  const mayBeNew = !present.some((one) => recordOf(one, cursors)) && [...cursors].some(isUnfinished);
+  const knownMs = cursor?.beganAtMs ?? cursor?.createdAtMs ?? 0;
+  return mayBeNew ? Math.max(knownMs, Math.min(...present.map(createdAtMsOf))) : knownMs;
 }
 
 /** The copies on the destination of the cursors whose originals the topic may not have had in its present history. */

@@ -17,6 +17,7 @@ import {
   withLoss,
   withStepBack,
 } from '../../core/replication/index.js';
+import { beginningOf } from '../../core/subscriptions/index.js';
 import { timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';
@@ -37,6 +38,22 @@ export class DeletedSegments {
       deleted(segmentId: number, loss: SourceLoss | 'passed'): void;
     },
   ) {}
+
+  /** Call this before any segment begins. Its cursor would remove the signs of a new topic, which a switch needs later. */
+  async keepBeginning(layout: Layout): Promise<void> {
+    const changed = (cursors: ReadonlyMap<number, CursorRecord>) => {
+      const first = layout.segments.has(0) ? undefined : cursors.get(0);
+      if (first === undefined) return undefined;
+      const beganAtMs = beginningOf({ layout, cursors });
+      return beganAtMs > (first.beganAtMs ?? first.createdAtMs ?? 0) ? { ...first, beganAtMs } : undefined;
+    };
+    if (changed(this.host.records) === undefined) return;
+    const record = changed(await this.cursors.load());
+    if (record === undefined) return;
+    const { type } = await this.cursors.write(new Map([[0, record]]));
+    if (type === 'fenced') throw new Error('another process has written the cursor of the deleted segment 0');
+    this.reports.written(0, record);
+  }
 
   /** Reports the segments that the source has deleted before they were drained, and ends their replication. */
   async close(layout: Layout): Promise<void> {

@@ -44,13 +44,17 @@ function isProven(omissions: readonly Omission[], position: string, publishTimeM
 it.each([
   ['has its first segment', created, NONE, 100],
   ['has the cursor of an earlier topic', created, first({ createdAtMs: 50 }), 100],
-  ['has only the cursor of its first segment', pruned, first(), 100],
+  ['has only the drained cursor of its first segment', pruned, first({ drained: true }), 100],
+  ['has no known segment, and one has vanished before its end', pruned, first(), 200],
+  ['was once in that state', pruned, first({ drained: true, beganAtMs: 150 }), 150],
+  ['has a known segment beside one that has vanished', pruned, first().set(1, { ...record, createdAtMs: 200 }), 100],
   ['has neither its first segment nor that cursor', pruned, NONE, 0],
 ])(
   'a copy is proven from the time on at which its topic is known to exist, if the topic %s',
   (_, layout, cursors, sinceMs) => {
     const omissions = outsideOf({ layout, cursors, ledgerIsSegment: false });
-    expect([isProven(omissions, '0:0', 99), isProven(omissions, '0:0', 100)]).toEqual([sinceMs === 0, true]);
+    const proven = [-1, 0].map((ms) => isProven(omissions, '0:0', (sinceMs || 100) + ms));
+    expect(proven).toEqual([sinceMs === 0, true]);
   },
 );
 

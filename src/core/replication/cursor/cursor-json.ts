@@ -59,6 +59,7 @@ const CURSOR = versioned(
     firstNewSegmentId: optional(integer),
     lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
     noted: optional(position),
+    beganAtMs: optional(integer),
     lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence }))),
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),

@@ -107,6 +107,8 @@ export interface CursorRecord {
   readonly lastRead?: Evidence & { readonly publishedUpToMs?: number | undefined };
   /** The position that the note on the source has at least. A store may leave the field out. @internal */
   readonly noted?: SourcePosition;
+  /** Only in the cursor of a deleted segment 0, see `beginningOf`. A store may leave the field out. @internal */
+  readonly beganAtMs?: number;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
   /**
