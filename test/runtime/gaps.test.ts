@@ -17,3 +17,25 @@ it.each([
   const place = { segmentId: 0, record, from, settled: () => settled, signal: new AbortController().signal };
   expect(upTo && (await lossIn(ports, place, { upTo, held: 'unknown' }, false))).toEqual(expected);
 });
+
+it.each([
+  ['is no loss if the outage ends while the notes are read', true, 'passed'],
+  ['may be a loss if the outage lasts', false, expect.objectContaining({ cause: expect.stringContaining('down') })],
+])('a deleted range whose limits cannot be read at first %s', async (_, recovers, expected) => {
+  let [nowMs, isDown] = [1_000_000, true];
+  const clock = {
+    now: () => nowMs,
+    async sleep(ms: number) {
+      nowMs += ms;
+    },
+  };
+  const load = async () => {
+    isDown = !recovers;
+    return [];
+  };
+  const discardRules = async () => (isDown ? Promise.reject(new Error('down')) : []);
+  const ports = { source: { notes: { load }, discardRules }, clock, random: { next: () => 0 } } as unknown as GapPorts;
+  const record = { session: 1, createdAtMs: 1, drained: false, skipped: [], checkpoints: new Map() };
+  const place = { segmentId: 0, record, from, signal: new AbortController().signal };
+  expect(upTo && (await lossIn(ports, place, { upTo, held: 'unknown' }, false))).toEqual(expected);
+});

@@ -29,6 +29,7 @@ it.for([
   [9_000_728, 'a new ledger that begins while the end of an earlier one is read does not look like a restore'],
   [9_101_788, 'a pin at the empty last ledger of a sealed segment does not hold back the pins of other segments'],
   [9_002_468, 'a destination is restored after a new process has loaded its cursors, and before it has stored one'],
+  [9_003_032, 'an outage of the state topic that ends while a gap is judged raises no alarm'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -10,7 +10,7 @@ import {
   type SourceLoss,
   UNREADABLE_LIMITS,
 } from '../../core/replication/index.js';
-import { RETRY, retry, timeOfDay } from '../../platform/index.js';
+import { orUndefined, RETRY, retry, timeOfDay } from '../../platform/index.js';
 import type { Clock, CursorRecord, EntrySource, Random } from '../../ports/index.js';
 import { ask, type FactSources } from './ask.js';
 
@@ -44,13 +44,23 @@ function isOwed({ segmentId, record, from }: GapPlace): boolean {
   return from !== undefined || segmentId >= (record.firstNewSegmentId ?? Number.POSITIVE_INFINITY);
 }
 
+interface Limit {
+  readonly fact: Fact<'limit'>;
+  readonly cause?: string;
+  /** True if the source has not answered. */
+  readonly hasFailed?: boolean;
+}
+
 /** Finds what can have deleted entries after the place. A source that keeps failing must not block replication. */
-export async function limitAt(ports: GapPorts, place: GapPlace): Promise<{ fact: Fact<'limit'>; cause?: string }> {
-  const load = async () => (await ports.source.discardRules?.()) ?? [];
-  const rules = await retry(load, RETRY.command, { ...ports, signal: place.signal }).catch((error): DiscardRule[] => {
+export async function limitAt(ports: GapPorts, place: GapPlace): Promise<Limit> {
+  let rules: readonly DiscardRule[];
+  try {
+    const load = async () => (await ports.source.discardRules?.()) ?? [];
+    rules = await retry(load, RETRY.command, { ...ports, signal: place.signal });
+  } catch (error) {
     place.signal.throwIfAborted();
-    return [{ cause: `${UNREADABLE_LIMITS}: ${messageOf(error)}`, beforeMs: Number.POSITIVE_INFINITY }];
-  });
+    return { fact: 'unreadable', cause: `${UNREADABLE_LIMITS}: ${messageOf(error)}`, hasFailed: true };
+  }
   const causes = rules.flatMap(({ cause, beforeMs }) => (caughtUpAtMs(ports, place) < beforeMs ? cause : []));
   const cause = causes.find((one) => !one.startsWith(UNREADABLE_LIMITS));
   if (cause !== undefined) return { fact: 'struck', cause };
@@ -64,7 +74,7 @@ export async function judgeGap(
   sources: Pick<FactSources, 'gap' | 'cursor' | 'absence'>,
 ): Promise<SourceLoss | 'passed' | undefined> {
   const { source, clock } = ports;
-  let limit: Awaited<ReturnType<typeof limitAt>> | undefined;
+  let limit: Limit | undefined;
   const { answer, when } = await ask({
     async limit() {
       if (isOwed(place) || place.record.stepBack !== undefined) limit = await limitAt(ports, place);
@@ -77,6 +87,9 @@ export async function judgeGap(
     },
     ...sources,
   });
+  // An outage may have ended while the other facts were read.
+  if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.discardRules?.())))
+    return judgeGap(ports, place, sources);
   if (answer !== 'lost' && answer !== 'maybeLost') return answer === 'passed' ? answer : undefined;
   const cause = when.limit ? limit?.cause : when.cursor?.includes('behind') ? RESTORED_REMOTE : undefined;
   const certainty = answer === 'lost' ? 'certain' : 'possible';
