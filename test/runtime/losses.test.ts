@@ -91,6 +91,20 @@ it.each([
   expect([loss, stored?.certainty]).toEqual([stored, certainty]);
 });
 
+it.each([
+  ['it has only started at its end', undefined, 'passed'],
+  ['it has replicated entries', { ledgerId: 1n, entryId: 0n }, expect.objectContaining({ certainty: 'possible' })],
+])('a deleted segment has a note and no cursor, and %s', async (_, first, expected) => {
+  const { a, cursors } = stage();
+  const last = { ledgerId: 1n, entryId: 5n };
+  const notes = { load: async () => [{ segmentId: 0, createdAtMs: 1, first, last }], write: async () => undefined };
+  const record = { ...sessionRecord(5), createdAtMs: 1, settled: last };
+  const own = { record, lastStored: undefined, lastRead: undefined, wasIdle: false };
+  const { signal } = new AbortController();
+  const ports = { source: { ...a.source('b'), notes }, cursors, clock: systemClock, random: systemRandom, signal };
+  expect((await closeVanished(ports, { segments: new Map() }, 0, own)).loss).toEqual(expected);
+});
+
 describe('stored losses', () => {
   const position = { ledgerId: 3n, entryId: 2n ** 63n - 1n };
   const certain: SourceLoss = { certainty: 'certain', atMs: 0, from: position, to: position };

@@ -161,11 +161,12 @@ export async function closeVanished(
   const stored = records.get(segmentId) ?? (own && !isFinishedElsewhere(own, records) ? own.record : undefined);
   if (stored === undefined || stored.drained) return { record: stored };
   // The report also stands for the deleted successors of the segment, of which restored cursors know nothing.
-  const isUnknown = ({ segmentId: id, createdAtMs, last }: SourceNotes[number]) =>
+  const isUnknown = ({ segmentId: id, createdAtMs, first, last }: SourceNotes[number]) =>
     id >= segmentId &&
     createdAtMs >= (stored.createdAtMs ?? 0) &&
     !segments.has(id) &&
-    !hasReached(records.get(id)?.settled, last);
+    // A segment that has started at its end has a note before its first cursor is stored.
+    !hasReached((id === segmentId && first === undefined ? stored : records.get(id))?.settled, last);
   const place = { segmentId, record: stored, from: readFromOf(stored), signal: ports.signal };
   const judged = await judgeGap(ports, place, {
     gap: async () => (own?.lastRead === undefined ? 'unknown' : 'entries'),

@@ -188,6 +188,21 @@ describe('pulsarSource: subscription', () => {
     expect(topic.broker.has(topic.topic(0), `${SUBSCRIPTION}.starting`)).toBe(false);
   });
 
+  it('a renewal deletes the temporary subscription too, which a new segment can inherit during its deletion', async () => {
+    const topic = new Topic();
+    const source = topic.source();
+    for await (const _ of source.layouts(signal)) break;
+    const mark = `${SUBSCRIPTION}.starting`;
+    const events = { onEntry: () => undefined, onClosed: () => undefined };
+    const left = await topic.broker
+      .client()
+      .subscribe({ topic: topic.topic(0), subscription: mark, durable: true }, events);
+    if (left.type === 'subscribed') await left.consumer.close();
+    expect(topic.broker.has(topic.topic(0), mark)).toBe(true);
+    await source.renewSubscription?.(-1);
+    expect(topic.broker.has(topic.topic(0), mark)).toBe(false);
+  });
+
   it('when replication ends for good, the subscription on the source is deleted, and later reads fail', async () => {
     const topic = new Topic();
     const source = topic.source();

@@ -44,7 +44,7 @@ export class SourceSubscription {
     if (!exists) await this.noteMissing();
     if (startAt === 'latest') await this.startAtEnd();
     await this.register(checked);
-    // Delete the temporary subscription left by a crash during subscription setup. It would retain all entries forever.
+    // A crash can leave the temporary subscription, and so can a split during its deletion. It would retain all entries forever.
     if (isStarting) await this.removeStartMark();
   }
 
@@ -95,10 +95,7 @@ export class SourceSubscription {
   retryRenewal(): void {
     if (!this.isInDoubt || this.isClosed || this.renewing !== undefined) return;
     this.isInDoubt = false;
-    const { requests, subscription } = this.options;
-    const checks = Promise.all([this.noteIfMissing(), requests.checkAhead?.(subscription)]);
-    const renewed = checks.then(([, checked]) => this.register(checked));
-    this.renewing = renewed.then(
+    this.renewing = this.create('earliest').then(
       () => {
         this.renewing = undefined;
         this.retryRenewal();
