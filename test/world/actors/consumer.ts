@@ -37,6 +37,10 @@ export class Consumer {
     broker.loop.every(POLL_MS, () => this.poll());
   }
 
+  get isConnected(): boolean {
+    return this.open.size > 0;
+  }
+
   /** Stays connected, and takes no more messages for a time. */
   pause(ms: number): void {
     this.pausedUntilMs = this.broker.loop.nowMs + ms;

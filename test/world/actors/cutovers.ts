@@ -120,6 +120,9 @@ export class Cutovers {
     const switchAddress = async (to: Address) => {
       loop.after(0, () => {
         loop.trace(() => `the address is switched to: ${to}`);
+        // The manual: no check sees a client that is not connected, so the operator has to restart it.
+        const unseen = topics.filter((topic) => this.world.consumers.get(topic)?.isConnected === false);
+        if (this.address === 'source' && to === 'closed') this.lead(unseen, to, true);
         this.address = to;
         this.lead(topics, to);
       });
