@@ -150,6 +150,15 @@ for (const [layout, before] of Object.entries({ one: [], split: [at(1, 'split', 
 }
 
 story(
+  'a destination forgets a segment that a new source topic has replicated and pruned',
+  { sleepAfterMs: 5_000, broker: LONG_LEDGERS },
+  at(0, 'restore', 'b', { ms: 60_000 }),
+  at(5, 'recreateTopic', 'a', { choice: 1 }),
+  at(15, 'produce', 'a'),
+  at(25, 'rebucket', 'a', { choice: 1 }),
+);
+
+story(
   'a restore undoes only the last acknowledgement of a drained segment',
   { policies: { retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } } },
   at(0, 'blockRoute', 'b', { ms: 15_000 }),

@@ -3,7 +3,9 @@
 import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import {
+  forgottenSegment,
   hasOmissions,
+  hasOrphan,
   isDeleted,
   noteOf,
   prunedAfterRestore,
@@ -13,6 +15,7 @@ import {
   restorableIds,
   type SourceLoss,
   type SourceNotes,
+  sessionRecord,
   stepBack,
   withLoss,
   withStepBack,
@@ -27,6 +30,7 @@ import type { Ownership, OwnershipHost } from './ownership.js';
 export class DeletedSegments {
   /** False until the cursors of the deleted segments were compared with their notes. */
   private hasCompared = false;
+  private hasRecalled = false;
 
   constructor(
     private readonly host: OwnershipHost,
@@ -39,8 +43,25 @@ export class DeletedSegments {
     },
   ) {}
 
-  /** Call this before any segment begins. Its cursor would remove the signs of a new topic, which a switch needs later. */
-  async keepBeginning(layout: Layout): Promise<void> {
+  /** Call this before the segments of a layout begin, because their cursors remove the signs of a restore and of a new topic. */
+  async keepSigns(layout: Layout): Promise<void> {
+    if (!this.hasRecalled) await this.recall(layout);
+    this.hasRecalled = true;
+    await this.keepBeginning(layout);
+  }
+
+  /** Gives a cursor to a pruned segment that a restore has removed from the cursors, so that `close` reports its loss. */
+  private async recall(layout: Layout): Promise<void> {
+    const notes = hasOrphan(layout, this.host.records) ? await this.host.source.notes?.load() : undefined;
+    if (notes === undefined || notes.length === 0) return;
+    const stored = await this.cursors.load();
+    const note = forgottenSegment(layout, stored, notes);
+    if (note === undefined) return;
+    const session = Math.max(1, ...Array.from(stored.values(), (one) => one.session));
+    await this.store(note.segmentId, { ...sessionRecord(session), createdAtMs: note.createdAtMs });
+  }
+
+  private async keepBeginning(layout: Layout): Promise<void> {
     const changed = (cursors: ReadonlyMap<number, CursorRecord>) => {
       const first = layout.segments.has(0) ? undefined : cursors.get(0);
       if (first === undefined) return undefined;
@@ -49,10 +70,14 @@ export class DeletedSegments {
     };
     if (changed(this.host.records) === undefined) return;
     const record = changed(await this.cursors.load());
-    if (record === undefined) return;
-    const { type } = await this.cursors.write(new Map([[0, record]]));
-    if (type === 'fenced') throw new Error('another process has written the cursor of the deleted segment 0');
-    this.reports.written(0, record);
+    if (record !== undefined) await this.store(0, record);
+  }
+
+  private async store(segmentId: number, record: CursorRecord): Promise<void> {
+    const { type } = await this.cursors.write(new Map([[segmentId, record]]));
+    if (type === 'fenced')
+      throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
+    this.reports.written(segmentId, record);
   }
 
   /** Reports the segments that the source has deleted before they were drained, and ends their replication. */
@@ -97,11 +122,8 @@ export class DeletedSegments {
     if (notes === undefined) return;
     for (const [segmentId, { noted: _, ...record }] of prunedAfterRestore(layout, stored, notes)) {
       const from = noteOf(notes, segmentId, record.createdAtMs)?.last;
-      const next = withStepBack(record, stepBack('source', Math.floor(timeOfDay(clock)), from, record.settled));
-      const { type } = await this.cursors.write(new Map([[segmentId, next]]));
-      if (type === 'fenced')
-        throw new Error(`another process has written the cursor of the deleted segment ${segmentId}`);
-      this.reports.written(segmentId, next);
+      const step = stepBack('source', Math.floor(timeOfDay(clock)), from, record.settled);
+      await this.store(segmentId, withStepBack(record, step));
     }
   }
 

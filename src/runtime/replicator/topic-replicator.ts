@@ -417,7 +417,7 @@ export class TopicReplicator implements Run {
         this.sourceLayout = layout;
         this.firstNew.of(this.records, layout);
         this.pacing.wake();
-        await this.deleted.keepBeginning(layout);
+        await this.deleted.keepSigns(layout);
         if (signal.aborted) return;
         for (const segment of layout.segments.values()) {
           if (!this.segments.has(segment.segmentId)) this.ownership.takeUp(segment);

@@ -143,3 +143,35 @@ export function prunedAfterRestore(
     return continuity({ entry: 'deleted', note: noteFact(notes, id, record) }).answer === 'wentBack';
   });
 }
+
+/** True if a segment has neither a cursor nor a parent. Only then can the cursors lack a pruned segment without another trace. */
+export function hasOrphan(layout: Segments, records: ReadonlyMap<number, CursorRecord>): boolean {
+  return [...layout.segments.values()].some(
+    (one) =>
+      one.createdAtEpoch > 0 &&
+      !one.parentIds.some((id) => layout.segments.has(id)) &&
+      records.get(one.segmentId)?.createdAtMs !== createdAtMsOf(one),
+  );
+}
+
+/**
+ * Returns the note of the first pruned segment that has replicated entries, and of which the cursors know nothing. They were then
+ * restored. Undefined also if an unfinished cursor of an earlier segment stands for it. Load the cursors after the notes.
+ */
+export function forgottenSegment(
+  layout: Segments,
+  records: ReadonlyMap<number, CursorRecord>,
+  notes: SourceNotes,
+): SourceNotes[number] | undefined {
+  if (!hasOrphan(layout, records)) return undefined;
+  const lastId = Math.max(...layout.segments.keys());
+  const pruned = [...records].filter(([id]) => id < lastId && !layout.segments.has(id));
+  const isKnown = ({ segmentId, createdAtMs }: SourceNotes[number]) =>
+    pruned.some(([id, { createdAtMs: knownMs = 0, drained }]) =>
+      // The cursors of the oldest pruned segments are removed.
+      knownMs > createdAtMs || id === segmentId ? knownMs >= createdAtMs : !drained && id < segmentId,
+    );
+  return notes
+    .filter((note) => note.first && note.segmentId < lastId && !layout.segments.has(note.segmentId) && !isKnown(note))
+    .sort((a, b) => a.segmentId - b.segmentId)[0];
+}
