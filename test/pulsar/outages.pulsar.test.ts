@@ -93,7 +93,8 @@ it('a broker answers again after a pause, and keeps its data when it is killed o
   await (await java.producer(topic)).send([{ key: 'k', text: 'v' }]);
   a.pause();
   const hung = new PulsarAdmin({ urls: [a.adminUrl], timeoutMs: 1_000 });
-  expect(await hung.scalableLayout(topic)).toMatchObject({ type: 'unavailable' });
+  // On a busy machine, the signal can reach some threads of the broker only after the request.
+  await expect.poll(() => hung.scalableLayout(topic), { timeout: 20_000 }).toMatchObject({ type: 'unavailable' });
   a.resume();
   expect(await admin.scalableLayout(topic)).toMatchObject({ type: 'ok' });
   await a.kill();

@@ -103,7 +103,7 @@ export async function untilCopied(replicator: ReplicatorProcess, entries = 20): 
   await replicator.until(`${entries} entries are copied`, ({ topics }) => {
     const all = topics.flatMap(({ directions }) => directions.map(({ counters }) => counters));
     const counts = all.map((one) =>
-      Math.max(one.verbatimEntries + one.parts, (one.verbatimBytes + one.rebatchedBytes) / 1_000),
+      Math.max(one.verbatimEntries + one.parts + one.foundStored, (one.verbatimBytes + one.rebatchedBytes) / 1_000),
     );
     return counts.reduce((sum, count) => sum + count, 0) >= entries;
   });
