@@ -167,10 +167,12 @@ export function forgottenSegment(
   const lastId = Math.max(...layout.segments.keys());
   const pruned = [...records].filter(([id]) => id < lastId && !layout.segments.has(id));
   const isKnown = ({ segmentId, createdAtMs }: SourceNotes[number]) =>
-    pruned.some(([id, { createdAtMs: knownMs = 0, drained }]) =>
-      // The cursors of the oldest pruned segments are removed.
-      knownMs > createdAtMs || id === segmentId ? knownMs >= createdAtMs : !drained && id < segmentId,
-    );
+    pruned.some(([id, { createdAtMs: knownMs = 0, drained }]) => {
+      // The cursor of a later segment is enough, because those of the oldest pruned segments are removed.
+      if (knownMs > createdAtMs) return true;
+      if (id === segmentId) return knownMs === createdAtMs;
+      return !drained && id < segmentId;
+    });
   return notes
     .filter((note) => note.first && note.segmentId < lastId && !layout.segments.has(note.segmentId) && !isKnown(note))
     .sort((a, b) => a.segmentId - b.segmentId)[0];
