@@ -13,14 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'a segment that is being created inherits the subscription just before `end` deletes it, and keeps it',
-    seed: 9_104_432,
-    rules: ['leftovers: after the end'],
-    explains: (plan) => plan.seed === 9_104_432,
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

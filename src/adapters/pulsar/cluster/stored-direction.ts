@@ -1,6 +1,7 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 
 import { resetChanges } from '../../../core/replication/index.js';
+import { systemTimer } from '../../../platform/index.js';
 import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic } from '../admin/index.js';
@@ -15,6 +16,10 @@ import { segmentTopicsOf } from '../subscriptions/index.js';
 import { directionNames, keeperOf, required, topicRequests } from '../topic/index.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
+type TopicNames = { readonly source: string; readonly destination: string };
+
+/** The time that a split, a merge or a change of buckets gets to complete. A broker does not show one that is in progress. */
+const LAYOUT_CHANGE_MS = 1_000;
 
 interface DirectionRecordsOptions {
   /** The name of the topic, `tenant/namespace/name`. */
@@ -76,17 +81,28 @@ export class DirectionRecords {
   /** Forgets what was sent. Without `start`, the subscription on the source keeps its position. */
   async reset(start?: 'earliest' | 'latest'): Promise<void> {
     const { source } = this;
-    if (start === undefined || source === undefined) return this.forget([], resetChanges);
+    const topics = await this.topics();
+    if (start === undefined || source === undefined) {
+      await this.unsubscribeAll(topics, []);
+      return this.forget(resetChanges);
+    }
     if (start === 'earliest' && this.options.as !== undefined) await this.checkQuota(source);
     // A broker may delete the entries of a segment as soon as no subscription needs them.
     if (start === 'earliest') await this.subscribeAtStart(source, this.keeper);
-    await this.forget([this.subscription], (records) => resetChanges(records, start === 'latest'));
+    await this.unsubscribeAll(topics, [this.subscription]);
+    await this.forget((records) => resetChanges(records, start === 'latest'));
     await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
-    await this.unsubscribe(source.admin, (await this.topics()).source, this.keeper);
+    await this.unsubscribe(source.admin, topics.source, this.keeper);
   }
 
   async remove(): Promise<void> {
-    await this.forget([this.subscription, this.keeper], removals);
+    const topics = await this.topics();
+    const unsubscribe = () => this.unsubscribeAll(topics, [this.subscription, this.keeper]);
+    await unsubscribe();
+    // A segment that is being created has inherited the subscriptions. A deletion reaches it only when the layout names it.
+    await new Promise<void>((end) => systemTimer(LAYOUT_CHANGE_MS, end));
+    await unsubscribe();
+    await this.forget(removals);
     if (this.destination === undefined) return;
     const { state } = this.destination;
     const { store } = this;
@@ -96,7 +112,7 @@ export class DirectionRecords {
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
     if (this.options.as === undefined) return;
     const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
-    await this.unsubscribe(this.destination.admin, (await this.topics()).destination, keeper);
+    await this.unsubscribe(this.destination.admin, topics.destination, keeper);
     const records = new MoveRecords(state, store);
     const cutover = await records.cutover();
     // The applications have not left the source, so they need their rights again.
@@ -115,7 +131,7 @@ export class DirectionRecords {
   }
 
   /** The names of both topics with their schemes. The record of a move says which kind each is. */
-  private async topics(): Promise<{ readonly source: string; readonly destination: string }> {
+  private async topics(): Promise<TopicNames> {
     const { topic, as } = this.options;
     if (as === undefined) return { source: `topic://${topic}`, destination: `topic://${topic}` };
     const begun = this.destination && (await new MoveRecords(this.destination.state, this.store).begun());
@@ -131,13 +147,9 @@ export class DirectionRecords {
     return found?.type === 'ok' && found.value.has(this.subscription);
   }
 
-  /** Deletes the pin, the given subscriptions of the source, and the cursors. */
-  private async forget(subscriptions: readonly string[], changesOf: typeof removals): Promise<void> {
+  /** Deletes the notes on the source, and changes the cursors. */
+  private async forget(changesOf: typeof removals): Promise<void> {
     const { source, destination, store } = this;
-    const topics = await this.topics();
-    if (destination !== undefined) await this.unsubscribe(destination.admin, topics.destination, this.pin);
-    if (source !== undefined)
-      for (const name of subscriptions) await this.unsubscribe(source.admin, topics.source, name);
     await source?.state.notes(store).remove();
     if (destination === undefined) return;
     // The cursors go last: after a failure, the next call needs them to find this direction.
@@ -145,6 +157,14 @@ export class DirectionRecords {
     const cursors = destination.state.cursors(store);
     const { type } = await cursors.write(changesOf(await cursors.load()));
     if (type === 'fenced') throw new Error('another reset of this direction runs at the same time. Run it again');
+  }
+
+  /** Deletes the pin on the destination, and the given subscriptions on the source. */
+  private async unsubscribeAll(topics: TopicNames, subscriptions: readonly string[]): Promise<void> {
+    const { source, destination } = this;
+    if (destination !== undefined) await this.unsubscribe(destination.admin, topics.destination, this.pin);
+    if (source !== undefined)
+      for (const name of subscriptions) await this.unsubscribe(source.admin, topics.source, name);
   }
 
   private async unsubscribe(admin: PulsarAdmin, topic: string, subscription: string): Promise<void> {
