@@ -270,3 +270,20 @@ story(
   at(3.9, 'produce', 'a', { ms: 70 }),
   at(5.2, 'produce', 'a', { ms: 15 }),
 );
+
+for (const [keeps, policies] of [
+  ['prunes', PLAIN.policies],
+  ['keeps', KEEPS_ALL],
+] as const) {
+  for (const sleepAfterMs of [5_000, 600_000]) {
+    story(
+      `the backup of a destination has a drained segment that a restored source fills, seals again and ${keeps}, with sleep after ${sleepAfterMs} ms`,
+      { sleepAfterMs, policies },
+      at(0, 'restore', 'a', { ms: 30_000 }),
+      at(1, 'split', 'a'),
+      at(8, 'restore', 'b', { ms: 120_000 }),
+      at(40, 'produce', 'a'),
+      at(60, 'split', 'a'),
+    );
+  }
+}

@@ -15,7 +15,6 @@ import {
   restorableIds,
   type SourceLoss,
   type SourceNotes,
-  sessionRecord,
   stepBack,
   withLoss,
   withStepBack,
@@ -50,15 +49,12 @@ export class DeletedSegments {
     await this.keepBeginning(layout);
   }
 
-  /** Gives a cursor to a pruned segment that a restore has removed from the cursors, so that `close` reports its loss. */
+  /** Gives an unfinished cursor to a pruned segment that the restored cursors have forgotten, so that `close` reports its loss. */
   private async recall(layout: Layout): Promise<void> {
     const notes = hasOrphan(layout, this.host.records) ? await this.host.source.notes?.load() : undefined;
     if (notes === undefined || notes.length === 0) return;
-    const stored = await this.cursors.load();
-    const note = forgottenSegment(layout, stored, notes);
-    if (note === undefined) return;
-    const session = Math.max(1, ...Array.from(stored.values(), (one) => one.session));
-    await this.store(note.segmentId, { ...sessionRecord(session), createdAtMs: note.createdAtMs });
+    const forgotten = forgottenSegment(layout, await this.cursors.load(), notes);
+    if (forgotten !== undefined) await this.store(...forgotten);
   }
 
   private async keepBeginning(layout: Layout): Promise<void> {

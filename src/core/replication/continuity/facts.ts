@@ -4,7 +4,6 @@ import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../ent
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { type Evidence, entryChecksum } from '../cursor/evidence.js';
-import { KEPT_PRUNED } from '../cursor/step-backs.js';
 import type { StoredEntry } from '../remote-values.js';
 import { type ContinuityFacts, continuity, type Verdict } from './decision.js';
 
@@ -125,55 +124,4 @@ export function notedEntry(notes: SourceNotes, segmentId: number, record: Cursor
   const [noted, own] = [noteOf(notes, segmentId, record.createdAtMs)?.lastRead, record.lastRead];
   if (noted?.checksum === undefined || own?.checksum === undefined) return undefined;
   return isSameEntry(noted.position, own.position) && noted.checksum !== own.checksum ? 'gone' : undefined;
-}
-
-/**
- * Of the cursors of pruned segments, returns those that have passed their notes. The source was then restored, and has pruned the
- * segment before a check could see that. Load the notes after the cursors.
- */
-export function prunedAfterRestore(
-  layout: Segments,
-  records: ReadonlyMap<number, CursorRecord>,
-  notes: SourceNotes,
-): readonly (readonly [number, CursorRecord])[] {
-  const mayBeSwept = Math.max(...layout.segments.keys()) + 1 - layout.segments.size > KEPT_PRUNED;
-  return [...records].filter(([id, record]) => {
-    if (record.noted === undefined || segmentFact(layout, id, record.createdAtMs ?? 0) !== 'pruned') return false;
-    if (mayBeSwept && noteOf(notes, id, record.createdAtMs) === undefined) return false;
-    return continuity({ entry: 'deleted', note: noteFact(notes, id, record) }).answer === 'wentBack';
-  });
-}
-
-/** True if a segment has neither a cursor nor a parent. Only then can the cursors lack a pruned segment without another trace. */
-export function hasOrphan(layout: Segments, records: ReadonlyMap<number, CursorRecord>): boolean {
-  return [...layout.segments.values()].some(
-    (one) =>
-      one.createdAtEpoch > 0 &&
-      !one.parentIds.some((id) => layout.segments.has(id)) &&
-      records.get(one.segmentId)?.createdAtMs !== createdAtMsOf(one),
-  );
-}
-
-/**
- * Returns the note of the first pruned segment that has replicated entries, and of which the cursors know nothing. They were then
- * restored. Undefined also if an unfinished cursor of an earlier segment stands for it. Load the cursors after the notes.
- */
-export function forgottenSegment(
-  layout: Segments,
-  records: ReadonlyMap<number, CursorRecord>,
-  notes: SourceNotes,
-): SourceNotes[number] | undefined {
-  if (!hasOrphan(layout, records)) return undefined;
-  const lastId = Math.max(...layout.segments.keys());
-  const pruned = [...records].filter(([id]) => id < lastId && !layout.segments.has(id));
-  const isKnown = ({ segmentId, createdAtMs }: SourceNotes[number]) =>
-    pruned.some(([id, { createdAtMs: knownMs = 0, drained }]) => {
-      // The cursor of a later segment is enough, because those of the oldest pruned segments are removed.
-      if (knownMs > createdAtMs) return true;
-      if (id === segmentId) return knownMs === createdAtMs;
-      return !drained && id < segmentId;
-    });
-  return notes
-    .filter((note) => note.first && note.segmentId < lastId && !layout.segments.has(note.segmentId) && !isKnown(note))
-    .sort((a, b) => a.segmentId - b.segmentId)[0];
 }
