@@ -79,9 +79,10 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   if (sendsAtEnd(loop.seed)) sendToEachSegment();
   if (mix.move !== undefined) await cutOver(world);
   if (world.violations.has('progress: cut-over')) return;
-  await settle(world, (statuses) => [
-    ...unfinishedWork(world, statuses),
-    ...unreportedLosses(world, statuses),
+  await settle(world, ({ healthy, all }) => [
+    ...unfinishedWork(world, healthy),
+    // The manual: `status` shows the problems of all processes. One that is cut off from a cluster can still run other directions.
+    ...unreportedLosses(world, all),
     ...leftovers(world),
   ]);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
@@ -140,7 +141,7 @@ async function tidyUp(world: World): Promise<void> {
   if (lost === undefined) {
     await onEach((topic) => maintenance.repair(topic));
     await onEach((topic) => maintenance.acceptLosses(topic));
-    await settle(world, function* (statuses) {
+    await settle(world, function* ({ healthy: statuses }) {
       for (const { code } of statuses.flatMap(({ problems }) => problems)) {
         const stays = STANDING.includes(code) && code !== 'copiesDiffer';
         if (stays) yield { rule: 'progress: problem stays', text: `${code} stands after accept-loss` };
@@ -160,10 +161,7 @@ async function untilCommandsEnd(world: World): Promise<void> {
 }
 
 /** Waits until no demand is left twice in a row, and reports those that are left at the time limit. */
-async function settle(
-  world: World,
-  demands: (statuses: readonly SupervisorStatus[]) => Iterable<Violation>,
-): Promise<void> {
+async function settle(world: World, demands: (statuses: Statuses) => Iterable<Violation>): Promise<void> {
   const endMs = world.loop.nowMs + SETTLE_MS;
   for (let calm = 0; calm < 2; ) {
     const statuses = await observe(world);
@@ -174,21 +172,29 @@ async function settle(
   }
 }
 
-/** Lets time pass, and judges what must always hold. Returns the status of each process that has no lasting fault. */
-async function observe(world: World): Promise<readonly SupervisorStatus[]> {
-  const statuses: SupervisorStatus[] = [];
+interface Statuses {
+  /** The status of each process that has no lasting fault. */
+  readonly healthy: readonly SupervisorStatus[];
+  readonly all: readonly SupervisorStatus[];
+}
+
+/** Lets time pass, and judges what must always hold. */
+async function observe(world: World): Promise<Statuses> {
+  const healthy: SupervisorStatus[] = [];
+  const all: SupervisorStatus[] = [];
   await world.loop.run(JUDGE_MS);
   for (const program of world.programs) {
     program.askStatus((status) => {
       world.report(judgeStatus(world, program.name, status));
-      if (!world.broken.has(program.name)) statuses.push(status);
+      all.push(status);
+      if (!world.broken.has(program.name)) healthy.push(status);
     });
   }
   await world.loop.run(0);
   world.report([...judgeMessages(world), ...judgePauses(world)]);
-  for (const { code, place } of uses(world.mix, 'smallDestination') ? statuses.flatMap((one) => one.problems) : []) {
+  for (const { code, place } of uses(world.mix, 'smallDestination') ? healthy.flatMap((one) => one.problems) : []) {
     const direction = world.directions.find((one) => isAt(place, one));
     if (code === 'entryHeld' && direction?.from === 'a' && direction.to === 'b') world.maintenance.skip(direction);
   }
-  return statuses;
+  return { healthy, all };
 }
