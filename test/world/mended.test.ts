@@ -35,6 +35,7 @@ it.for([
   [9_104_432, '`end` deletes the subscription from a segment that was being created at the first try'],
   [10_000_498, 'a restored destination has a drained cursor of a segment that a restored source has filled and pruned'],
   [10_000_752, 'a process that is cut off from a third cluster runs a direction alone, and shows its loss'],
+  [10_101_078, 'an active remote segment that is terminated at an empty ledger does not count as empty'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

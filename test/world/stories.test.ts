@@ -287,3 +287,14 @@ for (const [keeps, policies] of [
     );
   }
 }
+
+for (const sleepAfterMs of [undefined, 3_000]) {
+  story(
+    `a remote segment that is terminated at an empty ledger is searched after a reset, with sleep after ${sleepAfterMs} ms`,
+    { sleepAfterMs, policies: KEEPS_ALL, broker: LONG_LEDGERS },
+    at(0, 'produce', 'a'),
+    at(5, 'roll', 'b'),
+    at(6, 'terminateSegment', 'b'),
+    at(6.5, 'reset', 'b', { choice: 1 }),
+  );
+}

@@ -7,7 +7,7 @@ import { messageOf } from '../../../core/errors.js';
 import { allEnded, deferred, orUndefined } from '../../../platform/index.js';
 import type { RemotePin } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
-import { boundAt, entryAt, keeps, lastEntryOf, lastPositionOf } from '../reading/index.js';
+import { boundAt, deletedUpTo, entryAt, entryUpTo, keeps, lastPositionOf } from '../reading/index.js';
 import { RequestError, type TopicRequests } from '../topic/index.js';
 import { type OpenFailure, openFailure } from './failures.js';
 import { isMissing, PinConsumers, type PinPlace } from './pin-consumers.js';
@@ -35,6 +35,8 @@ interface Pinned {
 
 export class TopicPin implements RemotePin {
   readonly consumers: PinConsumers;
+  /** The segments whose end was asked for. */
+  private readonly asked = new Set<number>();
   private ensured: Promise<void> | undefined;
   /** Resolves if the latest `create` has subscribed to each segment, so that only the request to the topic is left. */
   private onAllSegments = deferred<undefined>();
@@ -133,8 +135,14 @@ export class TopicPin implements RemotePin {
     const { client, subscription, topics } = this.place;
     const topic = await topics.of(segmentId);
     if (topic === undefined) return undefined;
-    const isSealed = (await topics.load()).segments.get(segmentId)?.state === 'sealed';
-    return entryAt(await (isSealed ? lastEntryOf : lastPositionOf)(client, topic, subscription));
+    const place = { client, topic, readerName: subscription };
+    // A first send waits for the first answer, and the segment is often empty then. So that needs no further round trip.
+    const deleting = this.asked.has(segmentId) ? undefined : deletedUpTo(place);
+    this.asked.add(segmentId);
+    const [last, deleted] = await Promise.all([lastPositionOf(client, topic, subscription), deleting]);
+    if (deleting !== undefined && hasReached(deleted, boundAt(last))) return entryAt(last);
+    // A segment can be terminated at an empty ledger while the layout still calls it active.
+    return entryUpTo(place, last);
   }
 
   async move(segmentId: number, position: SourcePosition): Promise<void> {
