@@ -90,6 +90,38 @@ describe('the start of a segment replicator', () => {
   );
 });
 
+describe('after an outage of the remote', () => {
+  const isSend = (line: string) => line.startsWith('send');
+
+  /** The first send has failed, and the lane waits to open again. */
+  async function blocked(): Promise<{ stage: SegmentStage; process: Process }> {
+    const { stage, process } = stageOf();
+    await process.start();
+    stage.held.add('sends');
+    await append(stage, 'single 2.7', 'single 2.7');
+    await process.tell({ type: 'result', laneId: 1, result: { type: 'unavailable', reason } });
+    stage.held.add('writes');
+    return { stage, process };
+  }
+
+  it('later entries wait until the cursor has passed the lost ones, which a successor could still read', async () => {
+    const { stage, process } = await blocked();
+    await process.tell({ type: 'acknowledged', position: at(0) });
+    expect(process.counters.lostAtSource).toBe(1);
+    expect((await stage.told(() => stage.advance(1_000))).filter(isSend)).toEqual([]);
+    expect((await stage.told(() => process.written())).filter(isSend)).toHaveLength(1);
+    expect(stage.record?.settled).toEqual(at(0));
+  });
+
+  it('a failed cursor write is repeated as soon as a lane opens', async () => {
+    const { stage, process } = await blocked();
+    await process.tell({ type: 'acknowledged', position: at(0) });
+    await stage.advance(50);
+    await process.written(reason);
+    expect(await stage.told(() => stage.advance(50))).toContain('write 7:0 ...');
+  });
+});
+
 describe('the end of a segment replicator', () => {
   it('a segment replicator that has not started stops immediately, and then ignores all events', async () => {
     const { stage, process } = stageOf();

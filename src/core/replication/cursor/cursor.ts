@@ -255,6 +255,12 @@ export class Cursor {
     this.retryAtMs = retryAt(this.failures++);
   }
 
+  /** Forgets the failed writes, so that the next try does not wait. */
+  retryNow(): void {
+    this.retryAtMs = undefined;
+    this.failures = 0;
+  }
+
   /** The time at which the cursor has to be stored next. */
   get nextAtMs(): number | undefined {
     if (this.out !== undefined) return undefined;

@@ -118,6 +118,8 @@ export class Lanes implements LaneControl {
   opened(event: Opened): void {
     const lane = this.opening(event.laneId);
     if (lane === undefined) return;
+    // The remote is back, and it may have been the reason why the cursor could not be stored.
+    if (lane.failure !== undefined) this.state.cursor.retryNow();
     lane.failure = undefined;
     if (this.copies.opened(lane, event)) this.begin(lane);
   }
@@ -192,7 +194,7 @@ export class Lanes implements LaneControl {
   }
 
   private pump(lane: Lane): void {
-    if (lane.state !== 'open' || !this.state.maySend) return;
+    if (lane.state !== 'open' || !this.state.maySend || this.state.hasUnstoredLoss) return;
     const { failStop } = this.state.start.supports;
     while (lane.queue.size > 0 && (failStop || (lane.inFlight.size === 0 && lane.ignored === 0))) {
       const send = lane.queue.shift() as LaneSend;

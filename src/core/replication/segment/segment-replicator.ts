@@ -268,6 +268,7 @@ export class SegmentReplicator {
     this.endRefusal();
     this.planner.releaseUnused();
     this.moveCursor();
+    this.gaps.storeLoss();
     if (this.mayRead) this.read();
     this.write();
     this.setTimer();

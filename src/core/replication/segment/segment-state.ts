@@ -54,6 +54,11 @@ export class SegmentState {
   planFrom = 0;
   /** True if a previous process may still send an entry that this process has skipped. */
   mustSupersede = false;
+  /**
+   * True from a certain loss until the cursor is stored. Nothing is sent meanwhile, because retention may have kept the entries,
+   * and a successor would then send them after later ones.
+   */
+  hasUnstoredLoss = false;
   /** See `SegmentReport.expiredAtMs`. */
   expiredAtMs: number | undefined;
   /** The latest event `limit`, or else the start. */

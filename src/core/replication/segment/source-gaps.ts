@@ -68,7 +68,19 @@ export class SourceGaps {
   }
 
   reportLoss(from: SourcePosition | undefined, to: SourcePosition): void {
+    this.state.hasUnstoredLoss = true;
     this.record({ certainty: 'certain', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to });
+  }
+
+  /** Stores the cursor after a loss without delay, and then lets the lanes send again. */
+  storeLoss(): void {
+    const { state, lanes } = this;
+    if (!state.hasUnstoredLoss || state.cursor.isWriting) return;
+    if (!state.cursor.isClean) return state.cursor.writeSoon();
+    // An earlier entry in flight keeps the cursor before the lost ones.
+    if (lanes.inFlight > 0) return;
+    state.hasUnstoredLoss = false;
+    lanes.pumpAll();
   }
 
   private record(loss: SourceLoss): void {
