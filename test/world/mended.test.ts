@@ -37,6 +37,7 @@ it.for([
   [10_000_752, 'a process that is cut off from a third cluster runs a direction alone, and shows its loss'],
   [10_101_078, 'an active remote segment that is terminated at an empty ledger does not count as empty'],
   [10_101_339, 'entries that were reported as lost do not arrive after later ones'],
+  [10_101_540, 'a move begins when the operator has split the terminated segment that the status names'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -99,6 +99,8 @@ async function cutOver(world: World): Promise<void> {
     for (let attempts = 0; attempts < 3; attempts++) {
       // Without a super-user, a long absence can be reported as a possible loss, which stops a cut-over until it is accepted.
       if (attempts > 0 && !mix.broker.hasSuperUser) for (const topic of left()) world.maintenance.acceptLosses(topic);
+      const [status] = attempts > 0 && left().length > 0 ? (await observe(world)).healthy : [];
+      if (status && world.maintenance.splitNamedSegments(status) > 0) await world.loop.run(RESTART_MS);
       await untilCommandsEnd(world);
       for (const topic of left()) cutovers.cutOver(topic);
       await untilCommandsEnd(world);

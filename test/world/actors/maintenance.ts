@@ -1,5 +1,6 @@
 /** The commands with which the operator looks after replication: check, pause, skip, accept-loss, reset, repair and end. */
 import { askMembers, type PulsarConnection, storeOf } from '../../../src/adapters/pulsar/cluster/index.js';
+import type { SupervisorStatus } from '../../../src/index.js';
 import type { Broker } from '../broker/broker.js';
 import { missingOf } from '../judges/copies.js';
 import type { Direction, Reset } from '../judges/record.js';
@@ -80,6 +81,17 @@ export class Maintenance {
       });
     }
     loop.after(10_000, () => this.unloadWhenStuck(broker, segment));
+  }
+
+  /** The manual: a move does not replace a terminated segment of its source. Splits those that a status names, and counts them. */
+  splitNamedSegments({ problems }: SupervisorStatus): number {
+    const named = problems.flatMap(({ code, cause, place }) => {
+      const segmentId = /segment (\d+) is active, but terminated and empty/.exec(cause)?.[1];
+      return code === 'moveRefused' && segmentId && place.topic ? [[place.topic, Number(segmentId)] as const] : [];
+    });
+    for (const [topic, segmentId] of named)
+      this.world.broker('a').controller.change(topic, { type: 'split', segmentIds: [segmentId] }, () => undefined);
+    return named.length;
   }
 
   /** A command that fails may have closed the reports too. */
