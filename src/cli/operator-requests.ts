@@ -72,6 +72,7 @@ export interface OperatedTopics {
 
 export interface OperatedDirection {
   readonly replicator: Pick<Replicator, 'status' | 'skip'> | undefined;
+  readonly isHalted?: boolean;
   halt(): Promise<void>;
   release(): void;
 }
@@ -138,9 +139,13 @@ export function answerOperators(
 async function act(request: DirectionRequest, direction: OperatedDirection | undefined): Promise<object> {
   const { action } = request;
   if (action === 'skip') return { skipped: skipHeld(direction?.replicator, request) };
-  if (action === 'halt') await direction?.halt();
-  else if (action === 'release') direction?.release();
-  else throw new NewerVersionError(`the request has the unknown action ${show(action)}`);
+  if (action === 'halt') {
+    const wasRunning = direction?.isHalted === false;
+    await direction?.halt();
+    return { wasRunning };
+  }
+  if (action !== 'release') throw new NewerVersionError(`the request has the unknown action ${show(action)}`);
+  direction?.release();
   return {};
 }
 

@@ -25,7 +25,7 @@ export interface StoredDirection {
   compare<T>(compare: (ports: AuditPorts, repair: RepairPorts | undefined) => Promise<T>): Promise<T>;
   /** Calls `work` with the cursors of the direction. */
   withCursors<T>(work: (cursors: CursorStore) => Promise<T>): Promise<T>;
-  /** Runs `work` while no other process replicates the direction. Rejects if that is not certain. */
+  /** Runs `work` while no other process replicates the direction, and again if one has started meanwhile. Rejects if that is not certain. */
   whileHalted<T>(work: () => Promise<T>): Promise<T>;
   /** Forgets what was sent. Without `start`, replication continues after the last acknowledged entry. Needs `whileHalted`. */
   reset(start?: 'earliest' | 'latest'): Promise<void>;

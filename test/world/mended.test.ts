@@ -38,6 +38,7 @@ it.for([
   [10_101_078, 'an active remote segment that is terminated at an empty ledger does not count as empty'],
   [10_101_339, 'entries that were reported as lost do not arrive after later ones'],
   [10_101_540, 'a move begins when the operator has split the terminated segment that the status names'],
+  [10_102_336, 'a process that starts during a reset to the end leaves no cursor behind'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

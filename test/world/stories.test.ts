@@ -298,3 +298,14 @@ for (const sleepAfterMs of [undefined, 3_000]) {
     at(6.5, 'reset', 'b', { choice: 1 }),
   );
 }
+
+for (const afterMs of [-30, 0, 30, 60]) {
+  story(
+    `a reset to the end begins ${afterMs} ms after the start of a process`,
+    { features: ['resets', 'resetsToEnd'] },
+    at(0, 'produce', 'a'),
+    at(5, 'stopAllProcesses', 'a', { ms: 20_000 }),
+    at(10, 'produce', 'a'),
+    at(25 + afterMs / 1_000, 'reset', 'b', { choice: 1 }),
+  );
+}

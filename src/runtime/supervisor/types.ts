@@ -212,6 +212,8 @@ export interface DirectionControl {
    * at `release`, or after `timeoutMs`; default 60,000.
    */
   halt(timeoutMs?: number): Promise<void>;
+  /** @internal True from `halt` until the replicator may start again. */
+  readonly isHalted?: boolean;
   release(): void;
 }
 

@@ -19,6 +19,8 @@ type Clusters = ReadonlyMap<string, OperatedCluster>;
 
 /** The longest time for which a reset may stop replication, in milliseconds. */
 export const HALT_MS = 60_000;
+/** A reset gives up if processes keep starting while it runs. */
+const MAX_REPEATS = 3;
 /** The time for all processes to stop replicating a direction. It exceeds the 15 seconds needed to detect a killed process. */
 const LEAVE = { timeoutMs: 20_000, intervalMs: 500 };
 /** Never aborts: an operation that changes a cluster runs to its end. */
@@ -103,11 +105,21 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
     },
     withCursors: (work) => work(state().cursors(store)),
     async whileHalted(work) {
-      const resumesAtMs = systemClock.now() + HALT_MS;
+      const halt = async () => {
+        const resumesAtMs = systemClock.now() + HALT_MS;
+        const answers = (await ask('halt')) as readonly ({ readonly wasRunning?: boolean } | undefined)[];
+        return { resumesAtMs, hasFoundOne: answers.some((answer) => answer?.wasRunning) };
+      };
       try {
-        await ask('halt');
+        let { resumesAtMs } = await halt();
         const result = await work();
-        if (systemClock.now() <= resumesAtMs) return result;
+        // A process that has started meanwhile was not halted, and may have stored a cursor. So the work is repeated without it.
+        for (let repeats = 0; systemClock.now() <= resumesAtMs && repeats < MAX_REPEATS; repeats++) {
+          const again = await halt();
+          if (!again.hasFoundOne) return result;
+          resumesAtMs = again.resumesAtMs;
+          await work();
+        }
         throw new Error('replication resumed before the reset was complete. Run it again');
       } finally {
         // If this request fails, the processes resume by themselves after a minute.
