@@ -39,6 +39,7 @@ it.for([
   [10_101_339, 'entries that were reported as lost do not arrive after later ones'],
   [10_101_540, 'a move begins when the operator has split the terminated segment that the status names'],
   [10_102_336, 'a process that starts during a reset to the end leaves no cursor behind'],
+  [10_002_363, 'a reset continues a segment whose pin a stopped process has moved because of a full quota'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -4,7 +4,6 @@ import { judgePauses } from './judges/commands.js';
 import { leftAfterEnd, leftovers } from './judges/leftovers.js';
 import { judgeMessages } from './judges/messages.js';
 import { STANDING, terminatedSegments, unfinishedWork } from './judges/progress.js';
-import { isAt } from './judges/record.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
 import type { Violation } from './judges/violation.js';
 import { Loop } from './machine/loop.js';
@@ -194,9 +193,6 @@ async function observe(world: World): Promise<Statuses> {
   }
   await world.loop.run(0);
   world.report([...judgeMessages(world), ...judgePauses(world)]);
-  for (const { code, place } of uses(world.mix, 'smallDestination') ? healthy.flatMap((one) => one.problems) : []) {
-    const direction = world.directions.find((one) => isAt(place, one));
-    if (code === 'entryHeld' && direction?.from === 'a' && direction.to === 'b') world.maintenance.skip(direction);
-  }
+  for (const problem of healthy.flatMap((one) => one.problems)) world.maintenance.followRemedy(problem);
   return { healthy, all };
 }

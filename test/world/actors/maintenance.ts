@@ -3,7 +3,7 @@ import { askMembers, type PulsarConnection, storeOf } from '../../../src/adapter
 import type { SupervisorStatus } from '../../../src/index.js';
 import type { Broker } from '../broker/broker.js';
 import { missingOf } from '../judges/copies.js';
-import type { Direction, Reset } from '../judges/record.js';
+import { type Direction, isAt, type Reset } from '../judges/record.js';
 import { uses } from '../plan/features.js';
 import { chosen, type Happening } from '../plan/happening.js';
 import type { World } from '../world.js';
@@ -50,6 +50,18 @@ export class Maintenance {
   /** The manual: a restored destination has the pauses of its backup again. */
   resumeAfterRestore(cluster: string): void {
     for (const direction of this.everPaused) if (direction.to === cluster) this.resume(direction);
+  }
+
+  /** Does what the status asks for, in the situations for which the manual needs an operator. */
+  followRemedy({ code, cause, place }: SupervisorStatus['problems'][number]): void {
+    const { directions, mix, record } = this.world;
+    const direction = directions.find((one) => isAt(place, one));
+    if (direction === undefined) return;
+    const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
+    if (code === 'entryHeld' && isTooSmall) this.skip(direction);
+    // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
+    const isPinLost = code === 'segmentStopped' && cause.startsWith('pinLost');
+    if (isPinLost && record.counts.has('broker:quotaRefusal')) this.resetDirection(direction, undefined);
   }
 
   /** Asks the processes to skip the entries that they hold. */
@@ -109,11 +121,15 @@ export class Maintenance {
   }
 
   reset(happening: Happening): void {
-    const { mix, operator, product, record, loop } = this.world;
     const { topic, choice } = happening;
     const { from, to } = chosen(happening, this.world.directions) ?? { from: 'a', to: 'b' };
+    const startAt = choice % 3 === 0 ? undefined : uses(this.world.mix, 'resetsToEnd') ? 'latest' : 'earliest';
+    this.resetDirection({ topic, from, to }, startAt);
+  }
+
+  private resetDirection({ topic, from, to }: Direction, startAt: Reset['startAt']): void {
+    const { operator, product, record, loop } = this.world;
     if (!this.take(`reset ${topic}`)) return;
-    const startAt = choice % 3 === 0 ? undefined : uses(mix, 'resetsToEnd') ? 'latest' : 'earliest';
     const reset: Reset = { topic, from, to, startAt, fromMs: loop.nowMs, untilMs: Number.POSITIVE_INFINITY };
     record.resets.push(reset);
     const work = async (process: string) => {

@@ -64,6 +64,7 @@ export class Producers {
     const { stored, isTerminated } = this.topic;
     if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
     if (this.topic.isOverQuota) {
+      this.topic.broker.observer.onNote?.('quotaRefusal');
       const holds = this.topic.policies.backlogQuota?.policy === 'producer_request_hold';
       return new Refusal(
         holds ? CODE.quotaHold : CODE.quotaException,

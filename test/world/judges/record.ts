@@ -47,7 +47,7 @@ export interface Cause {
 }
 
 export interface Reset extends Direction {
-  readonly startAt: string | undefined;
+  readonly startAt: 'earliest' | 'latest' | undefined;
   readonly fromMs: number;
   untilMs: number;
   hasFailed?: true;
