@@ -218,7 +218,9 @@ class LogSession<Verdict> {
 
   append(key: string, value: object | undefined): Promise<Verdict> {
     const { producer } = this;
-    if (producer === undefined || !this.isOpen) return Promise.reject(new Error('the state topic is not open'));
+    // The reason tells the caller whether a compaction has ended the session, after which it may try again at once.
+    if (!this.isOpen) return Promise.reject(this.ending.signal.reason);
+    if (producer === undefined) return Promise.reject(new Error('the state topic is not open'));
     const { now } = this.options.clock;
     const sequenceId = ++this.sequenceId;
     const outer = { producerName: this.writer, sequenceId, publishTimeMs: now(), partitionKey: key };
@@ -266,8 +268,9 @@ class LogSession<Verdict> {
 
   async end(reason: string | Overtaken): Promise<void> {
     if (!this.isOpen) return;
-    this.ending.abort();
-    for (const { reject } of this.pending.values()) reject(typeof reason === 'string' ? new Error(reason) : reason);
+    const error = typeof reason === 'string' ? new Error(reason) : reason;
+    this.ending.abort(error);
+    for (const { reject } of this.pending.values()) reject(error);
     this.pending.clear();
     await this.closeBoth();
   }
