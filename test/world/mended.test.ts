@@ -41,6 +41,7 @@ it.for([
   [10_102_336, 'a process that starts during a reset to the end leaves no cursor behind'],
   [10_002_363, 'a reset continues a segment whose pin a stopped process has moved because of a full quota'],
   [10_002_972, 'a compaction that overtakes a reader before its first write does not fail a check'],
+  [10_003_937, '`verify` may miss deleted copies after the report of a possible loss'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -87,6 +87,8 @@ export function* judgeVerdicts(world: World): Iterable<Violation> {
     if (record.resets.some((one) => isAt(one, verdict) && one.startAt !== 'earliest')) continue;
     // The judge of messages decides whether a second copy is excused. It is out of order, and can make deleted ones seem missing.
     if (hasDuplicate(world, verdict)) continue;
+    // The manual: after a reported loss, even a possible one, deleted copies of earlier messages count as missing.
+    if (verdict.lacksOnlyAfterLoss) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }
