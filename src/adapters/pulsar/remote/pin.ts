@@ -35,7 +35,7 @@ interface Pinned {
 
 export class TopicPin implements RemotePin {
   readonly consumers: PinConsumers;
-  /** The segments whose end was asked for. */
+  /** The segments for which `end` was called before. */
   private readonly asked = new Set<number>();
   private ensured: Promise<void> | undefined;
   /** Resolves if the latest `create` has subscribed to each segment, so that only the request to the topic is left. */

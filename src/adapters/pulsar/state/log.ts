@@ -218,7 +218,7 @@ class LogSession<Verdict> {
 
   append(key: string, value: object | undefined): Promise<Verdict> {
     const { producer } = this;
-    // The reason tells the caller whether a compaction has ended the session, after which it may try again at once.
+    // The error shows whether a compaction has ended the session. In that case, the caller tries again at once.
     if (!this.isOpen) return Promise.reject(this.ending.signal.reason);
     if (producer === undefined) return Promise.reject(new Error('the state topic is not open'));
     const { now } = this.options.clock;
