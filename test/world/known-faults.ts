@@ -13,32 +13,7 @@ export interface KnownFault {
   explains(plan: Plan, violations: readonly Violation[]): boolean;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  {
-    what: 'a segment stops with `pinLost` after orderly stops and changes of the layout',
-    seed: 10_004_343,
-    rules: ['progress: stuck'],
-    explains: (plan) => plan.seed === 10_004_343,
-  },
-  {
-    what: 'a source that was never restored is reported as having gone back in time, after unloads',
-    seed: 10_004_765,
-    rules: ['truth: false loss'],
-    explains: (plan) => plan.seed === 10_004_765,
-  },
-  {
-    what: 'the pin stays behind on an active segment, after stops and unloads',
-    seed: 10_104_616,
-    rules: ['leftovers: backlog'],
-    explains: (plan) => plan.seed === 10_104_616,
-  },
-  {
-    what: 'a message is stored twice after a reset, while the layouts change',
-    seed: 10_104_951,
-    rules: ['messages: duplicate'],
-    explains: (plan) => plan.seed === 10_104_951,
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
   return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));

@@ -42,6 +42,10 @@ it.for([
   [10_002_363, 'a reset continues a segment whose pin a stopped process has moved because of a full quota'],
   [10_002_972, 'a compaction that overtakes a reader before its first write does not fail a check'],
   [10_003_937, '`verify` may miss deleted copies after the report of a possible loss'],
+  [10_004_343, 'a process does not release the pin on which another one has just begun to rely'],
+  [10_004_765, 'a note that has waited for the state topic does not replace a later one'],
+  [10_104_616, 'a message whose last chunks are lost does not hold back the pin for an hour'],
+  [10_104_951, 'a reset may send a message again whose first chunk the destination has deleted'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

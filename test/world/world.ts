@@ -131,6 +131,11 @@ export class World {
         this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat());
       },
       onDeleted(entries) {
+        // No consumer can get a copy whose first chunk is deleted. The uuid of a copy is its payload, `@` and its origin.
+        for (const { chunk } of entries.filter(({ origin }) => origin !== undefined)) {
+          const message = chunk?.id === 0 ? record.messages.get(chunk.uuid.replace(/@.*/, '')) : undefined;
+          message?.deletions.push({ cluster: name, atMs: loop.nowMs });
+        }
         for (const message of entries.flatMap(({ payloads }) =>
           payloads.flatMap((one) => record.messages.get(one) ?? []),
         )) {

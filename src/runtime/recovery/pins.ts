@@ -48,9 +48,19 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
     const source = host.sourceLayout();
     return pin.release !== undefined && source !== undefined && isPinUnused(source, host.records, host.isMove);
   };
+  // Another process that is just opening a lane relies on this one's connection to the pin, and has not stored its checkpoint yet.
+  // After the offer, it connects itself, and the remote keeps the pin. The wait is for one that has come before the offer.
+  const releaseWhileRunning = async () => {
+    const ids = [...(host.sourceLayout()?.segments.keys() ?? [])];
+    if (pin.offer && ids.some((id) => !host.drivers.has(id) && !host.records.get(id)?.drained)) {
+      await orUndefined(async () => pin.offer?.());
+      await clock.sleep(delayMs, signal);
+    }
+    return release();
+  };
   try {
     // Advancing creates the pin, so that is left out while it is unused, unless it could not be released.
-    for (let isKept = false; ; isKept = seemsUnused() && !(await release())) {
+    for (let isKept = false; ; isKept = seemsUnused() && !(await releaseWhileRunning())) {
       await host.pacing.interval(delayMs, signal, pin, IDLE_FACTOR);
       const advancing = isKept || !seemsUnused() ? advance() : undefined;
       if (advancing) await orAborted(advancing, signal).catch(() => within(clock, STOPPING_MS, () => advancing));

@@ -203,6 +203,16 @@ describe('limits for incomplete messages (R6 chunks)', () => {
     },
   );
 
+  it('a message whose next chunks may be lost waits only for a minute, and a later one for the full time', () => {
+    const stage = new Stage({ chunkExpiryMs: 3_600_000, maxSpanEntries: 100 });
+    stage.add('cut 1/2');
+    stage.chunking.lostNext();
+    stage.add('later 1/2');
+    expect(stage.chunking.due(WAITING)).toBe(60_000);
+    stage.nowMs = 60_000;
+    expect([stage.chunking.due(WAITING), stage.news]).toEqual([3_600_000, ['gave up cut from 0']]);
+  });
+
   it('a complete message is never given up, and a recent one not together with an old one', () => {
     const stage = new Stage({ chunkExpiryMs: 1_000, maxSpanEntries: 3 });
     stage.store(stage.add('dead 1/2'), stage.add('-'), stage.add('m 1/2'));

@@ -33,6 +33,8 @@ const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number 
 
 export class StateNotes {
   private syncing: Promise<void> | undefined;
+  /** By segment: the note that was given last, while its write waits for the state topic. */
+  private readonly waiting = new Map<number, Stored>();
 
   constructor(
     private readonly store: string,
@@ -58,8 +60,12 @@ export class StateNotes {
 
   /** Extends the note of a segment, unless it covers the given one already. */
   async write(note: Stored): Promise<void> {
-    if (!this.log.isFollowing) await this.log.sync();
     const { segmentId, session } = note;
+    this.waiting.set(segmentId, note);
+    if (!this.log.isFollowing) await this.log.sync();
+    // The later note has the same key, and may still be on its way to the broker.
+    if (this.waiting.get(segmentId) !== note) throw new Error(`a later note of segment ${segmentId} was written first`);
+    this.waiting.delete(segmentId);
     const others = this.known(`${segmentId}.`);
     const known = noteOf(others, segmentId, note.createdAtMs);
     if (known !== undefined && hasReached(known.last, note.last)) return;

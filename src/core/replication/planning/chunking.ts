@@ -9,6 +9,9 @@ import type { ChunkedMessage, EntryRecord } from '../segment/entry-record.js';
 import type { SegmentReplicatorStart } from '../segment/segment-events.js';
 import type { SegmentState } from '../segment/segment-state.js';
 
+/** How long a message waits for chunks that may be among lost entries, in milliseconds. It holds back the cursor and the pin. */
+const AFTER_LOSS_MS = 60_000;
+
 export class Chunking {
   /** Chunked messages that the remote has not fully stored yet, keyed by uuid, oldest first. */
   private readonly messages = new Map<string, ChunkedMessage>();
@@ -41,6 +44,7 @@ export class Chunking {
         uuid,
         numChunks,
         openedAtMs: this.waitedMs,
+        expiryMs: this.state.options.chunkExpiryMs,
         first: record.position,
         before: this.state.before(record),
         records: [],
@@ -119,6 +123,11 @@ export class Chunking {
     if (message !== undefined) this.giveUp(message);
   }
 
+  /** Call this when the source has lost entries after all that were read. */
+  lostNext(): void {
+    for (const message of this.messages.values()) message.expiryMs = Math.min(message.expiryMs, AFTER_LOSS_MS);
+  }
+
   /** Call this at the end of the source segment. Stops waiting for the missing chunks of incomplete messages. */
   ended(): void {
     for (const message of [...this.messages.values()]) {
@@ -138,15 +147,15 @@ export class Chunking {
     readonly isPlanned: boolean;
     readonly awaitsEntries: boolean;
   }): number | undefined {
-    const { chunkExpiryMs, maxSpanEntries } = this.state.options;
+    const { maxSpanEntries } = this.state.options;
     const { nowMs, window } = this.state;
     const { waitedMs } = this;
     this.blockedMs = nowMs - waitedMs;
     this.blockedSinceMs = isPlanned && awaitsEntries ? undefined : nowMs;
     for (const message of isPlanned ? this.messages.values() : []) {
-      const { records, numChunks, openedAtMs, stored } = message;
+      const { records, numChunks, openedAtMs, expiryMs, stored } = message;
       if (records.length === numChunks || records.some(({ sends }) => sends.length > 0)) continue;
-      const expiresAtMs = openedAtMs + chunkExpiryMs + this.blockedMs;
+      const expiresAtMs = openedAtMs + expiryMs + this.blockedMs;
       const isFar = window.end - (records[0]?.index ?? window.end) >= maxSpanEntries && stored.size > 0;
       if (!isFar && !awaitsEntries) return undefined;
       if (!isFar && expiresAtMs > nowMs) return expiresAtMs;

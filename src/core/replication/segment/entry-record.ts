@@ -58,6 +58,8 @@ export interface ChunkedMessage {
   readonly numChunks: number;
   /** On the clock of `Chunking`, which counts only the waits for the source. */
   openedAtMs: number;
+  /** For how long missing chunks are awaited. */
+  expiryMs: number;
   readonly first: SourcePosition;
   /** The position of the source entry before the first chunk; undefined if there is none. */
   readonly before: SourcePosition | undefined;

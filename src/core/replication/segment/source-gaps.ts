@@ -54,8 +54,11 @@ export class SourceGaps {
 
   /** Continues after a range in which the source has no entries any more. */
   passGap(upTo: SourcePosition, loss: SourceLoss | undefined): void {
-    if (loss !== undefined) this.state.passedOver();
-    if (loss !== undefined) this.record(loss);
+    if (loss !== undefined) {
+      this.state.passedOver();
+      this.record(loss);
+      this.chunking.lostNext();
+    }
     const { cursor, window } = this.state;
     cursor.passEmpty(upTo, window.size === 0 ? undefined : window.at(window.end - 1).position);
   }
