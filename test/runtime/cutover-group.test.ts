@@ -20,6 +20,8 @@ class Group {
   /** Returns false to let the switch report success without an effect. */
   onSwitch = (_to: string): boolean | Promise<boolean> => true;
   plan: readonly InventoryItem[] = [];
+  /** The calls that have checked and counted the clients of the topic `a` on the source. */
+  readonly looks: string[] = [];
   /** Replaces ports of a topic. */
   portsOf = (_topic: string, _ports: CutoverPorts): Partial<CutoverPorts> => ({});
   readonly steps: string[] = [];
@@ -69,9 +71,15 @@ class Group {
       ports: { ...ports, ...this.portsOf(topic, ports as CutoverPorts) } as CutoverPorts,
       record: { load: async () => this.groups.get(topic), store: (one) => change(() => this.groups.set(topic, one)) },
       clients: {
-        plan: async () => this.plan,
+        plan: async () => {
+          if (topic === 'a') this.looks.push('check');
+          return this.plan;
+        },
         connectedTo: async (end) => (this.isConnected(topic, end) ? ['a client'] : []),
-        count: async (end) => new Map(this.isConnected(topic, end) ? [['a producer', 1]] : []),
+        count: async (end) => {
+          if (topic === 'a' && end === 'source') this.looks.push('count');
+          return new Map(this.isConnected(topic, end) ? [['a producer', 1]] : []);
+        },
         disconnect: async () => undefined,
       },
     };
@@ -162,6 +170,11 @@ describe('the arrival of the clients', () => {
       expect.stringContaining('1 of 2 clients have arrived on the destination. Waiting up to 90 s'),
       '2 of 2 clients have arrived on the destination',
     ]);
+  });
+
+  it.each([{}, { confirm: async () => undefined }])('a counted client is checked afterwards, with %o', async (more) => {
+    const group = new Group();
+    expect([await group.run('cut', ALL, more), group.looks.slice(-2)]).toEqual(['ended', ['count', 'check']]);
   });
 
   it('a cut-over is unfinished until a client shows that the switch has had an effect', async () => {

@@ -128,6 +128,8 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
 async function stopClients(group: GroupRun): Promise<void> {
   const { pending, options, treatment } = group;
   const { signal, confirm } = options;
+  // The count comes first, because the operator takes a counted client for a checked one.
+  const checkLast = (one: MemberRun) => treatment.count(one).then(() => treatment.plan(one));
   if (pending.length > 1 || treatment.keepsClients || pending.some(({ ports }) => ports.positions)) {
     // The first topics were prepared long ago if the last ones were large, and so was a comparison before its positions.
     await group.limited('the preparation', async () => {
@@ -135,14 +137,13 @@ async function stopClients(group: GroupRun): Promise<void> {
       await onAll(pending, async (one) => {
         await one.run.checkInventory();
         await prepareSubscriptions(one.run);
-        await treatment.plan(one);
+        await (confirm === undefined ? checkLast(one) : treatment.plan(one));
       });
     });
   }
   await confirm?.(new Map(pending.map(({ topic, clientPlan }) => [topic, clientPlan])));
   // An operator can take long to answer, and other clients or ledgers come meanwhile.
-  if (confirm !== undefined) await onAll(pending, (one) => treatment.plan(one));
-  await onAll(pending, (one) => treatment.count(one));
+  if (confirm !== undefined) await onAll(pending, checkLast);
   signal.throwIfAborted();
   group.mayWait = true;
   await group.enter('stopping');

@@ -199,8 +199,9 @@ export class TopicReplicator implements Run {
     this.segments.get(finderId)?.abandon();
     const isNew = (segmentId: number, { stepBack }: CursorRecord) =>
       stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
-    if (![...rewinds].some((one) => isNew(...one))) {
-      // Such records would hide that the store has lost later ones. The load notices that, and ends this run.
+    if (![...rewinds].some(([id, record]) => isNew(id, record) && record.stepBack?.side !== 'remote')) {
+      // The store may have gone back with the remote, and its cursors then say exactly what the remote has. The load notices that,
+      // and ends this run. Only a step back of the source must be stored first, because those cursors may not show it.
       await this.retry('the cursors', signal, () => this.ownership.cursors.load());
       if (signal.aborted) return;
     }

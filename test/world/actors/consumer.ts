@@ -15,7 +15,10 @@ const POLL_MS = 2_000;
 
 export class Consumer {
   /** The connections, by the name of the segment. */
-  private readonly open = new Map<string, { readonly subscription: Subscription; readonly connected: Connected }>();
+  private readonly open = new Map<
+    string,
+    { readonly subscription: Subscription; readonly connected: Connected; readonly atMs: number }
+  >();
   private readonly dice: Dice;
   /** What a client keeps across its connections: the schemas by version, and for each partition the id up to which it discards. */
   private readonly memory = { schemas: new Map<number, string | undefined>(), ids: new Map<string, Position>() };
@@ -37,8 +40,9 @@ export class Consumer {
     broker.loop.every(POLL_MS, () => this.poll());
   }
 
-  get isConnected(): boolean {
-    return this.open.size > 0;
+  /** Since when it has had a connection; infinite if it has none. */
+  get connectedAtMs(): number {
+    return Math.min(...Array.from(this.open.values(), ({ atMs }) => atMs));
   }
 
   /** Stays connected, and takes no more messages for a time. */
@@ -96,7 +100,7 @@ export class Consumer {
     };
     subscription.add(connected, type);
     subscription.flowAtMs = this.broker.loop.nowMs;
-    return this.open.set(name, { subscription, connected }).get(name);
+    return this.open.set(name, { subscription, connected, atMs: this.broker.loop.nowMs }).get(name);
   }
 
   private disconnect(name: string): void {

@@ -12,6 +12,8 @@ type Address = 'source' | 'closed' | 'destination';
 
 /** A command that runs may keep the address closed for this time. The limits of all its steps together are below that. */
 const CLOSED_MS = 420_000;
+/** The last check of the clients ends at most this long before the address closes. */
+const LAST_CHECK_MS = 1_000;
 const PATIENCE_MS = 600_000;
 const USED_MEANWHILE = /source: \d+ messages not compared \(deleted\)\. To go on|are acknowledged or deleted there/;
 
@@ -120,8 +122,10 @@ export class Cutovers {
     const switchAddress = async (to: Address) => {
       loop.after(0, () => {
         loop.trace(() => `the address is switched to: ${to}`);
-        // The manual: no check sees a client that is not connected, so the operator has to restart it.
-        const unseen = topics.filter((topic) => this.world.consumers.get(topic)?.isConnected === false);
+        // The manual: no check sees a client that is not connected, or that connects after it. The operator has to restart it.
+        const unseen = topics.filter(
+          (topic) => (this.world.consumers.get(topic)?.connectedAtMs ?? 0) > loop.nowMs - LAST_CHECK_MS,
+        );
         if (this.address === 'source' && to === 'closed') this.lead(unseen, to, true);
         this.address = to;
         this.lead(topics, to);
