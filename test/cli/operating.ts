@@ -86,6 +86,7 @@ export function adminOf(
     },
     namespacePolicies: async () => ({ type: 'ok', value: { message_ttl_in_seconds: 3_600, backlog_quota_map: {} } }),
     read: async () => ({ type: 'notFound', reason: 'a scalable topic has no policies of its own' }),
+    readTopic: async (_, __, parse) => ({ type: 'ok', value: parse({ subscriptions: {} }) }),
     namespacePolicy: async () => ({ type: 'ok', value: undefined }),
     brokerConfiguration: async () => ({ type: 'unauthorized', reason: 'not a super-user' }),
   };

@@ -316,6 +316,20 @@ it('after a fully acknowledged segment was unloaded, lastPosition() is not after
   expect((await sourceOf(topic).lastPosition(0)) ?? last).toEqual(last);
 });
 
+it('a source deletes the temporary subscription of a reset only if that is no longer connected', async () => {
+  const topic = await Topic.create(cluster, 1);
+  const requests = topicRequests(new PulsarAdmin({ urls: [cluster.adminUrl] }), topic.name);
+  const subscription = 'isthmus.b.starting';
+  await requests.ensureSubscription(subscription);
+  const events = { onEntry: () => undefined, onClosed: () => undefined };
+  const reset = await client().subscribe({ topic: await topic.segmentTopic(0), subscription, durable: true }, events);
+  await subscribe(sourceOf(topic));
+  expect([reset.type, await requests.hasSubscription(subscription)]).toEqual(['subscribed', true]);
+  if (reset.type === 'subscribed') await reset.consumer.close();
+  await subscribe(sourceOf(topic));
+  expect(await requests.hasSubscription(subscription)).toBe(false);
+});
+
 it('a new subscription with startAt latest starts after the stored entries', async () => {
   const topic = await Topic.create(cluster);
   await append(topic, 0, 4);

@@ -47,6 +47,7 @@ it.for([
   [10_104_616, 'a message whose last chunks are lost does not hold back the pin for an hour'],
   [10_104_951, 'a reset may send a message again whose first chunk the destination has deleted'],
   [11_000_112, 'a restored destination that has deleted all its copies gets only what its restored cursor lacks'],
+  [11_000_883, 'a process that starts during a reset leaves the subscription that keeps the messages meanwhile'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

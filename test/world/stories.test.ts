@@ -309,3 +309,15 @@ for (const afterMs of [-30, 0, 30, 60]) {
     at(25 + afterMs / 1_000, 'reset', 'b', { choice: 1 }),
   );
 }
+
+for (const afterMs of [-60, -20, 20, 60, 100]) {
+  story(
+    `a reset to the earliest message keeps a sealed segment, ${afterMs} ms after the start of a process`,
+    { features: ['resets'], broker: { ...PLAIN.broker, checkMs: 1_000 } },
+    at(0, 'produce', 'a'),
+    at(5, 'stopAllProcesses', 'a', { ms: 20_000 }),
+    at(10, 'produce', 'a'),
+    at(12, 'split', 'a'),
+    at(25 + afterMs / 1_000, 'reset', 'b', { choice: 1 }),
+  );
+}

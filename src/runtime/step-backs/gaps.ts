@@ -56,7 +56,7 @@ export async function limitAt(ports: GapPorts, place: GapPlace): Promise<Limit> 
   let rules: readonly DiscardRule[];
   try {
     const load = async () => (await ports.source.discardRules?.()) ?? [];
-    rules = await retry(load, RETRY.command, { ...ports, signal: place.signal });
+    rules = await retry(load, RETRY.command, { clock: ports.clock, random: ports.random, signal: place.signal });
   } catch (error) {
     place.signal.throwIfAborted();
     return { fact: 'unreadable', cause: `${UNREADABLE_LIMITS}: ${messageOf(error)}`, hasFailed: true };

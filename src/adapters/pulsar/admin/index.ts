@@ -40,6 +40,7 @@ export {
 export { classicTopics } from './replicated-classic.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
+export { hasConsumer } from './statistics.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
 export { terminatedWatchOf } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';

@@ -40,6 +40,11 @@ const scalableIn = reader(
   }),
 );
 
+/** `value` has the statistics of one Pulsar topic. */
+export function hasConsumer(value: unknown, subscription: string): boolean {
+  return (partitionIn(value).subscriptions.get(subscription)?.consumers?.length ?? 0) > 0;
+}
+
 export function subscriptionsOf(value: unknown): ReadonlyMap<string, TopicSubscription> {
   const { layout, subscriptions } = scalableIn(value);
   const unavailable = [...(layout?.segments ?? [])].flatMap(([id, { ownerBroker }]) => (ownerBroker ? [] : Number(id)));

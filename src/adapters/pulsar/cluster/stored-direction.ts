@@ -1,14 +1,14 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 
 import { resetChanges } from '../../../core/replication/index.js';
-import { systemTimer } from '../../../platform/index.js';
+import { orUndefined, systemTimer } from '../../../platform/index.js';
 import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
-import { reasonOf } from '../protocol/index.js';
+import { type Consumer, reasonOf } from '../protocol/index.js';
 import { entryAt, lastEntryOf } from '../reading/index.js';
 import { pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
@@ -46,7 +46,7 @@ export class DirectionRecords {
   private readonly store: StoreName;
   /**
    * The subscription that keeps the source's entries while the replicator's own is deleted and created again. It has the name of
-   * the source's start mark, so the next replicator deletes it if a crash leaves it behind.
+   * the source's start mark, so the next replicator deletes it if a crash leaves it without consumers.
    */
   private readonly keeper: string;
 
@@ -73,9 +73,8 @@ export class DirectionRecords {
 
   /** True if a replicator reads through the subscription on the source. */
   async hasConsumers(): Promise<boolean> {
-    const found = await this.source?.admin.subscriptions((await this.topics()).source);
-    if (found === undefined || found.type === 'notFound') return false;
-    return (required(found, 'the subscriptions of the source').get(this.subscription)?.consumers ?? 0) > 0;
+    const requests = this.source && topicRequests(this.source.admin, (await this.topics()).source);
+    return (await requests?.hasConsumers?.(this.subscription)) === true;
   }
 
   /** Forgets what was sent. Without `start`, the subscription on the source keeps its position. */
@@ -87,11 +86,13 @@ export class DirectionRecords {
       return this.forget(resetChanges);
     }
     if (start === 'earliest' && this.options.as !== undefined) await this.checkQuota(source);
+    const replace = async () => {
+      await this.unsubscribeAll(topics, [this.subscription]);
+      await this.forget((records) => resetChanges(records, start === 'latest'));
+      await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
+    };
     // A broker may delete the entries of a segment as soon as no subscription needs them.
-    if (start === 'earliest') await this.subscribeAtStart(source, this.keeper);
-    await this.unsubscribeAll(topics, [this.subscription]);
-    await this.forget((records) => resetChanges(records, start === 'latest'));
-    await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
+    await (start === 'earliest' ? this.subscribeAtStart(source, this.keeper, replace) : replace());
     await this.unsubscribe(source.admin, topics.source, this.keeper);
   }
 
@@ -175,17 +176,35 @@ export class DirectionRecords {
     await topicRequests(admin, topic).deleteSubscription(subscription, legacy);
   }
 
-  /** The admin REST API subscribes only to active segments. A consumer creates the subscription on each of the others. */
-  private async subscribeAtStart({ admin, client }: End, subscription: string): Promise<void> {
+  /**
+   * The admin REST API subscribes only to active segments. A consumer creates the subscription on each of the others. The consumers
+   * stay while `work` runs, and come first where the broker allows it, so that no process finds the subscription without them.
+   */
+  private async subscribeAtStart(
+    { admin, client }: End,
+    subscription: string,
+    work?: () => Promise<void>,
+  ): Promise<void> {
     const { source: topic } = await this.topics();
     const requests = topicRequests(admin, topic);
-    await requests.ensureSubscription(subscription);
-    for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
-      const events = { onEntry: () => undefined, onClosed: () => undefined };
-      const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
-      const result = await client.subscribe({ topic: name, subscription, durable: true, startsAtEnd }, events);
-      if (result.type !== 'subscribed') throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
-      await result.consumer.close();
+    const consumers = new Map<number, Consumer>();
+    const connect = async (mustSucceed: boolean) => {
+      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
+        if (consumers.has(segmentId)) continue;
+        const events = { onEntry: () => undefined, onClosed: () => undefined };
+        const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
+        const result = await client.subscribe({ topic: name, subscription, durable: true, startsAtEnd }, events);
+        if (result.type === 'subscribed') consumers.set(segmentId, result.consumer);
+        else if (mustSucceed) throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
+      }
+    };
+    try {
+      if (work !== undefined) await orUndefined(() => connect(false));
+      await requests.ensureSubscription(subscription);
+      await connect(true);
+      await work?.();
+    } finally {
+      await Promise.all(Array.from(consumers.values(), (consumer) => consumer.close()));
     }
   }
 

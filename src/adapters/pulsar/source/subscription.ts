@@ -45,7 +45,8 @@ export class SourceSubscription {
     if (startAt === 'latest') await this.startAtEnd();
     await this.register(checked);
     // A crash can leave the temporary subscription, and so can a split during its deletion. It would retain all entries forever.
-    if (isStarting) await this.removeStartMark();
+    // A reset that is still running is connected to it, and needs it while it deletes the replicator's subscription.
+    if (isStarting && !(await requests.hasConsumers?.(this.startMark))) await this.removeStartMark();
   }
 
   private async register(checked?: () => Promise<void>): Promise<void> {

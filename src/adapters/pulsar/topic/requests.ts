@@ -5,6 +5,7 @@ import {
   type AdminFailure,
   type AdminResult,
   blockingSegment,
+  hasConsumer,
   isClassic,
   isSound,
   objectOf,
@@ -24,6 +25,8 @@ export interface TopicRequests {
   identity(): Promise<string | undefined>;
   /** Returns whether the topic or one of its segments has a subscription with this name. */
   hasSubscription(name: string): Promise<boolean>;
+  /** @internal Returns whether any consumer, also one of isthmus, is connected to the subscription with this name. */
+  hasConsumers?(name: string): Promise<boolean>;
   /**
    * Creates a subscription on the topic, or adds it to the segments that lack it. As a side effect, the broker creates any
    * missing Pulsar topic of a segment, so this also serves as a repair.
@@ -128,6 +131,11 @@ function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
       });
       await allEnded(calls);
     },
+    async hasConsumers(name) {
+      const read = await admin.classic.statistics(topic);
+      const all = read.type === 'notFound' ? [] : [...required(read, 'the statistics').partitions.values()];
+      return all.some((stats) => hasConsumer(stats, name));
+    },
     deleteSubscription: async (name) =>
       deleteOnEach(
         admin,
@@ -142,6 +150,15 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
+    },
+    // The statistics of the topic do not list the consumers of single segments.
+    async hasConsumers(name) {
+      const layout = await admin.scalableLayout(topic);
+      for (const id of layout.type === 'notFound' ? [] : required(layout, `the layout of ${topic}`).segments.keys()) {
+        const read = await admin.readTopic(topic, `/segments/${id}/stats`, (stats) => hasConsumer(stats, name));
+        if (read.type !== 'notFound' && required(read, `the statistics of segment ${id}`)) return true;
+      }
+      return false;
     },
     async checkAhead(name) {
       const read = await admin.readTopic(topic, '/stats', (stats) => isSound(stats, name));
