@@ -119,7 +119,10 @@ export class World {
     const limit = name === 'b' && uses(mix, 'smallDestination') && { maxMessageBytes: SMALL_BYTES };
     const settings = { ...mix.broker, ...limit };
     const broker: Broker = new Broker(loop, name, settings, {
-      onNote: (kind) => record.count(`broker:${kind}`),
+      onNote(kind) {
+        record.count(`broker:${kind}`);
+        if (kind === 'quotaRefusal') record.quotaRefusals.push({ cluster: name, atMs: loop.nowMs });
+      },
       onStep: (step) => {
         this.report(judgeStep(name, step));
         this.trigger(name, step);

@@ -8,6 +8,8 @@ import type { Connections, Product } from './product.js';
 const STOP_MS = 30_000;
 
 export class Program {
+  /** When each earlier process of this name has ended. */
+  readonly endedAtMs: number[] = [];
   private process: Process | undefined;
   private supervisor: Supervisor | undefined;
   private isHungForEver = false;
@@ -40,6 +42,7 @@ export class Program {
     const end = () => {
       if (process.state === 'dead') return;
       loop.trace(() => `${this.name} has ended`);
+      this.endedAtMs.push(loop.nowMs);
       process.kill(how === 'hostLost');
       loop.after(downMs, () => this.start());
     };

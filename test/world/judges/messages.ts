@@ -34,7 +34,8 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
           const direction = { topic, from: message.origin, to: name };
           const isExcused =
-            (hasReturned && message.wasForgotten) || (wasDeleted && mayBeSentAgain(world, direction, atMs));
+            (hasReturned && message.wasForgotten) ||
+            (wasDeleted && (mayBeSentAgain(world, direction, atMs) || hasPinGivenWay(world, name, seenAtMs, atMs)));
           if (!isExcused && !world.record.duplicates.has(`${name} ${topic} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
@@ -90,6 +91,13 @@ function mayBeSentAgain({ record }: World, direction: Direction, atMs: number): 
     effects.some(({ kind, cluster }) => kind === 'restore' && cluster === direction.from) ||
     (effects.length > 0 && atMs >= record.repairsFromMs)
   );
+}
+
+/** The manual: a process that a full quota refuses lets the pin pass its last copies, and knows them only until it ends. */
+function hasPinGivenWay({ record, programs }: World, to: string, firstAtMs: number, secondAtMs: number): boolean {
+  const refusal = record.quotaRefusals.find(({ cluster, atMs }) => cluster === to && atMs > firstAtMs);
+  const isBetween = (atMs: number) => refusal !== undefined && atMs > refusal.atMs && atMs < secondAtMs;
+  return programs.some(({ endedAtMs }) => endedAtMs.some(isBetween));
 }
 
 /** The manual: a reset can send the messages that an earlier reset to the end has given up. */

@@ -73,6 +73,8 @@ export class Record {
   readonly accepted = new Set<string>();
   /** By cluster: when a limit was last removed or replaced, also by a restore. */
   readonly limitEndedAtMs = new Map<string, number>();
+  /** Each time that a full quota has refused a producer. */
+  readonly quotaRefusals: { readonly cluster: string; readonly atMs: number }[] = [];
   repairsFromMs = Number.POSITIVE_INFINITY;
   /** By process and direction: when the process last called it up to date, and was right. */
   readonly soundAtMs = new Map<string, number>();
