@@ -49,6 +49,7 @@ it.for([
   [11_000_112, 'a restored destination that has deleted all its copies gets only what its restored cursor lacks'],
   [11_000_883, 'a process that starts during a reset leaves the subscription that keeps the messages meanwhile'],
   [11_102_123, 'copies may come again if a process is killed after it has moved the pin because of a full quota'],
+  [11_102_718, 'messages that were reported as lost may stay so when a backup brings them back'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });
