@@ -6,7 +6,7 @@ import type { ReplicatorProcess } from '../../scripts/real-brokers/replicator.js
 import { rest } from '../../scripts/real-brokers/rest.js';
 import { installRelease } from '../../scripts/releases.js';
 import { ConcurrencyLimit } from '../../src/platform/index.js';
-import { backlogsOf, expectEqual, waitFor, write } from './scenario.js';
+import { backlogsOf, expectEqual, stored, waitFor, write } from './scenario.js';
 import { sleepingNamespace, untilAsleep } from './sleep-stage.js';
 import { CHECK, expectOk, Stage } from './stage.js';
 
@@ -42,6 +42,9 @@ it('200 topics lose nothing and show no false green, while a few are busy and pr
   const produce = async () => {
     while (!isOver && unused.length > 0) await burst(unused.splice(Math.floor(random() * unused.length), 1).join());
   };
+  /** The backlog cannot tell this, because a copied entry is acknowledged only after its cursor is stored. */
+  const missingOf = async ({ topic, from }: (typeof writes)[number]) =>
+    (await stored(from === 'a' ? stage.b : stage.a, topic)).reduce((left, { messages }) => left - messages, MESSAGES);
   const judge = async () => {
     for (; !isOver; await sleep(1_000)) {
       const status = await first()
@@ -61,9 +64,11 @@ it('200 topics lose nothing and show no false green, while a few are busy and pr
           if (lag?.state !== 'upToDate' || status.atMs - atMs <= (isAsleep ? 0 : GREEN_MS)) continue;
           // The status of one process says nothing of the segments that it lists as `elsewhere`.
           const isOwn = [...backlogs].some(([segmentId, backlog]) => backlog > 0 && !lag.elsewhere.includes(segmentId));
-          const line = `after ${status.atMs - atMs} ms: ${JSON.stringify({ ...lag, backlogs: [...backlogs] })}`;
-          if (isOwn) falseGreens.push(line);
-          else console.log(`another process has the backlog ${line}`);
+          const missing = isOwn ? await missingOf(one).catch(String) : undefined;
+          const line = `after ${status.atMs - atMs} ms: ${JSON.stringify({ ...lag, backlogs: [...backlogs], missing })}`;
+          if (!isOwn) console.log(`another process has the backlog ${line}`);
+          else if (missing === 0) console.log(`only the acknowledgement is missing ${line}`);
+          else falseGreens.push(line);
         }
       }
     }
@@ -99,6 +104,7 @@ it('200 topics lose nothing and show no false green, while a few are busy and pr
       await fault();
       await sleep(12_000);
     }
+    expect(await Promise.all(writes.filter(({ topic }) => topic === paused).map(missingOf))).toEqual([MESSAGES]);
     expect(await first().call('resume', paused)).toMatchObject({ code: 0 });
   };
   const disturbing = disturb().finally(() => {
@@ -109,6 +115,7 @@ it('200 topics lose nothing and show no false green, while a few are busy and pr
   await rest(stage.a.broker, 'PUT', `namespaces/${namespace}/unload`);
   await untilAsleep(first(), TOPICS, unloadedAtMs);
 
+  expect(await Promise.all(writes.slice(0, 5).map(missingOf))).toEqual([0, 0, 0, 0, 0]);
   const turns = new ConcurrencyLimit(24);
   await Promise.all(writes.map(({ topic, tally }) => turns.run(() => expectEqual(stage, topic, [tally], MESSAGES))));
   const times = writes.flatMap(({ tookMs }) => tookMs ?? []).sort((x, y) => x - y);
