@@ -171,16 +171,17 @@ it('a supervisor checks, waits for, verifies, resets and ends the replication of
   expect([...expectOk(await onA.admin.subscriptions(topic)).keys()]).toEqual(['check']);
 });
 
-it('the audit compares a move, and end removes its subscription if its destination is lost', async () => {
+it('the audit compares a move, and end removes its subscription if its destination is lost and no process reads it', async () => {
   const { topic, stateNamespace, supervisor } = await startMove({ audit: true, auditIntervalSeconds: 1 });
   await rest(a, 'PUT', `persistent/${topic}/subscription/app`);
   await expect.poll(() => supervisor.status().audits, PATIENCE).toMatchObject([{ topic, compared: 0 }]);
   await send(`persistent://${topic}`, messages(20));
   await expect.poll(() => supervisor.status().audits, PATIENCE).toMatchObject([{ topic, compared: 20 }]);
   expect(supervisor.status().problems).toEqual([]);
+  const end = () => supervisorOf(stateNamespace, { topics: {} }).end(topic, { lost: 'b' });
+  await expect(end()).rejects.toThrow('a process still replicates it from a to b');
   await supervisor.stop();
   await send(`persistent://${topic}`, messages(3));
-  const ended = await supervisorOf(stateNamespace, { topics: {} }).end(topic, { lost: 'b' });
-  expect(ended).toEqual([{ from: 'a', to: 'b', as: topic, dropped: 3 }]);
+  expect(await end()).toEqual([{ from: 'a', to: 'b', as: topic, dropped: 3 }]);
   expect(await rest(a, 'GET', `persistent/${topic}/subscriptions`)).toEqual(['app']);
 });
