@@ -50,6 +50,7 @@ it.for([
   [11_000_883, 'a process that starts during a reset leaves the subscription that keeps the messages meanwhile'],
   [11_102_123, 'copies may come again if a process is killed after it has moved the pin because of a full quota'],
   [11_102_718, 'messages that were reported as lost may stay so when a backup brings them back'],
+  [12_100_107, 'a message whose last chunks are deleted without a report frees the pin after an hour'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

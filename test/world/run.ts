@@ -1,7 +1,7 @@
 /** Runs one world: a start, the happenings, a last message in each segment, and the time in which all must settle. */
 import type { SupervisorStatus } from '../../src/index.js';
 import { judgePauses } from './judges/commands.js';
-import { leftAfterEnd, leftovers } from './judges/leftovers.js';
+import { leftAfterEnd, leftovers, mayAwaitChunks } from './judges/leftovers.js';
 import { judgeMessages } from './judges/messages.js';
 import { STANDING, terminatedSegments, unfinishedWork } from './judges/progress.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
@@ -29,6 +29,7 @@ const WARM_UP_MS = 20_000;
 const RESTART_MS = 35_000;
 /** The time after the last fault within which all must settle. It is twice the five minutes for which a pin is kept. */
 const SETTLE_MS = 600_000;
+const CHUNK_WAIT_MS = 3_600_000;
 
 export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
   const world = new World(new Loop(plan.seed, onLine), plan.mix);
@@ -82,8 +83,9 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     ...unfinishedWork(world, healthy),
     // The manual: `status` shows the problems of all processes. One that is cut off from a cluster can still run other directions.
     ...unreportedLosses(world, all),
-    ...leftovers(world),
+    ...(mayAwaitChunks(world) ? [] : leftovers(world)),
   ]);
+  if (mayAwaitChunks(world)) await settle(world, () => leftovers(world), CHUNK_WAIT_MS + SETTLE_MS);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
   await untilCommandsEnd(world);
   world.report(judgeVerdicts(world));
@@ -162,8 +164,12 @@ async function untilCommandsEnd(world: World): Promise<void> {
 }
 
 /** Waits until no demand is left twice in a row, and reports those that are left at the time limit. */
-async function settle(world: World, demands: (statuses: Statuses) => Iterable<Violation>): Promise<void> {
-  const endMs = world.loop.nowMs + SETTLE_MS;
+async function settle(
+  world: World,
+  demands: (statuses: Statuses) => Iterable<Violation>,
+  limitMs = SETTLE_MS,
+): Promise<void> {
+  const endMs = world.loop.nowMs + limitMs;
   for (let calm = 0; calm < 2; ) {
     const statuses = await observe(world);
     const left = [...demands(statuses)];

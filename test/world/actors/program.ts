@@ -8,6 +8,8 @@ import type { Connections, Product } from './product.js';
 const STOP_MS = 30_000;
 
 export class Program {
+  /** True if it has gone on after a gap in a source without a report. */
+  hasPassedGap = false;
   /** When each earlier process of this name has ended. */
   readonly endedAtMs: number[] = [];
   private process: Process | undefined;
@@ -78,6 +80,7 @@ export class Program {
     };
     for await (const event of supervisor) {
       this.loop.trace(() => `${this.name} logs ${show(event)}`);
+      this.hasPassedGap ||= event.type === 'replicator' && event.event.type === 'gapPassed';
       const cluster = event.type === 'clusterReady' ? connections.get(event.cluster) : undefined;
       if (cluster !== undefined) answerOperators(cluster, topics, status);
     }

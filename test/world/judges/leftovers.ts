@@ -19,6 +19,12 @@ export function* leftovers({ brokers, broken }: World): Iterable<Violation> {
   }
 }
 
+/** The manual: a message whose later chunks the source has deleted without a report holds the pin still for up to an hour. */
+export function mayAwaitChunks({ brokers, programs }: World): boolean {
+  const isIncomplete = brokers.some(({ disk }) => [...disk.topics.values()].some(({ chunks }) => chunks?.size));
+  return isIncomplete && programs.some(({ hasPassedGap }) => hasPassedGap);
+}
+
 /** After `end`, the topics have no subscription of isthmus, and scale as they did before. */
 export function* leftAfterEnd({ brokers, broken }: World): Iterable<Violation> {
   for (const { name, disk } of brokers.filter((one) => !broken.has(one.name))) {
