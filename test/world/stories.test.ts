@@ -149,6 +149,25 @@ for (const [layout, before] of Object.entries({ one: [], split: [at(1, 'split', 
   }
 }
 
+for (const seconds of [0.4, 0.55, 0.625, 0.7, 0.8]) {
+  story(
+    `a switch acknowledges nothing unprocessed if the old cluster's topic is created again ${seconds} s after its start`,
+    {
+      consumer: 'queue',
+      latencyMs: 5,
+      directions: [
+        ['a', 'b'],
+        ['b', 'a'],
+      ],
+    },
+    at(1, 'pauseConsumer', 'a', { ms: 60_000 }),
+    at(2, 'produce', 'a'),
+    at(3, 'produce', 'b'),
+    at(10, 'switch', 'b'),
+    at(10 + seconds, 'recreateTopic', 'a', { choice: 0 }),
+  );
+}
+
 story(
   'a destination forgets a segment that a new source topic has replicated and pruned',
   { sleepAfterMs: 5_000, broker: LONG_LEDGERS },

@@ -1,6 +1,7 @@
 /** The planned switch: lets the stopped consumers of a subscription continue on another cluster. */
 import type { Codecs } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
+import { isReplaced } from '../../core/replication/index.js';
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
 import { systemClock, withSignals } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
@@ -70,6 +71,7 @@ async function attempt(
 ): Promise<SwitchResult> {
   const { topic, subscription, codecs, isDryRun = false, isForced = false, onWaiting, signal } = options;
   const [source, destination] = [clusterOf(topic, options.from), clusterOf(topic, options.to)];
+  const before = await layoutOf(source);
   return withLock(source, subscription, (from) =>
     withLock(destination, subscription, async (to) => {
       const { apply, ...counts } = await planTransfer({
@@ -80,8 +82,12 @@ async function attempt(
         storedRanges: await destination.storedRanges?.(),
         arrived: (cluster) =>
           waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : undefined }),
-        mayHaveDeletedUnread: async () =>
-          mayHaveDeletedUnread(await layoutOf(source), await source.observe(subscription)),
+        async mayHaveDeletedUnread() {
+          const layout = await layoutOf(source);
+          // The backlog of the new topic lacks all messages of the old one, so they would count as processed.
+          if (isReplaced(before, layout)) throw new Error(`the topic on ${from.cluster} was created again meanwhile`);
+          return mayHaveDeletedUnread(layout, await source.observe(subscription));
+        },
         onReading: (cluster) => onWaiting(`reading the backlog of ${subscription} on ${cluster}`),
       });
       if (isDryRun || (counts.notDelivered > 0 && !isForced)) return { ...counts, isApplied: false };
