@@ -144,8 +144,10 @@ export class Feed {
    */
   async emptyTo(settled: SourcePosition | undefined): Promise<EntryPosition | undefined> {
     // If a read is in progress, let that read open the segment's reader. Waiting for the read to finish could take long.
-    if (this.isUnread && this.reads.size === 0 && settled !== undefined && !this.closing.signal.aborted) {
-      await this.reads.run(() => this.open(settled));
+    if (this.reads.size === 0 && settled !== undefined && !this.closing.signal.aborted) {
+      if (this.isUnread) await this.reads.run(() => this.open(settled));
+      // A read of an earlier entry can leave settled ones in the buffer, and the reader passes no marker until they are acknowledged.
+      else if (!this.buffer.isEmpty && !isAfter(this.newest, settled)) await this.openAfter(settled);
     }
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
     const { reader } = this;
