@@ -83,9 +83,9 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     ...unfinishedWork(world, healthy),
     // The manual: `status` shows the problems of all processes. One that is cut off from a cluster can still run other directions.
     ...unreportedLosses(world, all),
-    ...(mayAwaitChunks(world) ? [] : leftovers(world)),
+    ...(mayAwaitChunks(world) ? [] : leftovers(world, all)),
   ]);
-  if (mayAwaitChunks(world)) await settle(world, () => leftovers(world), CHUNK_WAIT_MS + SETTLE_MS);
+  if (mayAwaitChunks(world)) await settle(world, ({ all }) => leftovers(world, all), CHUNK_WAIT_MS + SETTLE_MS);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
   await untilCommandsEnd(world);
   world.report(judgeVerdicts(world));

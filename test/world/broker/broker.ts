@@ -71,6 +71,8 @@ export class Broker implements Server {
   isUp = true;
   /** Until this time, the broker refuses half of the requests that a client may repeat. */
   overloadedUntilMs = 0;
+  /** The paths whose last deletion was refused for that reason. */
+  readonly refusedDeletions = new Set<string>();
   /** Rises with each kill, which ends all work in progress. */
   life = 0;
   private readonly unanswered = new Set<(answer: undefined) => void>();

@@ -16,7 +16,9 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
   const role = credentialsOf(broker, token)?.role;
   if (role === undefined)
     return answer({ status: 401, text: '<html><h2>HTTP ERROR 401 Authentication required</h2></html>' });
-  if (broker.refusesForLoad()) return answer(failure(503, 'The broker is too busy'));
+  const isRefused = broker.refusesForLoad();
+  if (method === 'DELETE') broker.refusedDeletions[isRefused ? 'add' : 'delete'](url.pathname);
+  if (isRefused) return answer(failure(503, 'The broker is too busy'));
   const line = `${method} ${url.pathname.replace(/^\/admin\/(v2\/)?/, '')}`;
   if (broker.settings.olderVersion !== undefined && / (scalable|segments)\//.test(line))
     return answer({ status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' });

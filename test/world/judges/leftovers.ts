@@ -1,17 +1,27 @@
 /** The judge of leftovers: when all is replicated, no subscription of isthmus keeps a message. */
+import type { SupervisorStatus } from '../../../src/index.js';
 import { segmentName } from '../broker/disk.js';
 import { showPosition } from '../broker/position.js';
 import type { World } from '../world.js';
 import type { Violation } from './violation.js';
 
-export function* leftovers({ brokers, broken }: World): Iterable<Violation> {
-  for (const { name: cluster, disk } of brokers.filter(({ name }) => !broken.has(name))) {
+export function* leftovers(
+  { brokers, broken }: World,
+  statuses: readonly SupervisorStatus[] = [],
+): Iterable<Violation> {
+  const sleeping = statuses.flatMap(({ topics }) => topics.flatMap(({ topic, isAsleep }) => (isAsleep ? topic : [])));
+  for (const { name: cluster, disk, refusedDeletions } of brokers.filter(({ name }) => !broken.has(name))) {
     for (const [topic, { cursors, ledgers }] of disk.topics) {
       const last = ledgers.flatMap(({ entries }) => entries).findLast(({ isMarker }) => !isMarker);
       for (const [name, { markDelete }] of cursors) {
         // A source keeps its messages for a broken destination, and a destination its pin for a broken source.
         const isNeeded = [...broken].some((part) => name.endsWith(`.${part}`));
         if (!name.startsWith('isthmus') || isNeeded || last === undefined || last.position <= markDelete) continue;
+        // The manual: a pin that cannot be deleted when its topic falls asleep stays until the next message on the destination.
+        const wasRefused = (one: string) =>
+          topic.startsWith(`segment://${one}/`) &&
+          refusedDeletions.has(`/admin/v2/scalable/${one}/subscriptions/${name}`);
+        if (name.startsWith('isthmus.pin.') && sleeping.some(wasRefused)) continue;
         const text = `${name} of ${topic} on ${cluster} stands at ${showPosition(markDelete)}, before ${showPosition(last.position)}`;
         yield { rule: 'leftovers: backlog', text };
       }

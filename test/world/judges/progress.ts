@@ -29,9 +29,11 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
       returnedAtMs !== undefined &&
       deletions.some(({ cluster, atMs }) => cluster === direction.from && atMs < returnedAtMs) &&
       problems.some(({ code, place }) => LOSS_CODES.includes(code) && isAt(place, direction));
-    const waiting = missingOf(world, direction).filter(
-      (one) => one.isRetained && !(isReported && one.drops.has(`isthmus.${direction.to}`)) && !staysLost(one),
-    );
+    const missing = missingOf(world, direction);
+    // After a restore of the destination, the subscription also passes the earlier entries that isthmus had acknowledged itself.
+    const isPassed = ({ segmentId }: Missing, index: number) =>
+      missing.slice(index).some((one) => one.segmentId === segmentId && one.drops.has(`isthmus.${direction.to}`));
+    const waiting = missing.filter((one, i) => one.isRetained && !(isReported && isPassed(one, i)) && !staysLost(one));
     if (waiting.length === 0) continue;
     const text = `${showDirection(direction)} lacks ${showMessages(waiting)}. The status shows ${shown}`;
     yield { rule: 'progress: stuck', text };
