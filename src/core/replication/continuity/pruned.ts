@@ -57,7 +57,7 @@ export function forgottenSegment(
     if (pruned.some(([id, { drained }]) => !drained && id < note.segmentId)) return true;
     const own = ownOf(note);
     // A drained segment can have had more entries, if a restore of the source has undone its seal.
-    if (own !== undefined) return !own.drained || own.losses !== undefined || hasReached(own.settled, note.last);
+    if (own !== undefined) return !own.drained || isRestReported(own) || hasReached(own.settled, note.last);
     // The cursor of a later segment is enough, because those of the oldest pruned segments are removed.
     return pruned.some(([, { createdAtMs = 0 }]) => createdAtMs > note.createdAtMs);
   };
@@ -68,4 +68,9 @@ export function forgottenSegment(
   const session = Math.max(1, ...Array.from(records.values(), (one) => one.session));
   const record = ownOf(note) ?? { ...sessionRecord(session), createdAtMs: note.createdAtMs };
   return [note.segmentId, { ...record, session, drained: false }];
+}
+
+/** A loss before the position of a cursor says nothing about the entries after it. */
+function isRestReported({ losses = [], settled }: CursorRecord): boolean {
+  return losses.some(({ from }) => hasReached(from, settled));
 }
