@@ -86,7 +86,8 @@ export interface EntrySource {
    * acknowledgement. The subscription must go back together with the entries.
    *
    * `emptyUpTo` is only for a source with markers or gaps. The answer is also false if the segment ends before it, or if `read`
-   * would return an unacknowledged entry after the evidence and up to `emptyUpTo`.
+   * would return an unacknowledged entry after the evidence and up to `emptyUpTo`. If no entry is settled yet, the evidence is at
+   * `emptyUpTo` too, and that range begins with the segment.
    */
   holds?(segmentId: number, evidence: Evidence, emptyUpTo?: SourcePosition): Promise<boolean>;
   /**

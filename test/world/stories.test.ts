@@ -340,3 +340,20 @@ for (const afterMs of [-60, -20, 20, 60, 100]) {
     at(25 + afterMs / 1_000, 'reset', 'b', { choice: 1 }),
   );
 }
+
+for (const [keeps, policies] of [
+  ['deletes', PLAIN.policies],
+  ['keeps', KEEPS_ALL],
+] as const) {
+  for (const sleepAfterMs of [5_000, 600_000]) {
+    story(
+      `a later backup has the first entries of a segment that an earlier one had left empty, on a source that ${keeps} entries, with sleep after ${sleepAfterMs} ms`,
+      { sleepAfterMs, policies },
+      at(1, 'split', 'a'),
+      at(10, 'restore', 'a', { ms: 30_000 }),
+      at(11, 'stopAllProcesses', 'a', { ms: 40_000 }),
+      at(12, 'produce', 'a'),
+      at(20, 'restore', 'a', { ms: 100_000 }),
+    );
+  }
+}

@@ -58,10 +58,14 @@ export class StepBackCheck {
   /** The present state of the entry that was read last. Its deletion is checked only if its note is missing. */
   private async sourceEntry(noted: Promise<ContinuityFacts>): Promise<Fact<'entry'>> {
     const [{ source }, { segmentId }, record] = [this.ports, this.segment, this.record()];
+    const has = async (evidence: Evidence | undefined, emptyUpTo?: SourcePosition) =>
+      evidence === undefined || (await source.holds?.(segmentId, evidence, emptyUpTo)) !== false;
     const holds = async (upTo: SourcePosition | undefined) => {
-      const lastRead = this.evidence.lastRead ?? (upTo && { position: upTo });
-      const emptyUpTo = hasReached(lastRead?.position, upTo) ? undefined : upTo;
-      return lastRead === undefined || (await source.holds?.(segmentId, lastRead, emptyUpTo)) !== false;
+      const { lastRead } = this.evidence;
+      if (upTo === undefined || hasReached(lastRead?.position, upTo)) return has(lastRead);
+      if (lastRead !== undefined && hasReached(record.settled, lastRead.position)) return has(lastRead, upTo);
+      // The empty range begins at the cursor. A backup can bring back an entry in it that was read, but never sent.
+      return (await has(lastRead)) && has({ position: record.settled ?? upTo }, upTo);
     };
     const isSame = await holds(readFromOf(record));
     if (!isSame && !(isAfter(record.emptyUpTo, record.settled) && (await holds(record.settled)))) return 'gone';

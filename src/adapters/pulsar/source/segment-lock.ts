@@ -166,10 +166,10 @@ export class SegmentLock implements GapFinder {
     // The subscription alone is no proof. After a restore, a limit or an operator can move it to the same position over new entries.
     if (cursor !== undefined && isSameEntry(cursor, upTo) && (await isNoted)) return 'same';
     const entry = await entryIn(options, evidence);
-    if (entry === 'gone' || entry === 'unknown' || !isAfter(upTo, evidence.position)) return entry;
+    if (entry === 'gone' || entry === 'unknown' || emptyUpTo === undefined) return entry;
     // A restored subscription can be anywhere, so the marker at which the cursor stands must be there too.
     const isMarker = upTo.entryId !== LAST_ID;
-    const from = later(evidence.position, boundAt(cursor));
+    const from = later(isAfter(upTo, evidence.position) ? evidence.position : undefined, boundAt(cursor));
     if (!isMarker && !isAfter(upTo, from)) return entry;
     const end = await lastPositionOf(options.client, options.topic, options.readerName);
     const isMissing = isAfter(upTo, end) || (isMarker && isAfter(upTo, await lastOfLedger(options, upTo.ledgerId)));
