@@ -316,6 +316,23 @@ it('after a fully acknowledged segment was unloaded, lastPosition() is not after
   expect((await sourceOf(topic).lastPosition(0)) ?? last).toEqual(last);
 });
 
+it.each([
+  ['messages', false, {}],
+  ['only markers', true, { markerType: 1000 }],
+])('holds() of a range with %s at the beginning of a segment is %s', async (_what, holds, kind) => {
+  const topic = await Topic.create(cluster, 1);
+  const first = sourceOf(topic);
+  await subscribe(first);
+  await first.close();
+  await append(topic, 0, 2, kind);
+  await rest(cluster, 'PUT', `namespaces/${topic.namespace}/unload`);
+  await append(topic, 0, 1);
+  const source = sourceOf(topic);
+  const { ledgerId } = (await source.lastPosition(0)) as SourcePosition;
+  const position = { ledgerId: ledgerId - 1n, entryId: 2n ** 63n - 1n };
+  expect(await source.holds(0, { position }, position)).toBe(holds);
+});
+
 it('a source deletes the temporary subscription of a reset only if that is no longer connected', async () => {
   const topic = await Topic.create(cluster, 1);
   const requests = topicRequests(new PulsarAdmin({ urls: [cluster.adminUrl] }), topic.name);
