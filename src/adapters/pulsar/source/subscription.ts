@@ -19,6 +19,9 @@ export interface SourceSubscriptionOptions {
   readonly notes?: StateNotes | undefined;
 }
 
+/** A registration vouches for the subscription for this time, in milliseconds. */
+const RECENT_MS = 5_000;
+
 export class SourceSubscription {
   private registeredAtMs = Number.NEGATIVE_INFINITY;
   private creating: Promise<void> | undefined;
@@ -51,8 +54,9 @@ export class SourceSubscription {
 
   private async register(checked?: () => Promise<void>): Promise<void> {
     const { requests, subscription, clock } = this.options;
+    const askedAtMs = clock.now();
     await (checked?.() ?? requests.ensureSubscription(subscription));
-    this.registeredAtMs = clock.now();
+    this.registeredAtMs = askedAtMs;
   }
 
   /** See `EntrySource.renewSubscription`. */
@@ -67,6 +71,11 @@ export class SourceSubscription {
     const { notes, subscription } = this.options;
     const beforeMs = notes === undefined ? this.missingAtMs : await notes.missingAtMs();
     return beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} was deleted`, beforeMs }];
+  }
+
+  /** True if the subscription was registered a moment ago, or is being looked up. */
+  get isRecent(): boolean {
+    return this.renewing !== undefined || this.options.clock.now() - this.registeredAtMs <= RECENT_MS;
   }
 
   /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
