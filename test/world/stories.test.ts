@@ -357,3 +357,13 @@ for (const [keeps, policies] of [
     );
   }
 }
+
+story(
+  'following acknowledges nothing that the old cluster retains after the subscription has expired',
+  { consumer: 'stream', follows: true, policies: KEEPS_ALL },
+  at(1, 'pauseConsumer', 'a', { ms: 200_000 }),
+  at(2, 'produce', 'a'),
+  at(3, 'split', 'a'),
+  at(5, 'produce', 'a'),
+  at(6, 'expireSubscriptions', 'a', { ms: 100_000 }),
+);

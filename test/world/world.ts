@@ -118,6 +118,8 @@ export class World {
     const { mix, record, loop } = this;
     const limit = name === 'b' && uses(mix, 'smallDestination') && { maxMessageBytes: SMALL_BYTES };
     const settings = { ...mix.broker, ...limit };
+    /** The segments that have lost the subscription of the application. */
+    const expired = new Set<string>();
     const broker: Broker = new Broker(loop, name, settings, {
       onNote(kind) {
         record.count(`broker:${kind}`);
@@ -127,13 +129,18 @@ export class World {
         this.report(judgeStep(name, step));
         this.trigger(name, step);
       },
-      onExpired: (topic) =>
-        record.addCause({ kind: 'drop', cluster: name, topic: partsOf(topic).topic, isExpiry: true }),
+      onExpired(topic, subscription) {
+        record.addCause({ kind: 'drop', cluster: name, topic: partsOf(topic).topic, isExpiry: true });
+        if (subscription === BILLING) expired.add(topic);
+      },
       onAcknowledged: (acknowledged) => {
         record.noteDrop(name, acknowledged);
         this.report([judgeAcknowledgement(record, name, acknowledged) ?? []].flat());
       },
-      onDeleted(entries) {
+      onDeleted(entries, topic) {
+        // The manual: a message that the old cluster deletes after the subscription has expired counts as acknowledged.
+        if (expired.has(topic) && !broker.disk.topics.get(topic)?.cursors.has(BILLING))
+          for (const payload of entries.flatMap(({ payloads }) => payloads)) record.processed.add(payload);
         // No consumer can get a copy whose first chunk is deleted. The uuid of a copy is its payload, `@` and its origin.
         for (const { chunk } of entries.filter(({ origin }) => origin !== undefined)) {
           const message = chunk?.id === 0 ? record.messages.get(chunk.uuid.replace(/@.*/, '')) : undefined;

@@ -53,7 +53,7 @@ export interface Observer {
   onStored?(entry: Entry): void;
   onAcknowledged?(acknowledged: Acknowledged): void;
   /** Called with entries that the broker has deleted, with their ledger or their topic. */
-  onDeleted?(entries: readonly Entry[]): void;
+  onDeleted?(entries: readonly Entry[], topic: string): void;
   /** Called when a policy has deleted a subscription. */
   onExpired?(topic: string, subscription: string): void;
   /** Called for the events that a run of many worlds should have, such as `pruned`. */
@@ -122,7 +122,7 @@ export class Broker implements Server {
   deleteTopic(name: string): void {
     this.loaded.get(name)?.producers.closeAll('stored');
     this.unload(name);
-    this.observer.onDeleted?.(this.disk.topics.get(name)?.ledgers.flatMap(({ entries }) => entries) ?? []);
+    this.observer.onDeleted?.(this.disk.topics.get(name)?.ledgers.flatMap(({ entries }) => entries) ?? [], name);
     this.disk.topics.delete(name);
   }
 

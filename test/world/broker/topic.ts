@@ -136,7 +136,7 @@ export class Topic {
     const deleted = this.ledgers.trim(slowest, this.broker.loop.nowMs - retentionMs(this.policies));
     const last = deleted.at(-1);
     if (last === undefined) return;
-    this.broker.observer.onDeleted?.(deleted);
+    this.broker.observer.onDeleted?.(deleted, this.name);
     this.broker.note('trimmed', () => `deletes the entries of ${this.name} up to ${showPosition(last.position)}`);
     for (const one of all) if (!one.isDurable && !one.readsCompacted) one.moveTo(last.position);
   }
