@@ -330,7 +330,7 @@ it.each([
   const source = sourceOf(topic);
   const { ledgerId } = (await source.lastPosition(0)) as SourcePosition;
   const position = { ledgerId: ledgerId - 1n, entryId: 2n ** 63n - 1n };
-  expect(await source.holds(0, { position }, position)).toBe(holds);
+  expect(await source.holds?.(0, { position }, position)).toBe(holds);
 });
 
 it('a source deletes the temporary subscription of a reset only if that is no longer connected', async () => {
