@@ -57,6 +57,10 @@ it.for([
   [14_000_102, 'a later backup brings back entries that the cursor has passed as an empty range, read or not'],
   [14_000_487, 'following acknowledges the messages that the old cluster has deleted after their subscription expired'],
   [14_000_573, 'a process that hangs before its first lock finds that the subscription was deleted meanwhile'],
+  [
+    14_000_636,
+    'deleted entries before the subscription are not taken for markers when a restored cursor has no position',
+  ],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -7,7 +7,7 @@ import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { ask } from '../step-backs/ask.js';
-import { type GapPorts, limitAt } from '../step-backs/gaps.js';
+import { type GapPorts, limitAt, lossIn } from '../step-backs/gaps.js';
 import { entryAtCursor, nextEntry } from './rebuilt-source.js';
 
 export interface SegmentStart {
@@ -40,6 +40,10 @@ export async function segmentStart(
   const event = { type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers: false } as const;
   if (isNew || acknowledged === undefined || hasReached(from, acknowledged)) return { event };
   if (await source.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) {
+    // Before the first position, that holds only for the ledgers that are left. A read reports a loss in the deleted ones.
+    const upTo = from === undefined ? await source.deletedUpTo?.(segmentId) : undefined;
+    const loss = upTo && (await lossIn(ports, { segmentId, record, from, signal }, { upTo, held: 'unknown' }, true));
+    if (typeof loss === 'object') return { event: { ...event, acknowledged: undefined }, resendsUpTo: acknowledged };
     return { event: { ...event, onlyMarkers: true } };
   }
   const deletedUpTo = source.deletedUpTo === undefined ? acknowledged : await source.deletedUpTo(segmentId);
