@@ -144,11 +144,7 @@ export class Feed {
    */
   async emptyTo(settled: SourcePosition | undefined): Promise<EntryPosition | undefined> {
     // If a read is in progress, let that read open the segment's reader. Waiting for the read to finish could take long.
-    if (this.reads.size === 0 && settled !== undefined && !this.closing.signal.aborted) {
-      if (this.isUnread) await this.reads.run(() => this.open(settled));
-      // A read of an earlier entry can leave settled ones in the buffer, and the reader passes no marker until they are acknowledged.
-      else if (!this.buffer.isEmpty && !isAfter(this.newest, settled)) await this.openAfter(settled);
-    }
+    if (this.reads.size === 0 && !this.closing.signal.aborted) await this.prepareForMarkers(settled);
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
     const { reader } = this;
     const passed = this.end.reached ?? (await this.cursor());
@@ -156,6 +152,15 @@ export class Feed {
     const isEmpty = () => reader === this.reader && !isAfter(this.newest, settled);
     if (passed === undefined || !isAfter(passed, settled) || !isEmpty()) return undefined;
     return !(await this.wasMoved(settled, passed)) && isEmpty() ? passed : undefined;
+  }
+
+  /** Does what the next read would do first, because none follows at the end of a sealed segment. */
+  private async prepareForMarkers(settled: SourcePosition | undefined): Promise<void> {
+    if (this.isUnread) return settled && this.reads.run(() => this.open(settled));
+    if (isAfter(this.newest, settled)) return;
+    if (this.doubts.isMoved) return this.reads.run(() => this.open(settled));
+    // A read of an earlier entry can leave settled ones in the buffer, and the reader passes no marker until they are acknowledged.
+    if (!this.buffer.isEmpty) await this.openAfter(settled);
   }
 
   /** True if the reads have returned all entries up to a position, which may be the end of a ledger. */
