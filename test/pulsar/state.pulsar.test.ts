@@ -221,8 +221,12 @@ describe('state topic on a real broker: processes that die', () => {
     let failures = 0;
     const writes = Array.from({ length: 2_000 }, async (_, i) => {
       await sleep(i);
+      const write = () => store.write(new Map([[i, record(1, `7:${i}`)]]));
+      // A new connection refuses the first write of each cursor, so that its replicator looks for a restore and repeats it.
+      const repeat = (error: Error) =>
+        error.message.includes('has a new connection') ? write() : Promise.reject(error);
       try {
-        await store.write(new Map([[i, record(1, `7:${i}`)]]));
+        await write().catch(repeat);
         written.push(i);
       } catch {
         failures++;
