@@ -61,6 +61,10 @@ it.for([
     14_000_636,
     'deleted entries before the subscription are not taken for markers when a restored cursor has no position',
   ],
+  [
+    14_101_031,
+    'a process without claims takes over, and repeats the last acknowledgement that a killed broker has lost',
+  ],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);
 });

@@ -25,7 +25,7 @@ export class SharedOwnership implements Ownership {
   private readonly doubts = new Map<number, number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private startsAtEnd = false;
-  /** True from the end of a claim until the next one. The source may have been restored in between. */
+  /** True from the end of a claim, or a time without one, until the next claim. The source may have restarted in between. */
   private wasAway = false;
 
   constructor(
@@ -130,7 +130,7 @@ export class SharedOwnership implements Ownership {
     this.takeUp(segment);
   }
 
-  /** A restore can undo the last acknowledgement of a drained segment, and change nothing else. The source would keep it for ever. */
+  /** A crash or a restore of the source can undo the last acknowledgement of a drained segment. It would then be kept for ever. */
   private checkAcknowledgements(): void {
     const { host } = this;
     this.wasAway = false;
@@ -190,6 +190,7 @@ export class SharedOwnership implements Ownership {
       await host.pacing.interval(this.drainDelayMs, signal);
       await this.reload(signal);
       for (const [id, driver] of host.drivers) driver.claimedBy(claimedSessionOf(host.records, id));
+      this.wasAway ||= [...host.drivers.values()].every((driver) => driver.isDrained);
       this.reviewFinished();
       this.reviewReleased();
       host.startReady();
