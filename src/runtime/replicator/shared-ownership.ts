@@ -25,8 +25,8 @@ export class SharedOwnership implements Ownership {
   private readonly doubts = new Map<number, number>();
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private startsAtEnd = false;
-  /** True from the end of a claim, or a time without one, until the next claim. The source may have restarted in between. */
-  private wasAway = false;
+  /** Only a claim shows a restart of the source. So this is true from the end of a claim, or a time without one, until the next. */
+  private mayMissRestart = false;
 
   constructor(
     private readonly host: OwnershipHost,
@@ -133,7 +133,7 @@ export class SharedOwnership implements Ownership {
   /** A crash or a restore of the source can undo the last acknowledgement of a drained segment. It would then be kept for ever. */
   private checkAcknowledgements(): void {
     const { host } = this;
-    this.wasAway = false;
+    this.mayMissRestart = false;
     const hasBacklog = async (id: number) => ((await orUndefined(() => host.source.backlog(id))) ?? 0) > 0;
     const check = async (id: number) => {
       if (!(await hasBacklog(id))) return;
@@ -172,13 +172,13 @@ export class SharedOwnership implements Ownership {
         this.unclaimed.delete(segment.segmentId);
         const driver = host.begin(segment, record);
         host.startReady();
-        if (this.wasAway) this.checkAcknowledgements();
+        if (this.mayMissRestart) this.checkAcknowledgements();
         return driver;
       },
       end: ({ segmentId }) => {
         host.end(segmentId);
         this.unclaimed.add(segmentId);
-        this.wasAway = true;
+        this.mayMissRestart = true;
       },
     };
   }
@@ -190,7 +190,7 @@ export class SharedOwnership implements Ownership {
       await host.pacing.interval(this.drainDelayMs, signal);
       await this.reload(signal);
       for (const [id, driver] of host.drivers) driver.claimedBy(claimedSessionOf(host.records, id));
-      this.wasAway ||= [...host.drivers.values()].every((driver) => driver.isDrained);
+      this.mayMissRestart ||= [...host.drivers.values()].every((driver) => driver.isDrained);
       this.reviewFinished();
       this.reviewReleased();
       host.startReady();

@@ -372,7 +372,7 @@ class TopicSource implements PulsarSource {
     const known = this.knownOf(segmentId);
     const last = known.attempt;
     known.attempt = 'made';
-    return last === undefined ? !this.subscription.isRecent || isSealed() : last !== 'taken';
+    return last === undefined ? !this.subscription.isRecent() || isSealed() : last !== 'taken';
   }
 
   private knownOf(segmentId: number): KnownSegment {

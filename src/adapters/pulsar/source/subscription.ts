@@ -61,7 +61,7 @@ export class SourceSubscription {
 
   /** See `EntrySource.renewSubscription`. */
   async renewIfOlder(maxAgeMs: number): Promise<boolean> {
-    if (this.renewing === undefined && this.options.clock.now() - this.registeredAtMs > maxAgeMs) this.renew();
+    if (!this.isRecent(maxAgeMs)) this.renew();
     await this.renewing;
     return !this.isInDoubt;
   }
@@ -73,9 +73,9 @@ export class SourceSubscription {
     return beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} was deleted`, beforeMs }];
   }
 
-  /** True if the subscription was registered a moment ago, or is being looked up. */
-  get isRecent(): boolean {
-    return this.renewing !== undefined || this.options.clock.now() - this.registeredAtMs <= RECENT_MS;
+  /** True if the subscription was registered within this time, or is being looked up. */
+  isRecent(maxAgeMs = RECENT_MS): boolean {
+    return this.renewing !== undefined || this.options.clock.now() - this.registeredAtMs <= maxAgeMs;
   }
 
   /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
