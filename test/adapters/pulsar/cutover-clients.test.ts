@@ -92,8 +92,21 @@ describe('the end of a cut-over', () => {
       endsWith({ layout, subscriptions: async () => ok(names), deletePersistentSubscription }),
       TOPIC,
     );
-    await vi.advanceTimersByTimeAsync(21_000);
+    await vi.advanceTimersByTimeAsync(60_000);
     expect(await detached).toEqual(warnings);
-    expect(deletePersistentSubscription.mock.calls.map(([, name]) => name)).toEqual(deletions);
+    expect([...new Set(deletePersistentSubscription.mock.calls.map(([, name]) => name))]).toEqual(deletions);
+  });
+
+  it('deletes the keeper when a busy broker answers again', async () => {
+    vi.useFakeTimers();
+    const names = new Map([[KEEPER, {}]]);
+    const freeAtMs = Date.now() + 25_000;
+    const deletePersistentSubscription = async (_topic: string, name: string) =>
+      Date.now() < freeAtMs ? { type: 'unavailable', reason: 'busy' } : ok(names.delete(name));
+    const ends = endsWith({ layout, subscriptions: async () => ok(names), deletePersistentSubscription });
+    const detached = detach(ends, TOPIC);
+    await vi.advanceTimersByTimeAsync(30_000);
+    expect(await detached).toEqual([]);
+    expect(names.size).toBe(0);
   });
 });

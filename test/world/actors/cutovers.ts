@@ -51,7 +51,9 @@ export class Cutovers {
     };
     // As with `--redirect`, an operator can wait until the command asks for that.
     if (!keepsClients && !terminates && !uses(mix, 'commands')) stopConsumers();
+    let asksForRepeat = false;
     const onStep = (text: string) => {
+      asksForRepeat ||= text.startsWith('warning: the destination may still have');
       loop.trace(() => `the cut-over says: ${text}`);
       if (!keepsClients && text.startsWith('stop the consumers')) loop.after(1_000, stopConsumers);
     };
@@ -60,7 +62,11 @@ export class Cutovers {
       const options = { isForced, name: topic, codecs: CODECS, onStep, terminates, ...this.switching(topics) };
       if (uses(mix, 'commands') && !this.interrupted.has(topic))
         await cutOverGroup(await members(), { ...options, isDryRun: true });
-      return cutOverGroup(await members(), options);
+      for (;;) {
+        asksForRepeat = false;
+        const result = await cutOverGroup(await members(), options);
+        if (!asksForRepeat || world.broken.size > 0) return result;
+      }
     };
     this.run('cutOver', topics, work, patienceMs, (isDone) => {
       if (!isDone) return;

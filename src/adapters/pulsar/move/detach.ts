@@ -3,7 +3,7 @@
  * would block the producers as soon as isthmus or the source is gone.
  */
 import { messageOf } from '../../../core/errors.js';
-import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { pollUntil, RETRY, retry, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { directionNames, keeperOf, type NamedDirection, topicRequests } from '../topic/index.js';
 
@@ -31,7 +31,8 @@ export async function detach(
       timeoutMs: RELEASE_MS,
       signal: sharedAbortController().signal,
     });
-    for (const name of left) await topicRequests(to.admin, topic).deleteSubscription(name, []);
+    for (const name of left)
+      await retry(() => topicRequests(to.admin, topic).deleteSubscription(name, []), RETRY.command);
     return [];
   } catch (error) {
     return [
