@@ -65,6 +65,7 @@ it.for([
     14_101_031,
     'a process without claims takes over, and repeats the last acknowledgement that a killed broker has lost',
   ],
+  [15_000_220, 'a move begins when the broker has noticed that the host of its process is lost'],
   [15_100_170, 'a cut-over frees a destination that is overloaded just when all topics are done'],
 ] as const)('seed %i: %s', { timeout: 300_000 }, async ([seed]) => {
   expect((await runWorld(drawPlan(seed))).violations).toEqual([]);

@@ -29,6 +29,8 @@ const WARM_UP_MS = 20_000;
 const RESTART_MS = 35_000;
 /** The time after the last fault within which all must settle. It is twice the five minutes for which a pin is kept. */
 const SETTLE_MS = 600_000;
+/** A broker notices a lost host within 60 s, a failed step is repeated within 30 s, and a move then needs a few seconds. */
+const BEGIN_MS = 100_000;
 const CHUNK_WAIT_MS = 3_600_000;
 
 export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
@@ -96,8 +98,12 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
 async function cutOver(world: World): Promise<void> {
   const { mix, cutovers, record } = world;
   const left = () => mix.topics.filter((topic) => !record.cutovers.get(topic)?.isDone);
+  const isEarly = (topic: string) =>
+    String(cutovers.errors.get(topic)).includes('the move has not begun') &&
+    world.loop.nowMs < world.calmAtMs + BEGIN_MS;
   const attempt = async () => {
     for (let attempts = 0; attempts < 3; attempts++) {
+      while (attempts > 0 && left().some(isEarly)) await observe(world);
       // Without a super-user, a long absence can be reported as a possible loss, which stops a cut-over until it is accepted.
       if (attempts > 0 && !mix.broker.hasSuperUser) for (const topic of left()) world.maintenance.acceptLosses(topic);
       const [status] = attempts > 0 && left().length > 0 ? (await observe(world)).healthy : [];
