@@ -131,7 +131,8 @@ describe('schemas', () => {
 
   it('a version that only an earlier rule allowed is named as left behind, and is carried with copyAttributes', async () => {
     const [source, destination] = await ends();
-    await source.create('orders');
+    // After the cut-over, the broker would delete a destination without a subscription within seconds.
+    await source.create('orders', 0, ['app']);
     await onNamespace(source, 'PUT', 'schemaCompatibilityStrategy', 'ALWAYS_COMPATIBLE');
     for (const schema of [WITHOUT_NOTE, WITH_NOTE]) await register(source, 'orders', schema);
     await onNamespace(source, 'PUT', 'schemaCompatibilityStrategy', 'FULL');

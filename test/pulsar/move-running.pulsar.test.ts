@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
 import { installedIn } from '../../scripts/real-brokers/replicator.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
@@ -13,13 +13,15 @@ import { startHaproxy } from '../support/haproxy.js';
 import { type Application, ensureNamespace } from './judge/index.js';
 import { expectCall, settingsOf, startMoves, untilFenced, useJudge } from './move-stage.js';
 import { openAddress } from './running/address.js';
-import { LANGUAGES, RunningApplication } from './running/index.js';
+import { buildGoApplication, LANGUAGES, RunningApplication } from './running/index.js';
 
 const { judge, way } = useJudge();
 const LONG = { timeout: 150_000, interval: 500 };
 const EXACT = { unconfirmed: 0, missing: 0, outOfOrder: 0, failures: [] };
 /** The sends and acknowledgements of one topic that can be under way. Each consumer has got several times as many before. */
 const UNDER_WAY = 10;
+
+beforeAll(buildGoApplication, 900_000);
 
 /** Creates topics, of which every third has two partitions, and starts their moves. `ahead` gets the higher ledger ids. */
 async function open(count: number, ahead: Cluster, move: object = {}) {

@@ -17,6 +17,7 @@ const KEYS = 7;
 const PAUSE_MS = 200;
 
 const beside = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+const GO_PROGRAM = beside('../../../node_modules/.cache/isthmus-go/running');
 
 export class RunningApplication {
   readonly failures: string[] = [];
@@ -108,7 +109,10 @@ async function launch(language: (typeof LANGUAGES)[number], args: readonly strin
     const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
     return spawn(java, [...small, ...options, '-cp', brokerPath, beside('Running.java'), ...args]);
   }
-  const program = beside('../../../node_modules/.cache/isthmus-go/running');
-  await promisify(execFile)('go', ['build', '-buildvcs=false', '-o', program, '.'], { cwd: beside('.') });
-  return spawn(program, args);
+  return spawn(GO_PROGRAM, args);
+}
+
+/** Call this before the tests, because the first build can take minutes. */
+export async function buildGoApplication(): Promise<void> {
+  await promisify(execFile)('go', ['build', '-buildvcs=false', '-o', GO_PROGRAM, '.'], { cwd: beside('.') });
 }
