@@ -32,6 +32,7 @@
  */
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
+export * from './authority.js';
 export * from './backlog-search.js';
 export * from './cuts.js';
 export * from './history.js';
