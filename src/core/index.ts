@@ -1,5 +1,5 @@
 /**
- * All decisions of isthmus, as pure functions and state machines: the same inputs give the same outputs. Nothing here uses a
+ * The pure logic of isthmus, as functions and state machines: the same inputs give the same outputs. Nothing here uses a
  * clock, random numbers, the network or a disk. The code does not need Node, so it also runs in browsers.
  *
  * Begin with the five modules, which have small entry points of their own: `isthmus/join-lattice`, `isthmus/fit-checks`,
