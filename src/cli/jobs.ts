@@ -22,6 +22,8 @@ export interface Report {
   /** Prints a line that is no part of the result. */
   readonly progress: (text: string) => void;
   readonly add: (facts: Facts) => void;
+  /** Asks the user. True with `--yes`, and false without a terminal. */
+  readonly confirm: (question: string) => Promise<boolean>;
 }
 
 export interface Job {
@@ -74,9 +76,12 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   const isDryRun = call['dry-run'];
   for (const reason of batch.leftOut) print.error(oneLine(reason));
   const { destroys } = batch;
+  const questions = new ConcurrencyLimit(1);
+  const confirm = (question: string) =>
+    questions.run(async () => call.yes || (await terminal.confirm?.(oneLine(question))) === true);
   let shown: readonly Result[] | undefined;
   if (destroys !== undefined && !isDryRun && !call.yes && terminal.confirm !== undefined) {
-    shown = await runAll(batch, { log: () => undefined, error: print.error }, true);
+    shown = await runAll(batch, { log: () => undefined, error: print.error }, { isDryRun: true, confirm });
     if (factsOf(shown, destroys).some((count) => count !== 0)) {
       printEnd(batch, shown, true, { log: print.error, error: print.error }, true);
       if (!(await terminal.confirm('This cannot be undone. Continue?'))) {
@@ -87,7 +92,7 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   }
   const brief = call.json || call.verbose ? undefined : batch.brief;
   const output = call.json || brief ? { log: () => undefined, error: print.error } : print;
-  const results = await runAll(batch, output, isDryRun, shown);
+  const results = await runAll(batch, output, { isDryRun, confirm }, shown);
   if (brief) await brief(results, summaryOf(batch, results, isDryRun));
   else printEnd(batch, results, isDryRun, output);
   if (call.json) {
@@ -99,7 +104,12 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   return has('failed') || has('cannotTell') || batch.leftOut.length > 0 ? (batch.failureCode ?? 1) : 0;
 }
 
-function runAll(batch: Batch, print: Print, isDryRun: boolean, shown?: readonly Result[]): Promise<readonly Result[]> {
+function runAll(
+  batch: Batch,
+  print: Print,
+  mode: Pick<Report, 'isDryRun' | 'confirm'>,
+  shown?: readonly Result[],
+): Promise<readonly Result[]> {
   const limit = new ConcurrencyLimit(batch.atOnce);
   const runOne = async (job: Job, seen: Result | undefined): Promise<Result> => {
     // The user has not confirmed a job that failed in the dry run, so it must not run now.
@@ -108,7 +118,7 @@ function runAll(batch: Batch, print: Print, isDryRun: boolean, shown?: readonly 
     const placed = (text: string) =>
       oneLine(batch.isPattern && !text.includes(job.topic) ? `${nameOf(job)}: ${text}` : text);
     const report: Report = {
-      isDryRun,
+      ...mode,
       confirmed: seen?.results,
       log: (text) => {
         lines.push(placed(text));
