@@ -2,6 +2,7 @@
 import { Dice } from '../machine/dice.js';
 import type { Loop, Process } from '../machine/loop.js';
 import type { HttpAnswer, HttpRequest, Peer, Route, Server } from '../machine/network.js';
+import { Allowance } from './allowance.js';
 import { Connection } from './connection.js';
 import { Controller } from './controller.js';
 import { type Disk, type Entry, emptyDisk, partitionNames } from './disk.js';
@@ -73,6 +74,9 @@ export class Broker implements Server {
   overloadedUntilMs = 0;
   /** The paths whose last deletion was refused for that reason. */
   readonly refusedDeletions = new Set<string>();
+  /** Further HTTP requests get the status 429. With 0, there is no limit. */
+  maxRequestsPerSecond = 0;
+  private readonly requests = new Allowance();
   /** Rises with each kill, which ends all work in progress. */
   life = 0;
   private readonly unanswered = new Set<(answer: undefined) => void>();
@@ -154,6 +158,12 @@ export class Broker implements Server {
   /** Starts and ends Pulsar's replicators after a change of the policies. */
   checkReplication(): void {
     for (const topic of this.loaded.values()) topic.replication.check();
+  }
+
+  admitsRequest(): boolean {
+    if (this.requests.waitMs(this.loop.nowMs, this.maxRequestsPerSecond) > 0) return false;
+    this.requests.use(1);
+    return true;
   }
 
   refusesForLoad(): boolean {

@@ -87,8 +87,8 @@ export class ConsumerCommands {
       if (subscription.isDurable) {
         connection.trace(() => `acknowledges ${showPosition(position)} for ${subscription.name} of ${topic.name}`);
       }
-      if (ackType === CUMULATIVE) message = subscription.acknowledgeUpTo(position, consumer.clientVersion);
-      else subscription.acknowledge(position, consumer.clientVersion, id.ackSet?.[0]);
+      if (ackType === CUMULATIVE) message = subscription.acknowledgeUpTo(position, consumer);
+      else subscription.acknowledge(position, consumer, id.ackSet?.[0]);
     }
     if (requestId === undefined) return;
     const error = message === undefined ? undefined : CODE.unknown;

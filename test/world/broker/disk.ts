@@ -65,6 +65,19 @@ export interface Scalable {
   autoScalePolicy?: object | undefined;
 }
 
+/** The limits are bytes and seconds. -1 is none. */
+export interface Quota {
+  readonly limitSize: number;
+  readonly limitTime: number;
+  readonly policy: string;
+}
+
+export interface DispatchRate {
+  readonly dispatchThrottlingRateInMsg?: number;
+  readonly dispatchThrottlingRateInByte?: number;
+  readonly ratePeriodInSecond?: number;
+}
+
 /** The policies of a namespace or a topic, by their names in the paths of the admin REST API. Any other one is only stored. */
 export interface Policies {
   messageTTL?: number;
@@ -72,7 +85,12 @@ export interface Policies {
   compactionThreshold?: number;
   deduplication?: boolean;
   retention?: { readonly retentionTimeInMinutes: number; readonly retentionSizeInMB: number };
-  backlogQuota?: { readonly limitSize: number; readonly limitTime: number; readonly policy: string } | undefined;
+  /** The quota of the type `destination_storage`, of which only `limitSize` counts. */
+  backlogQuota?: Quota | undefined;
+  /** The quota of the type `message_age`, of which only `limitTime` counts. */
+  ageQuota?: Quota | undefined;
+  /** All subscriptions and readers of a partition share it. */
+  dispatchRate?: DispatchRate | undefined;
   schemaValidationEnforced?: boolean;
   replication?: readonly string[];
   [name: string]: unknown;

@@ -8,7 +8,7 @@ export function keepHouse(broker: Broker): void {
     if (messageTTL > 0) topic.expire(broker.loop.nowMs - messageTTL * 1_000);
     // The state topic of a world stays below the threshold, so it is compacted by chance.
     if (compactionThreshold > 0 && broker.dice.chance(0.3)) topic.compact();
-    topic.applyQuota();
+    topic.quotas.apply();
     expireSubscriptions(topic);
     topic.storeCursors();
     topic.trim();
@@ -22,6 +22,7 @@ function expireSubscriptions(topic: Topic): void {
   const minutes = policies.subscriptionExpirationTime ?? 0;
   if (minutes === 0) return;
   for (const [name, atMs] of stored.activeAtMs) {
+    if (stored.replicated?.has(name)) continue;
     if (broker.loop.nowMs - atMs <= minutes * 60_000 || !topic.unsubscribe(name)) continue;
     broker.observer.onExpired?.(topic.name, name);
     broker.note('subscriptionExpired', () => `deletes the idle subscription ${name} of ${topic.name}`);

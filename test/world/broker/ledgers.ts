@@ -77,6 +77,15 @@ export class Ledgers {
     return this.stored.ledgers.reduce((sum, ledger) => sum + countOf(ledger), 0);
   }
 
+  bytesAfter(position: Position): number {
+    let sum = 0;
+    for (const { id, entries } of this.stored.ledgers) {
+      if (id < ledgerOf(position)) continue;
+      for (const entry of entries) if (entry.position > position) sum += entry.bytes.length;
+    }
+    return sum;
+  }
+
   /** The position of a new reader whose first entry is at `start`, or the next one that is left. */
   before(start: Position): Position {
     if (start - 1 > this.last) return this.last;

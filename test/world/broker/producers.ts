@@ -63,9 +63,10 @@ export class Producers {
     const { name, access, epoch } = producer;
     const { stored, isTerminated } = this.topic;
     if (isTerminated) return new Refusal(CODE.topicTerminated, 'Topic was already terminated');
-    if (this.topic.isOverQuota) {
+    const quota = this.topic.quotas.blocking;
+    if (quota !== undefined) {
       this.topic.broker.observer.onNote?.('quotaRefusal');
-      const holds = this.topic.policies.backlogQuota?.policy === 'producer_request_hold';
+      const holds = quota.policy === 'producer_request_hold';
       return new Refusal(
         holds ? CODE.quotaHold : CODE.quotaException,
         'Cannot create producer on topic with backlog quota exceeded',

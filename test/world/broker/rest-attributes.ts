@@ -12,6 +12,7 @@ const POLICIES: Readonly<Record<string, readonly [member: string, onTopic?: stri
   deduplication: ['deduplicationEnabled', 'deduplicationEnabled'],
   retention: ['retention_policies'],
   backlogQuota: ['backlog_quota_map'],
+  dispatchRate: ['topicDispatchRate'],
   schemaValidationEnforced: ['schema_validation_enforced'],
   schemaCompatibilityStrategy: ['schema_compatibility_strategy'],
   maxProducersPerTopic: ['max_producers_per_topic', 'maxProducers'],
@@ -29,19 +30,25 @@ const UNSET = [
     'maxMessageSize',
   ],
   ...['maxConsumersPerSubscription', 'maxSubscriptionsPerTopic', 'maxUnackedMessagesOnSubscription', 'entryFilters'],
-  ...['dispatcherPauseOnAckStatePersistent', 'publishRate', '(?:[^/]+/)?dispatchRate', 'subscriptionDispatchRate'],
+  ...['dispatcherPauseOnAckStatePersistent', 'publishRate', '[^/]+/dispatchRate', 'subscriptionDispatchRate'],
   ...['subscribeRate', 'replication', 'shadowTopics', 'persistence', 'offloadPolicies'],
 ];
 
 const ON_TOPIC = new Map(Object.entries(POLICIES).map(([name, [, path = name]]) => [path, name]));
 const oneOf = (names: Iterable<string>) => `(${[...names].join('|')})`;
-const quotasOf = ({ backlogQuota }: Policies) => (backlogQuota ? { destination_storage: backlogQuota } : {});
+const quotasOf = ({ backlogQuota, ageQuota }: Policies) => ({
+  destination_storage: backlogQuota,
+  message_age: ageQuota,
+});
+const nameOf = (policy: string, query: URLSearchParams) =>
+  query.get('backlogQuotaType') === 'message_age' ? 'ageQuota' : policy;
 
 function describe({ disk, name: cluster }: Broker, namespace: string, policies: Policies): object {
   const ofTopics = [...disk.rights].filter(([name]) => name.startsWith(`${namespace}/`));
   return {
     ...Object.fromEntries(Object.entries(POLICIES).map(([name, [member]]) => [member, policies[name]])),
     backlog_quota_map: quotasOf(policies),
+    topicDispatchRate: { [cluster]: policies.dispatchRate },
     replication_clusters: policies.replication ?? [cluster],
     properties: disk.properties.get(namespace) ?? {},
     auth_policies: {
@@ -76,10 +83,14 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
   ),
   route(
     `(?:PUT|POST|DELETE) namespaces/NAMESPACE/${oneOf(Object.keys(POLICIES))}`,
-    ofNamespace(({ more: [policy = ''], body }, policies) => {
-      policies[policy] = body;
+    ofNamespace(({ more: [policy = ''], body, query }, policies) => {
+      policies[nameOf(policy, query)] = body;
       return DONE;
     }),
+  ),
+  route(
+    'GET namespaces/NAMESPACE/backlogQuotaMap',
+    ofNamespace((_, policies) => ok(quotasOf(policies))),
   ),
   route(
     'GET persistent/TOPIC/backlogQuotaMap',
@@ -91,8 +102,8 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
   ),
   route(
     `(?:PUT|POST|DELETE) persistent/TOPIC/${oneOf([...ON_TOPIC.keys(), 'replication'])}`,
-    ofTopicPolicies(({ broker, name, more: [path = ''], body }, own) => {
-      const policy = ON_TOPIC.get(path) ?? path;
+    ofTopicPolicies(({ broker, name, more: [path = ''], body, query }, own) => {
+      const policy = nameOf(ON_TOPIC.get(path) ?? path, query);
       const { [policy]: _, ...others } = own;
       broker.disk.topicPolicies.set(name, { ...others, ...(body !== undefined && { [policy]: body }) });
       broker.checkReplication();

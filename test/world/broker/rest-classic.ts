@@ -4,12 +4,11 @@ import { showPosition } from './position.js';
 import { isReplicator } from './replicator.js';
 import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
 import { internalStatistics, topicStatistics } from './statistics.js';
-import { BY_OPERATOR } from './subscription.js';
 import type { Topic } from './topic.js';
 
 const missing = (name: string) => failure(404, `Topic persistent://${name} not found`);
 
-function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
+export function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
   return ofNamespace((call) => {
     const topic = call.broker.topic(`persistent://${call.name}`);
     return topic ? handle(call, topic) : missing(call.name);
@@ -69,10 +68,13 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   ),
   route(
     'GET persistent/TOPIC/partitioned-stats',
-    ofNamespace(({ broker, name }) => {
+    ofNamespace(({ broker, name, query }) => {
       const partitions = broker.disk.partitions.get(name);
       if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
-      const all = partitionNames(broker.disk, name).map((one) => [one, topicStatistics(broker.createTopic(one))]);
+      const all = partitionNames(broker.disk, name).map((one) => [
+        one,
+        topicStatistics(broker.createTopic(one), query),
+      ]);
       return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
     }),
   ),
@@ -94,31 +96,8 @@ export const CLASSIC_ROUTES: readonly Route[] = [
     }),
   ),
   route(
-    'POST persistent/TOPIC/subscription/*/skip_all',
-    ofClassic(({ more: [name = ''] }, { subscriptions, ledgers }) => {
-      subscriptions.get(name)?.acknowledgeUpTo(ledgers.last, BY_OPERATOR);
-      return subscriptions.has(name) ? DONE : failure(404, 'Subscription not found');
-    }),
-  ),
-  route(
-    'POST persistent/TOPIC/subscription/*/replicatedSubscriptionStatus',
-    ofClassic(({ more: [name = ''] }, { replication }) => {
-      replication.subscriptions.add(name);
-      return DONE;
-    }),
-  ),
-  route(
-    'PUT persistent/TOPIC/subscription/*/properties',
-    ofClassic(({ more: [name = ''], body }, { subscriptions, stored, broker, name: topic }) => {
-      if (!subscriptions.has(name)) return failure(404, 'Subscription not found');
-      broker.trace(() => `gives ${name} of ${topic} the properties ${JSON.stringify(body)}`);
-      stored.subscriptionProperties = new Map(stored.subscriptionProperties).set(name, body as object);
-      return DONE;
-    }),
-  ),
-  route(
     'GET persistent/TOPIC/stats',
-    ofClassic((_, topic) => ok(topicStatistics(topic))),
+    ofClassic(({ query }, topic) => ok(topicStatistics(topic, query))),
   ),
   route(
     'GET persistent/TOPIC/internalStats',
@@ -152,22 +131,5 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   route(
     'GET persistent/TOPIC/compaction',
     ofClassic((_, { stored }) => ok({ status: stored.compacted ? 'SUCCESS' : 'NOT_RUN' })),
-  ),
-  route(
-    'PUT persistent/TOPIC/subscription/*',
-    ofClassic(({ more: [name = ''], body }, topic) => {
-      if (topic.subscriptions.has(name)) return failure(409, 'Subscription already exists for topic');
-      topic.subscribe(name, body === undefined ? 'latest' : 'earliest');
-      return DONE;
-    }),
-  ),
-  route(
-    'DELETE persistent/TOPIC/subscription/*',
-    ofClassic(({ more: [name = ''], query }, topic) => {
-      const subscription = topic.subscriptions.get(name);
-      if (subscription === undefined) return failure(404, 'Subscription not found');
-      if (query.get('force') === 'true') subscription.closeConsumers();
-      return topic.unsubscribe(name) ? DONE : failure(412, 'Subscription has active connected consumers');
-    }),
   ),
 ];

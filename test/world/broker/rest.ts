@@ -7,12 +7,15 @@ import { ATTRIBUTE_ROUTES } from './rest-attributes.js';
 import { CLASSIC_ROUTES } from './rest-classic.js';
 import { NAMESPACE_ROUTES } from './rest-namespaces.js';
 import { failure } from './rest-route.js';
+import { SUBSCRIPTION_ROUTES } from './rest-subscriptions.js';
 import { TOPIC_ROUTES } from './rest-topics.js';
 
-const ROUTES = [...TOPIC_ROUTES, ...CLASSIC_ROUTES, ...NAMESPACE_ROUTES, ...ATTRIBUTE_ROUTES];
+const ROUTES = [...TOPIC_ROUTES, ...CLASSIC_ROUTES, ...SUBSCRIPTION_ROUTES, ...NAMESPACE_ROUTES, ...ATTRIBUTE_ROUTES];
 
 export function answerRest(broker: Broker, request: HttpRequest, answer: (answer: HttpAnswer) => void): void {
   const { method, url, body, token } = request;
+  if (!broker.admitsRequest())
+    return answer({ status: 429, text: '<html><h2>HTTP ERROR 429 Too Many Requests</h2></html>' });
   const role = credentialsOf(broker, token)?.role;
   if (role === undefined)
     return answer({ status: 401, text: '<html><h2>HTTP ERROR 401 Authentication required</h2></html>' });

@@ -60,7 +60,8 @@ export function scalableStatistics(broker: Broker, name: string, layout: Scalabl
   };
 }
 
-export function topicStatistics(topic: Topic): object {
+export function topicStatistics(topic: Topic, query = new URLSearchParams()): object {
+  const { ledgers, quotas, added } = topic;
   const ofClients = [...topic.subscriptions].filter(([name]) => !isReplicator(name));
   const subscriptions = ofClients.map(([name, one]) => [
     name,
@@ -69,6 +70,13 @@ export function topicStatistics(topic: Topic): object {
       durable: one.isDurable,
       isDurable: one.isDurable,
       msgBacklog: one.backlog,
+      backlogSize: query.get('subscriptionBacklogSize') === 'false' ? -1 : ledgers.bytesAfter(one.cursor.markDelete),
+      earliestMsgPublishTimeInBacklog:
+        query.get('getEarliestTimeInBacklog') === 'true'
+          ? (ledgers.after(one.cursor.markDelete)?.publishedAtMs ?? -1)
+          : 0,
+      lastMarkDeleteAdvancedTimestamp: one.advancedAtMs,
+      lastAckedTimestamp: Math.max(0, ...[...one.accounts.values()].map(({ acknowledgedAtMs }) => acknowledgedAtMs)),
       lastConsumedFlowTimestamp: one.flowAtMs,
       consumers: consumersOf(one),
       subscriptionProperties: topic.stored.subscriptionProperties?.get(name) ?? {},
@@ -88,9 +96,12 @@ export function topicStatistics(topic: Topic): object {
     terminated: topic.isTerminated,
     ...(topic.name.startsWith('persistent:') && {
       backlogQuotaLimitSize: topic.policies.backlogQuota?.limitSize ?? -1,
+      backlogQuotaLimitTime: topic.policies.ageQuota?.limitTime ?? -1,
+      oldestBacklogMessageAgeSeconds: quotas.backlogSeconds,
     }),
-    msgInCount: topic.messagesIn,
-    storageSize: topic.ledgers.entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
+    ...{ msgInCount: added.messages, msgInCounter: added.messages, bytesInCounter: added.bytes },
+    backlogSize: quotas.backlogBytes,
+    storageSize: ledgers.bytesAfter(0),
     subscriptions: Object.fromEntries(subscriptions),
     replication: replicationStatistics(topic),
   };
@@ -108,12 +119,17 @@ function replicationStatistics({ subscriptions, replication }: Topic): object {
 }
 
 /** The open ledger is listed without entries. A batch that is acknowledged in part is in no range. */
-export function internalStatistics({ stored, ledgers, subscriptions }: Topic): object {
-  const cursorOf = ({ cursor: { markDelete }, ranges: pairs }: Subscription) => {
+export function internalStatistics({ stored, ledgers, subscriptions, added }: Topic): object {
+  const cursorOf = ({ cursor: { markDelete }, ranges: pairs, readPosition }: Subscription) => {
     const ranges = pairs.map(([after, upTo]) => `(${showPosition(after)}..${showPosition(upTo)}]`);
-    return { markDeletePosition: showPosition(markDelete), individuallyDeletedMessages: `[${ranges.join(',')}]` };
+    return {
+      markDeletePosition: showPosition(markDelete),
+      readPosition: showPosition(readPosition),
+      individuallyDeletedMessages: `[${ranges.join(',')}]`,
+    };
   };
   return {
+    entriesAddedCounter: added.entries,
     lastConfirmedEntry: showPosition(ledgers.last),
     ledgers: stored.ledgers.map((one) => ({
       ledgerId: one.id,
@@ -123,8 +139,16 @@ export function internalStatistics({ stored, ledgers, subscriptions }: Topic): o
   };
 }
 
-function consumersOf({ consumers }: Subscription): object[] {
-  return [...consumers].map(({ clientVersion, address }) => {
-    return { consumerName: '', connected: true, clientVersion, address, connectedSince: address };
+function consumersOf({ accounts }: Subscription): object[] {
+  return [...accounts].map(([{ clientVersion, address }, { messagesOut, acknowledgedAtMs }]) => {
+    return {
+      consumerName: '',
+      connected: true,
+      clientVersion,
+      address,
+      connectedSince: address,
+      msgOutCounter: messagesOut,
+      lastAckedTimestamp: acknowledgedAtMs,
+    };
   });
 }

@@ -19,6 +19,14 @@ export interface Consumer {
 export const BY_EXPIRY = 'expiry';
 export const BY_OPERATOR = 'operator';
 
+/** What the broker knows of a connected consumer. */
+interface Account {
+  messagesOut: number;
+  acknowledgedAtMs: number;
+  /** On a shared subscription, the entries that the consumer has got and not acknowledged. */
+  readonly pending: Set<Position>;
+}
+
 export type SubscriptionType = 'Exclusive' | 'Shared' | 'Failover' | 'Key_Shared';
 
 /** A broker stores a cursor at most once in this time. It stores a later change at the next flush. */
@@ -32,6 +40,11 @@ export class Subscription {
   flowAtMs = 0;
   /** Since the load: the messages that consumers have got, the entries that have expired, and when the last ones did. */
   readonly counted = { messagesOut: 0, expired: 0, expiredAtMs: 0 };
+  /** When an acknowledgement or an expiry last moved the cursor; 0 if none has since the load. No skip, eviction or reset counts. */
+  advancedAtMs = 0;
+  readonly accounts = new Map<Consumer, Account>();
+  /** The pending entries of consumers that have left, in their order. The other consumers get them first. */
+  private again: Position[] = [];
   /** The position of the last entry that was read for the consumers. */
   private read: Position;
   private storedAtMs = 0;
@@ -51,6 +64,15 @@ export class Subscription {
     return this.topic.ledgers.countAfter(markDelete) - [...later.values()].filter((open) => open === 0n).length;
   }
 
+  /** The position from which the broker reads next. It goes back when a first consumer connects, not when the last one leaves. */
+  get readPosition(): Position {
+    return this.topic.ledgers.after(this.read)?.position ?? this.read + 1;
+  }
+
+  private get isShared(): boolean {
+    return this.type === 'Shared' || this.type === 'Key_Shared';
+  }
+
   /** The ranges of single acknowledgements, each from before its first entry to its last one. None spans two ledgers. */
   get ranges(): [after: Position, upTo: Position][] {
     const singles = [...this.cursor.later].flatMap(([position, open]) => (open === 0n ? position : []));
@@ -64,13 +86,19 @@ export class Subscription {
   }
 
   add(consumer: Consumer, type: SubscriptionType): void {
-    if (this.consumers.size === 0) this.read = this.cursor.markDelete;
+    if (this.consumers.size === 0) this.rewind();
     this.type = type;
     this.consumers.add(consumer);
+    this.accounts.set(consumer, { messagesOut: 0, acknowledgedAtMs: 0, pending: new Set() });
   }
 
   remove(consumer: Consumer): void {
+    const [first] = this.consumers;
     if (!this.consumers.delete(consumer)) return;
+    this.again = [...this.again, ...(this.accounts.get(consumer)?.pending ?? [])].sort((a, b) => a - b);
+    this.accounts.delete(consumer);
+    if (!this.isShared && consumer === first && this.consumers.size > 0) this.rewind();
+    this.deliverSoon();
     if (this.isDurable) this.topic.stored.activeAtMs.set(this.name, this.topic.broker.loop.nowMs);
     else this.topic.subscriptions.delete(this.name);
   }
@@ -83,16 +111,16 @@ export class Subscription {
   }
 
   /** Returns why the broker refuses the position, or undefined. */
-  acknowledgeUpTo(position: Position, by: string): string | undefined {
+  acknowledgeUpTo(position: Position, origin: string | Consumer): string | undefined {
     const { ledgers } = this.topic;
+    const by = this.heard(origin);
     if (position < this.cursor.markDelete) return 'Mark deleting an already mark-deleted position';
     if (position > ledgers.last && position !== ledgers.passed(ledgers.last)) return 'Invalid mark deleted position';
     let entry = ledgers.after(this.cursor.markDelete);
     for (; entry !== undefined && entry.position <= position; entry = ledgers.after(entry.position)) {
       this.mark(entry, 0n, by);
     }
-    this.moveTo(position);
-    this.changed();
+    this.changed(position, by);
     return undefined;
   }
 
@@ -101,6 +129,20 @@ export class Subscription {
     this.acknowledgeUpTo(position, BY_EXPIRY);
     counted.expired += backlog - this.backlog;
     counted.expiredAtMs = this.topic.broker.loop.nowMs;
+    this.advancedAtMs = counted.expiredAtMs;
+  }
+
+  clear(): void {
+    this.acknowledgeUpTo(this.topic.ledgers.last, BY_OPERATOR);
+  }
+
+  /** An operator skips the first unacknowledged entries. */
+  skip(count: number): void {
+    const { markDelete, later } = this.cursor;
+    const open = this.topic.ledgers.entries.filter(
+      ({ position }) => position > markDelete && later.get(position) !== 0n,
+    );
+    this.acknowledgeUpTo(open.slice(0, count).at(-1)?.position ?? markDelete, BY_OPERATOR);
   }
 
   /** Closes the consumers. All entries before `start` count as acknowledged, and no other one. */
@@ -113,13 +155,13 @@ export class Subscription {
   }
 
   /** `open` has one bit for each message of a batch that stays unacknowledged. */
-  acknowledge(position: Position, by: string, open = 0n): void {
+  acknowledge(position: Position, origin: string | Consumer, open = 0n): void {
+    const by = this.heard(origin);
     const entry = this.topic.ledgers.after(position - 1);
     if (entry?.position !== position || position <= this.cursor.markDelete) return;
     if (open !== 0n && this.topic.broker.settings.olderVersion !== undefined) return;
     this.mark(entry, open, by);
-    this.moveTo(this.cursor.markDelete);
-    this.changed();
+    this.changed(this.cursor.markDelete, by);
   }
 
   /** Moves the cursor forward, and on over the entries that are acknowledged one by one. */
@@ -159,8 +201,27 @@ export class Subscription {
     for (const consumer of this.consumers) consumer.onEndOfTopic();
   }
 
+  private rewind(): void {
+    this.read = this.cursor.markDelete;
+    this.again = [];
+  }
+
+  /** Notes the time of an acknowledgement. A `clientVersion` stands for the first consumer that has it. */
+  private heard(origin: string | Consumer): string {
+    for (const [consumer, account] of this.accounts) {
+      if (consumer !== origin && consumer.clientVersion !== origin) continue;
+      account.acknowledgedAtMs = this.topic.broker.loop.nowMs;
+      break;
+    }
+    return typeof origin === 'string' ? origin : origin.clientVersion;
+  }
+
+  /** With the type Failover, all consumers but the first stand by. */
   private ready(): Consumer | undefined {
-    for (const consumer of this.consumers) if (consumer.permits > 0) return consumer;
+    for (const consumer of this.consumers) {
+      if (consumer.permits > 0) return consumer;
+      if (!this.isShared) break;
+    }
     return undefined;
   }
 
@@ -169,24 +230,43 @@ export class Subscription {
     for (let consumer = this.ready(); consumer !== undefined; consumer = this.ready()) {
       const entry = this.next();
       if (entry === undefined) return this.tellEnd();
-      this.read = entry.position;
       const open = this.cursor.later.get(entry.position);
+      const isDue = !entry.isMarker && open !== 0n && !this.holdsBack(entry);
+      const waitMs = isDue ? this.topic.dispatch(entry) : 0;
+      if (waitMs > 0) return this.deliverAfter(waitMs);
+      if (this.again.shift() === undefined) this.read = entry.position;
       if (entry.isMarker) this.acknowledge(entry.position, 'broker');
-      else if (open !== 0n && !this.holdsBack(entry)) {
-        this.counted.messagesOut += entry.payloads.length;
-        consumer.permits -= entry.payloads.length;
-        consumer.onEntry(entry, open);
-      }
+      else if (isDue) this.send(consumer, entry, open);
     }
+  }
+
+  private deliverAfter(ms: number): void {
+    this.willDeliver = true;
+    this.topic.broker.later(ms, () => {
+      this.willDeliver = false;
+      this.deliverSoon();
+    });
+  }
+
+  private send(consumer: Consumer, entry: Entry, open: bigint | undefined): void {
+    const account = this.accounts.get(consumer) as Account;
+    for (const counted of [this.counted, account]) counted.messagesOut += entry.payloads.length;
+    if (this.isShared) account.pending.add(entry.position);
+    consumer.permits -= entry.payloads.length;
+    consumer.onEntry(entry, open);
   }
 
   /** A delayed entry comes only after its time, and in the model only when all consumers have connected again. */
   private holdsBack({ deliverAtMs = 0 }: Entry): boolean {
-    return (this.type === 'Shared' || this.type === 'Key_Shared') && deliverAtMs > this.topic.broker.loop.nowMs;
+    return this.isShared && deliverAtMs > this.topic.broker.loop.nowMs;
   }
 
   private next(): Entry | undefined {
     const { ledgers, stored } = this.topic;
+    while (this.again[0] !== undefined) {
+      if (this.again[0] > this.cursor.markDelete) return ledgers.after(this.again[0] - 1);
+      this.again.shift();
+    }
     const { horizon = 0, entries = [] } = (this.readsCompacted && stored.compacted) || {};
     const compacted = this.read < horizon ? firstAfter(entries, this.read) : undefined;
     return compacted ?? ledgers.after(Math.max(this.read, horizon));
@@ -196,12 +276,17 @@ export class Subscription {
     const { topic, cursor } = this;
     const before = cursor.later.get(entry.position) ?? (1n << BigInt(entry.payloads.length)) - 1n;
     cursor.later.set(entry.position, before & open);
+    if ((before & open) === 0n) for (const { pending } of this.accounts.values()) pending.delete(entry.position);
     if (!this.isDurable || entry.isMarker) return;
     const payloads = entry.payloads.filter((_, i) => ((before & ~open) >> BigInt(i)) & 1n);
     topic.broker.observer.onAcknowledged?.({ topic: topic.name, subscription: this.name, payloads, by });
   }
 
-  private changed(): void {
+  private changed(upTo: Position, by: string): void {
+    const before = this.cursor.markDelete;
+    this.moveTo(upTo);
+    if (this.cursor.markDelete > before && by !== BY_OPERATOR && by !== BY_EXPIRY)
+      this.advancedAtMs = this.topic.broker.loop.nowMs;
     if (this.topic.broker.loop.nowMs - this.storedAtMs >= STORE_MS) this.store();
     this.tellEnd();
     this.topic.replication.subscriptions.onMoved(this);

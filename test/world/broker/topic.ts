@@ -1,30 +1,35 @@
 /** A loaded topic: a classic one, or the one that stores a segment. An unload ends the object. */
+import { Allowance } from './allowance.js';
 import type { Broker } from './broker.js';
 import { type Entry, type Policies, partsOf, type StoredTopic } from './disk.js';
 import type { Content } from './entries.js';
 import { Ledgers } from './ledgers.js';
 import { type Position, showPosition } from './position.js';
 import { Producers } from './producers.js';
+import { Quotas } from './quotas.js';
 import { Replication } from './replication.js';
 import { isReplicator } from './replicator.js';
-import { BY_EXPIRY, Subscription } from './subscription.js';
+import { Subscription } from './subscription.js';
 
 /** The records of isthmus are left out of the trace and the history. */
 const STATE_NAMESPACE = 'public/isthmus';
 const COMPACTION = '__compaction';
-export const EVICTION = 'consumer_backlog_eviction';
+
+export { EVICTION } from './quotas.js';
 
 export class Topic {
   readonly ledgers: Ledgers;
   readonly producers: Producers;
   readonly replication = new Replication(this);
+  readonly quotas = new Quotas(this);
   /** With the cursors of Pulsar's replicators. */
   readonly subscriptions = new Map<string, Subscription>();
   /** The names whose cursors have failed to open. Each later request for such a name waits for ever. */
   readonly blocked = new Set<string>();
   isTerminated: boolean;
-  /** The number of messages since the load. */
-  messagesIn = 0;
+  /** What was stored since the load. */
+  readonly added = { entries: 0, messages: 0, bytes: 0 };
+  private readonly dispatched = { messages: new Allowance(), bytes: new Allowance() };
   private readonly parts: ReturnType<typeof partsOf>;
 
   constructor(
@@ -53,12 +58,10 @@ export class Topic {
 
   /** True if the quota refuses producers now. */
   get isOverQuota(): boolean {
-    const { backlogQuota: quota } = this.policies;
-    if (quota === undefined || quota.policy === EVICTION) return false;
-    return this.durable.some(({ cursor }) => this.bytesAfter(cursor.markDelete) >= quota.limitSize);
+    return this.quotas.blocking !== undefined;
   }
 
-  private get durable(): Subscription[] {
+  get durable(): Subscription[] {
     return [...this.subscriptions.values()].filter(({ isDurable }) => isDurable);
   }
 
@@ -99,7 +102,9 @@ export class Topic {
     const { broker, ledgers } = this;
     const { namespace, topic, segmentId } = this.parts;
     const entry = ledgers.append(content);
-    this.messagesIn += content.payloads.length;
+    this.added.entries++;
+    this.added.messages += content.payloads.length;
+    this.added.bytes += content.bytes.length;
     if (namespace !== STATE_NAMESPACE) {
       broker.observer.onStored?.(entry);
       const what = () => (entry.isMarker ? 'a marker' : entry.payloads.join(' '));
@@ -154,18 +159,20 @@ export class Topic {
     }
   }
 
-  /** Closes the producers, or takes the oldest entries out of the backlogs that exceed the quota. */
-  applyQuota(): void {
-    const { backlogQuota: quota } = this.policies;
-    if (this.isOverQuota) this.producers.closeAll('stored');
-    if (quota?.policy !== EVICTION) return;
-    for (const subscription of this.durable) {
-      while (this.bytesAfter(subscription.cursor.markDelete) >= quota.limitSize) {
-        const position = this.ledgers.after(subscription.cursor.markDelete)?.position ?? this.ledgers.last;
-        this.broker.note('evicted', () => `evicts ${showPosition(position)} from ${subscription.name} of ${this.name}`);
-        subscription.acknowledgeUpTo(position, BY_EXPIRY);
-      }
-    }
+  /** Counts an entry against the dispatch rate and returns 0, or returns how long the entry must wait. */
+  dispatch({ payloads, bytes }: Entry): number {
+    const { dispatchRate: rate } = this.policies;
+    if (rate === undefined) return 0;
+    const { dispatched, broker } = this;
+    const periodMs = 1_000 * (rate.ratePeriodInSecond ?? 1);
+    const waitMs = Math.max(
+      dispatched.messages.waitMs(broker.loop.nowMs, rate.dispatchThrottlingRateInMsg ?? 0, periodMs),
+      dispatched.bytes.waitMs(broker.loop.nowMs, rate.dispatchThrottlingRateInByte ?? 0, periodMs),
+    );
+    if (waitMs > 0) return waitMs;
+    dispatched.messages.use(payloads.length);
+    dispatched.bytes.use(bytes.length);
+    return 0;
   }
 
   compact(): void {
@@ -187,10 +194,6 @@ export class Topic {
     this.replication.close();
     this.producers.closeAll('uncertain');
     for (const subscription of [...this.subscriptions.values()]) subscription.closeConsumers();
-  }
-
-  private bytesAfter(position: Position): number {
-    return this.ledgers.entries.reduce((sum, entry) => (entry.position > position ? sum + entry.bytes.length : sum), 0);
   }
 
   /** A consumer gets a chunked message with its last chunk, if all chunks have come in their order. */
