@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-/** The commits that were released, oldest first: the versions 0.1.0, 0.1.1, 0.2.0 and 0.3.0 of the changelog. */
-export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4'] as const;
+/** The commits that were released, oldest first: the versions 0.1.0, 0.1.1, 0.2.0, 0.3.0 and 0.4.0 of the changelog. */
+export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc'] as const;
 export type Release = (typeof RELEASES)[number];
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

@@ -25,6 +25,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   a25858d3: ['pulsar-demo', 'playground'],
   '851e82d6': ['pulsar-demo', 'playground'],
   '8bb6baa4': ['pulsar-demo', 'playground'],
+  '10d153bc': ['pulsar-demo', 'playground'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */

@@ -30,6 +30,7 @@ it.for([
   ['a25858d3', undefined],
   ['851e82d6', '0.2.0'],
   ['8bb6baa4', '0.3.0'],
+  ['10d153bc', '0.4.0'],
 ] as const)(
   'a process of release %s and one of today share a topic, each is killed once, and every message is stored once',
   async ([release, version]) => {
