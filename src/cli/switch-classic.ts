@@ -1,8 +1,15 @@
 /** `switch` for the classic topics that Pulsar's own replicator copies. It needs neither `run` nor the state of isthmus. */
 import { storedRanges } from '../adapters/pulsar/admin/index.js';
 import { classicSettingsFor } from '../core/selection/index.js';
+import { hasConsumers } from '../core/subscriptions/index.js';
 import { sharedAbortController, systemClock } from '../platform/index.js';
-import { classicNames, LACKS_POSITIONS, NotReplicated, switchTwins } from '../runtime/index.js';
+import {
+  classicNames,
+  declareStandby,
+  LACKS_POSITIONS,
+  NotReplicated,
+  switchClassic as switchSubscription,
+} from '../runtime/index.js';
 import type { Call } from './arguments.js';
 import type { Cluster } from './cluster.js';
 import { type Config, isPattern, matches, namespaceOf } from './config/index.js';
@@ -49,7 +56,7 @@ export async function classicSubscriptions(move: ClassicMove, topic: string): Pr
   const listed = classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.subscriptions ?? [];
   const names = subscription === undefined ? listed : [subscription];
   if (!move.isMany || (names.length === 0 && !isDryRun)) return names;
-  const listing = (lost === undefined ? move.source : move.destination).twinTopic(topic).subscriptions();
+  const listing = (lost === undefined ? move.source : move.destination).followedTopic(topic).subscriptions();
   // With names, each switch tries again and reports its own failure.
   const all = await (names.length === 0 ? listing : listing.catch(() => new Map(names.map((name) => [name, {}]))));
   const isOwn = (name: string) => name.startsWith(`${move.config.subscriptionPrefix}.`);
@@ -64,7 +71,7 @@ export async function switchClassic(
 ): ReturnType<Job['run']> {
   const { call, source, destination, isMany } = move;
   const { isDryRun, log } = report;
-  const [from, to] = [source.twinTopic(topic), destination.twinTopic(topic)];
+  const [from, to] = [source.followedTopic(topic), destination.followedTopic(topic)];
   const where = `${subscription} of ${topic}`;
   const there = (await to.subscriptions())?.get(subscription);
   if (call.lost !== undefined) {
@@ -73,24 +80,54 @@ export async function switchClassic(
     log(`${where} needs no command: its consumers continue on ${to.cluster} from the position that it has there`);
     return 'unchanged';
   }
-  if (isMany && there?.hasConsumers && !(await from.subscriptions())?.get(subscription)?.hasConsumers) {
-    log(`${where} has consumers on ${to.cluster} already, and stays as it is`);
-    return 'unchanged';
-  }
   const settings = await destination.admin.brokerConfiguration();
   const others = [...move.clusters.values()].filter((one) => one !== source && one !== destination);
-  const { failover, lacksPositions, ...result } = await switchTwins({
-    ...{ from, to, others: others.map((one) => one.twinTopic(topic)), subscription, isDryRun, isForced: call.force },
+  const given = {
+    ...{
+      from,
+      to,
+      others: others.map((one) => one.followedTopic(topic)),
+      subscription,
+      isDryRun,
+      isForced: call.force,
+    },
     storedRanges: storedRanges(settings.type === 'ok' ? settings.value : undefined),
     ...{ onWaiting: report.progress, clock: systemClock, signal: sharedAbortController().signal },
-  }).catch((error: unknown) => {
-    throw error instanceof NotReplicated ? new NotApplicable(error.message) : error;
-  });
+  };
+  const doubt = (messages: number, on: string, other: string) =>
+    `${plural(messages, 'message')} of ${where} would be acknowledged on ${on} without evidence that a consumer has processed them on ${other}`;
+  if (hasConsumers(there) && !hasConsumers((await from.subscriptions())?.get(subscription))) {
+    let question: string | undefined;
+    const confirm = async (messages: number) => {
+      question = `${from.cluster} would become the standby of ${to.cluster}, and ${doubt(messages, from.cluster, to.cluster)}`;
+      return !isDryRun && report.confirm(`${question}. Continue?`);
+    };
+    const messages = await declareStandby({ ...given, confirm }).catch(unlessNotReplicated);
+    if (messages !== undefined) {
+      log(
+        `${where} on ${from.cluster} is now a mirror of ${to.cluster}. That has acknowledged ${plural(messages, 'message')} there`,
+      );
+      report.add({ from: from.cluster, to: to.cluster, settled: messages });
+      return 'done';
+    }
+    if (question !== undefined) log(`with --yes, ${question}`);
+    if (isMany) log(`${where} has consumers on ${to.cluster} already, and stays as it is`);
+    if (isMany) return 'unchanged';
+  }
+  const confirm = (messages: number) => report.confirm(`${doubt(messages, to.cluster, from.cluster)}. Continue?`);
+  const { failover, lacksPositions, withoutEvidence, ...result } = await switchSubscription({
+    ...given,
+    confirm,
+  }).catch(unlessNotReplicated);
+  const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
+  if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
+    throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
   if (lacksPositions) log(`${where}: ${LACKS_POSITIONS}. They come again, or count as missing`);
   if (isDryRun) {
     const { missing, repeated, skipped } = failover;
     const counts = `miss ${plural(missing, 'message')}, repeat ${plural(repeated, 'message')} and skip ${plural(skipped, 'message')}`;
     log(`if ${from.cluster} was lost now, ${where} would ${counts} on ${to.cluster}`);
+    if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
     if (there === undefined)
       log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
   }
@@ -104,8 +141,12 @@ export async function switchClassic(
     isDryRun,
     isForced: call.force || isDryRun,
   };
-  const facts = describeSwitch(result, { ...options, log: isBrief ? () => undefined : log });
+  const facts = { ...describeSwitch(result, { ...options, log: isBrief ? () => undefined : log }), withoutEvidence };
   report.add(isDryRun ? { ...facts, failover, ...failover } : facts);
   const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
   return isSafe ? 'unchanged' : 'done';
+}
+
+function unlessNotReplicated(error: unknown): never {
+  throw error instanceof NotReplicated ? new NotApplicable(error.message) : error;
 }

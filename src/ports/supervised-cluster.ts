@@ -13,6 +13,7 @@ import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
 import type { Finding } from './finding.js';
+import type { FollowedTopic } from './followed-topic.js';
 import type { MeetProcesses, WatchIdle } from './idle-watch.js';
 import type { LoadSource } from './load-source.js';
 import type { Operations } from './operations.js';
@@ -22,7 +23,6 @@ import type { SchemaTranslator } from './schema-translator.js';
 import type { LayoutHost } from './segment-host.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';
 import type { TopicAdmin } from './topic-admin.js';
-import type { TwinTopic } from './twin-topic.js';
 
 /** Reports something that an operator should know, as one line of text. */
 export type Notify = (message: string) => void;
@@ -96,7 +96,7 @@ export interface SupervisedCluster {
   /** @internal Needed for the setting `classicTopics`. */
   readonly classicTopics?: ClassicTopics;
   /** @internal Needed for `subscriptions` under `classicTopics`. Also called before `prepare`. */
-  twinTopic?(topic: string): TwinTopic;
+  followedTopic?(topic: string): FollowedTopic;
   /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
   subscriptions?(topic: string): SubscriptionCluster;
   /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */

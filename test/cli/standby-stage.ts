@@ -55,25 +55,54 @@ export class Site {
     for (const partition of this.partitions) partition.subscribe('billing', at);
   }
 
-  /** Connects a consumer that takes nothing by itself. */
+  /** Connects a consumer that gets all messages, and acknowledges nothing by itself. */
   connect(): void {
     const ignore = () => undefined;
-    const consumer = { clientVersion: 'app', address: 'app', permits: 0 };
-    for (const one of this.subscriptions)
+    const consumer = { clientVersion: 'app', address: 'app', permits: 1e9 };
+    for (const one of this.subscriptions.filter(({ consumers }) => consumers.size === 0)) {
       one.add({ ...consumer, onEntry: ignore, onEndOfTopic: ignore, onClosed: ignore }, 'Shared');
+      deliverNow(one);
+    }
   }
 
   disconnect(): void {
     for (const one of this.subscriptions) one.closeConsumers();
   }
 
-  /** Acknowledges all messages except the given ones. Markers are acknowledged too, as a broker does when it delivers. */
+  /** A consumer acknowledges all messages except the given ones. If none is connected, one comes and leaves. */
   consume(...except: string[]): void {
+    const unused = this.subscriptions.filter(({ consumers }) => consumers.size === 0);
+    this.connect();
+    for (const one of this.subscriptions) deliverNow(one);
     for (const { ledgers, subscriptions } of this.partitions) {
       for (const { position, payloads } of ledgers.entries)
         if (!payloads.some((one) => except.includes(one))) subscriptions.get('billing')?.acknowledge(position, 'app');
     }
+    for (const one of unused) one.closeConsumers();
   }
+
+  /** A consumer gets the backlog, and leaves without acknowledging. */
+  async look(seconds = 2): Promise<void> {
+    this.connect();
+    await wait(seconds);
+    this.disconnect();
+  }
+
+  clear(): void {
+    for (const one of this.subscriptions) one.clear();
+  }
+
+  unload(): void {
+    for (const { name } of this.partitions) this.broker.unload(name);
+  }
+
+  setPolicies(policies: object): void {
+    Object.assign(this.broker.disk.namespaces.get('geo/shop') ?? {}, policies);
+  }
+}
+
+function deliverNow(subscription: Subscription): void {
+  Reflect.get(subscription, 'deliver').call(subscription);
 }
 
 export interface Stage {
@@ -82,7 +111,7 @@ export interface Stage {
   readonly north: Site;
   readonly network: Network;
   /** Starts the program, which follows `billing`. */
-  run(): Supervisor;
+  run(settings?: { readonly active?: string }): Supervisor;
   /** Like `run`, with the status and the metrics of the command line. */
   program(log?: string[]): Program;
   /** Runs `isthmus switch` with a file that has only the clusters. */
@@ -125,7 +154,8 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
     east.subscribe();
     await script({
       ...{ east, west, north, network },
-      run() {
+      run(settings) {
+        const classicTopics = { 'geo/shop/*': { subscriptions: ['billing'], ...settings } };
         const clusters = Array.from(connect(config).values(), (one) => supervisedCluster(one));
         const supervisor = createSupervisor({ clusters }, { codecs: CODECS, topics: {}, classicTopics });
         supervisor.start();

@@ -132,9 +132,10 @@ describe('the follower', { timeout: 60_000 }, () => {
       await program.stop();
       east.disconnect();
       west.connect();
+      stage.run();
+      await wait(20);
       west.publish('w', 2);
       west.consume();
-      stage.run();
       await wait(30);
       expect(east.open).toEqual(['m0', 'm1', 'm2', 'm3']);
     },
@@ -194,7 +195,7 @@ describe('the follower', { timeout: 60_000 }, () => {
   });
 
   following(
-    'follows originals that the source has deleted, and counts the copies that it has deleted unread',
+    'follows the originals and the copies that the source has deleted unread',
     { retains: false, east: { entriesPerLedger: 2 } },
     async (stage, first) => {
       const { east, west } = stage;
@@ -207,7 +208,7 @@ describe('the follower', { timeout: 60_000 }, () => {
       await wait(20);
       const program = stage.run();
       await wait(20);
-      expect([west.open, linesOf(program)[0]?.repeats]).toEqual([['w0', 'w1'], 2]);
+      expect([west.open, linesOf(program)[0]?.repeats]).toEqual([[], 0]);
     },
   );
 
@@ -320,21 +321,21 @@ describe('the follower', { timeout: 60_000 }, () => {
 it(
   'the status, the metric and the log show how following begins, what would come again, and when that is unknown',
   () =>
-    onStage({ retains: false, east: { entriesPerLedger: 2 } }, async ({ east, west, program: start }) => {
+    onStage({}, async ({ east, west, program: start }) => {
       const log: string[] = [];
       const program = start(log);
       const text = () => statusText(program.status());
       const metric = () => /^isthmus_subscription_repeats\{(.*)\} (.*)$/m.exec(program.metrics())?.slice(1);
-      // The source deletes these two copies before any round has read them.
-      west.publish('w', 2);
-      await wait(1);
-      east.publish('e', 2);
-      east.consume();
+      west.subscribe();
       await wait(20);
       expect([text(), metric()]).toEqual([expect.stringContaining('no subscription follows yet'), undefined]);
 
       east.connect();
       await wait(20);
+      east.publish('e', 2);
+      await wait(1);
+      east.consume();
+      while (metric()?.[1] === '0') await wait(0.5);
       expect(text()).toMatch(/^no problems; 1 subscription followed\n/);
       expect(text()).toContain('subscription billing: if east was lost now, 2 messages would come again on west');
       const labels = `topic="${TOPIC}",subscription="billing",cluster="east",remote_cluster="west",namespace="geo/shop"`;
@@ -398,7 +399,7 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
         partition?.roll();
         partition?.trim();
       };
-      expect((await command(`${TOPIC} billing ${WAY}`)).said[0]).toMatch(/^3 entries/);
+      expect((await command(`${TOPIC} billing ${WAY} --yes`)).said[0]).toMatch(/^3 entries/);
       expect([partition?.ledgers.entries, west.open]).toEqual([[], []]);
     }));
 
@@ -472,7 +473,10 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       expect(await failure(`${TOPIC} billing ${WAY}`)).toMatch(/1 message that .* Nothing was changed/);
       expect(west.open).toEqual(['m0', 'm1']);
       expect([await failure(`${TOPIC} billing ${WAY} --force`), west.open]).toEqual([false, []]);
-      expect([await failure(`${TOPIC} billing --from west --to east`), east.open]).toEqual([false, ['skipped0']]);
+      expect([await failure(`${TOPIC} billing --from west --to east`), east.open]).toEqual([
+        expect.stringContaining('without evidence'),
+        ['skipped0'],
+      ]);
     }));
 
   it('says without the lost cluster that a failover needs no command', () =>

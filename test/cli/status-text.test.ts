@@ -48,8 +48,8 @@ public/default/orders: the layouts differ on 2 ranges
     ];
     const view = statusView([{ ...divergedTopic('public/default/orders'), subscriptions }]);
     expect(statusText(statusDocument(view))).toContain(`
-  subscription billing: if a was lost now, 1,214 messages would come again on b
-  subscription audit: if a was lost now, an unknown number of messages would come again on b
+  subscription billing: if a was lost now, 1,214 messages would come again on b (active: a)
+  subscription audit: if a was lost now, an unknown number of messages would come again on b (active: a)
     not up to date: a: no answer
 `);
   });

@@ -2,10 +2,10 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../src/core/entry/index.js';
 import { BacklogSet } from '../../src/core/subscriptions/entry-set.js';
-import { SegmentPlan, TwinTransfer, Unacknowledged } from '../../src/core/subscriptions/index.js';
+import { ClassicTransfer, SegmentPlan, Unacknowledged } from '../../src/core/subscriptions/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import type { DeliveredEntry, LockedSubscription } from '../../src/ports/index.js';
-import { planTransfer, switchTwins } from '../../src/runtime/index.js';
+import { planTransfer, switchClassic } from '../../src/runtime/index.js';
 import { retainedBy } from '../support/retained.js';
 import { SUBSCRIPTION, threeLogs } from './twin-logs.js';
 
@@ -21,7 +21,7 @@ function collectHolders(): Set<object> {
     [Unacknowledged, 'add'],
     [SegmentPlan, 'add'],
     [BacklogSet, 'add'],
-    [TwinTransfer, 'plan'],
+    [ClassicTransfer, 'plan'],
   ] as const;
   for (const [{ prototype }, name] of methods) {
     const method: (...args: unknown[]) => unknown = Reflect.get(prototype, name);
@@ -61,14 +61,19 @@ async function switchScalable(length: number): Promise<number> {
   return acknowledged;
 }
 
-async function switchClassic(length: number): Promise<number> {
+async function switchClassicTopic(length: number): Promise<number> {
   const [from, to] = threeLogs();
   from.publish(length, 1_000);
   from.send(to);
   for (const [index, entry] of from.entries.entries()) entry.isAcknowledged = isConsumed(index);
-  const { acknowledged, unproven, notDelivered } = await switchTwins({
+  const { acknowledged, unproven, notDelivered } = await switchClassic({
     ...{ from, to, others: [], subscription: SUBSCRIPTION, isDryRun: true, isForced: false, storedRanges: 10 },
-    ...{ onWaiting: () => undefined, clock: systemClock, signal: new AbortController().signal },
+    ...{
+      confirm: async () => true,
+      onWaiting: () => undefined,
+      clock: systemClock,
+      signal: new AbortController().signal,
+    },
   });
   expect([unproven, notDelivered]).toEqual([0, 0]);
   return acknowledged;
@@ -76,7 +81,7 @@ async function switchClassic(length: number): Promise<number> {
 
 it.each([
   ['scalable', switchScalable],
-  ['classic', switchClassic],
+  ['classic', switchClassicTopic],
 ])('a switch of a %s topic holds no more items for a longer backlog', { timeout: 60_000 }, async (_, run) => {
   const holders = collectHolders();
   const heldFor = async (length: number) => {

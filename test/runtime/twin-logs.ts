@@ -5,13 +5,22 @@ import {
   hasReached,
   joinBuffers,
   parseEntry,
+  positionBefore,
   restamp,
   type SourcePosition,
 } from '../../src/core/entry/index.js';
-import { type Marks, type PositionRanges, rangeOfEntry, unionOf } from '../../src/core/subscriptions/index.js';
-import { ConcurrencyLimit } from '../../src/platform/index.js';
-import type { TwinSubscription, TwinTopic } from '../../src/ports/index.js';
-import { TwinDirection } from '../../src/runtime/subscriptions/twin-direction.js';
+import { UNUSED } from '../../src/core/subscriptions/classic/usage.js';
+import {
+  type Grant,
+  type PositionRanges,
+  type Stored as Properties,
+  rangeOfEntry,
+  unionOf,
+} from '../../src/core/subscriptions/index.js';
+import { ConcurrencyLimit, systemClock } from '../../src/platform/index.js';
+import type { FollowedTopic } from '../../src/ports/index.js';
+import { ClusterView } from '../../src/runtime/subscriptions/classic/cluster-view.js';
+import { StandbyDirection } from '../../src/runtime/subscriptions/classic/direction.js';
 
 export const SUBSCRIPTION = 'billing';
 
@@ -24,13 +33,15 @@ export interface Stored {
   isAcknowledged: boolean;
 }
 
-export class Log implements TwinTopic {
+export class Log implements FollowedTopic {
   entries: Stored[] = [];
-  marks: Marks = {};
+  properties: Properties = { role: undefined, marks: {}, properties: undefined };
+  usage = UNUSED;
   /** The entries that readers have got. */
   reads = 0;
   /** The first entry of an open transaction. Readers get nothing from there on. */
   openTransaction: Stored | undefined;
+  private added = 0;
   private next = { ledgerId: 1n, entryId: 0n };
   /** By destination: the own entries that are not copied yet. */
   private readonly unsent = new Map<Log, Stored[]>();
@@ -62,13 +73,14 @@ export class Log implements TwinTopic {
   }
 
   /** With `twice`, the entries will be sent again. */
-  send(to: Log, count = Number.POSITIVE_INFINITY, fate: 'once' | 'twice' | 'lost' = 'once'): void {
+  send(to: Log, count = Number.POSITIVE_INFINITY, fate: 'once' | 'twice' | 'lost' = 'once'): Stored[] {
     const queue = this.unsent.get(to) ?? [];
     const entries = fate === 'twice' ? queue.slice(0, count) : queue.splice(0, count);
     for (const { bytes, position: sourcePosition, id } of fate === 'lost' ? [] : entries) {
       const copy = restamp(parseEntry(bytes), { replicatedFrom: this.cluster, sourcePosition });
       to.append(joinBuffers(copy), id, this.cluster);
     }
+    return entries;
   }
 
   roll(): void {
@@ -85,12 +97,20 @@ export class Log implements TwinTopic {
     return this.entries.filter((one) => !one.isAcknowledged);
   }
 
-  async subscriptions(): ReturnType<TwinTopic['subscriptions']> {
-    const marks = new Map([[0, this.marks]]);
-    return new Map([[SUBSCRIPTION, { hasConsumers: false, activity: 0, marks, properties: new Map() }]]);
+  /** A connected consumer gets and acknowledges these entries. */
+  consume(entries: readonly Stored[]): void {
+    for (const entry of entries) entry.isAcknowledged = true;
+    const atMs = ++this.time.nowMs;
+    const delivered = this.usage.delivered + entries.filter(({ id }) => id !== undefined).length;
+    this.usage = { ...this.usage, delivered, acknowledgedAtMs: atMs, advancedAtMs: atMs };
   }
 
-  async partitions(): ReturnType<TwinTopic['partitions']> {
+  async subscriptions(): ReturnType<FollowedTopic['subscriptions']> {
+    const usage = { ...this.usage, backlog: this.open.length, published: this.added };
+    return new Map([[SUBSCRIPTION, new Map([[0, { ...this.properties, usage }]])]]);
+  }
+
+  async partitions(): ReturnType<FollowedTopic['partitions']> {
     const { entries } = this;
     const ledgers = [...new Map(entries.map(({ position }) => [position.ledgerId, position])).values()];
     const firstOpen = entries.findIndex((one) => !one.isAcknowledged);
@@ -103,7 +123,10 @@ export class Log implements TwinTopic {
       prefix,
       singles.map(({ position }) => rangeOfEntry(position)),
     );
-    const replicated = new Map(Array.from(this.unsent.keys(), ({ cluster }) => [cluster, []]));
+    const passed = (queue: Stored[]): PositionRanges => [
+      [undefined, positionBefore(queue[0]?.position ?? this.next) ?? deleted],
+    ];
+    const replicated = new Map(Array.from(this.unsent, ([{ cluster }, queue]) => [cluster, passed(queue)]));
     return new Map([
       [
         0,
@@ -111,18 +134,26 @@ export class Log implements TwinTopic {
           ledgers,
           acknowledged: new Map([[SUBSCRIPTION, ranges]]),
           replicated,
-          deleted: [],
+          deleted: [[undefined, deleted]],
+          oldestLedger: deleted.ledgerId + 1n,
+          newestLedger: this.next.ledgerId,
+          added: this.added,
+          readUpTo: new Map(),
           createdAtMs: async () => 0,
         },
       ],
     ]);
   }
 
-  async mark(...[, , marks]: Parameters<TwinTopic['mark']>): Promise<void> {
-    this.marks = marks;
+  async store(...[, , properties]: Parameters<FollowedTopic['store']>): Promise<void> {
+    this.properties = properties;
   }
 
-  async read(...[, { after, through, onHeldBack }, visit]: Parameters<TwinTopic['read']>): Promise<void> {
+  readonly create = () => expect.unreachable();
+  readonly remove = () => expect.unreachable();
+  readonly expiryMs = () => expect.unreachable();
+
+  async read(...[, { after, through, onHeldBack }, visit]: Parameters<FollowedTopic['read']>): Promise<void> {
     for (const entry of this.entries) {
       if (!hasReached(through, entry.position)) return;
       if (entry === this.openTransaction) return (onHeldBack ?? expect.unreachable)();
@@ -132,7 +163,7 @@ export class Log implements TwinTopic {
     }
   }
 
-  async acknowledge(...[, , all]: Parameters<TwinTopic['acknowledge']>): Promise<void> {
+  async acknowledge(...[, , all]: Parameters<FollowedTopic['acknowledge']>): Promise<void> {
     const keyOf = ({ ledgerId, entryId }: SourcePosition) => `${ledgerId}:${entryId}`;
     for (const { upTo, entries } of all) {
       const singles = new Set(entries.map(({ position }) => keyOf(position)));
@@ -145,6 +176,7 @@ export class Log implements TwinTopic {
     const entry = { position: this.next, bytes, id, origin, isAcknowledged: false };
     this.next = { ...this.next, entryId: this.next.entryId + 1n };
     this.entries.push(entry);
+    this.added++;
     return entry;
   }
 }
@@ -157,15 +189,22 @@ export function threeLogs(): readonly [east: Log, west: Log, north: Log] {
 }
 
 /** Returns a function that makes one round of a follower. */
-export function follower(from: Log, to: Log) {
+export function follower(from: Log, to: Log, grant: Grant = 'everything') {
   const { signal } = new AbortController();
-  const direction = new TwinDirection({ from, to, signal, isImpatient: true }, new ConcurrencyLimit(1));
+  const options = {
+    signal,
+    isImpatient: true,
+    turns: new ConcurrencyLimit(1),
+    clock: systemClock,
+    subscriptions: [SUBSCRIPTION],
+  };
+  const direction = new StandbyDirection(new ClusterView(from, options), new ClusterView(to, options), options);
+  const needs = () => ({ isCounted: grant === 'processed', hasOtherWriter: false });
   return async () => {
-    const [source, destination] = await Promise.all(
-      [from, to].map(async (log) => (await log.subscriptions())?.get(SUBSCRIPTION)),
-    );
-    const all = await direction.plan([{ name: SUBSCRIPTION, source: source as TwinSubscription, destination }]);
-    await direction.apply(all, 'brief');
+    await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(needs), []));
+    const all = direction.plan(SUBSCRIPTION, grant);
+    await direction.to.acknowledge(all, 'brief');
+    await direction.storeMarks(SUBSCRIPTION, all, ['forgotten', 'lost', 'unproven']);
     return all[0];
   };
 }

@@ -30,52 +30,73 @@ function acknowledge(entries: readonly Stored[]): void {
 }
 
 describe('a follower of twins', () => {
-  it('acknowledges only consumed messages, and leaves a consumed one open only if the source has deleted its copy', async () => {
-    const course = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
-      const logs = threeLogs();
-      const [east, west] = logs;
-      const consumed = new Set<number | undefined>([undefined]);
-      const consume = (entries: readonly Stored[]) => {
-        acknowledge(entries);
-        for (const { id } of entries) consumed.add(id);
-      };
-      let round = follower(east, west);
-      const check = async () => {
+  it.each([
+    ['a mirror all consumed messages, and a lost one only if its copy may have been deleted', 'everything'],
+    [
+      'another subscription only consumed messages, and all of them unless a deletion or a restart hides them',
+      'processed',
+    ],
+  ] as const)(
+    'gives %s',
+    async (_, grant) => {
+      const course = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+        const logs = threeLogs();
+        const [east, west] = logs;
+        const consumed = new Set<number | undefined>([undefined]);
+        const consume = (entries: readonly Stored[]) => {
+          east.consume(entries);
+          for (const { id } of entries) consumed.add(id);
+        };
+        const lost = new Set<number | undefined>();
+        let isHidden = false;
+        let round = follower(east, west, grant);
         await round();
-        expect(west.entries.filter((one) => one.isAcknowledged && !consumed.has(one.id))).toEqual([]);
-      };
-      for (const { kind, cluster, other, count, stepMs } of steps) {
-        const [log, to] = [logs[cluster] as Log, logs[other] as Log];
-        if (kind === 'publish') log.publish(count, stepMs);
-        if (kind === 'marker') log.addMarker();
-        if (kind === 'send') for (const one of logs) log.send(one, count);
-        if (kind === 'twice' || kind === 'lose') log.send(to, count, kind === 'lose' ? 'lost' : kind);
-        if (kind === 'ack') consume(east.open.slice(other, other + count));
-        if (kind === 'ackSome') consume(east.open.slice(count).filter((_, index) => index % 3 > 0));
-        if (kind === 'roll') log.roll();
-        if (kind === 'begin' && log === west) log.openTransaction ??= log.entries.at(-1);
-        if (kind === 'commit') log.openTransaction = undefined;
-        if (kind === 'trim') east.trim();
-        if (kind === 'restart') round = follower(east, west);
-        if (kind === 'round') await check();
-      }
-      west.openTransaction = undefined;
-      for (const from of logs) for (const to of logs) from.send(to);
-      consume(east.open.slice(1));
-      await check();
-      const kept = new Set(east.entries.flatMap(({ id, isAcknowledged }) => (isAcknowledged ? [id] : [])));
-      const open = new Set(east.open.map(({ id }) => id));
-      const isProven = ({ id, origin }: Stored) =>
-        id !== undefined && (origin === 'east' ? !open.has(id) : kept.has(id));
-      expect(
-        west.open
-          .filter(isProven)
-          .map(({ id, origin }) => `${origin} ${id}`)
-          .slice(0, 3),
-      ).toEqual([]);
-    });
-    await fc.assert(course, { numRuns: cases(160) });
-  }, 120_000);
+        await round();
+        const check = async () => {
+          await round();
+          const mayGo = ({ id }: Stored) => consumed.has(id) || (grant === 'everything' && isHidden && lost.has(id));
+          expect(west.entries.filter((one) => one.isAcknowledged && !mayGo(one)).map(({ id }) => id)).toEqual([]);
+        };
+        for (const { kind, cluster, other, count, stepMs } of steps) {
+          const [log, to] = [logs[cluster] as Log, logs[other] as Log];
+          if (kind === 'publish') log.publish(count, stepMs);
+          if (kind === 'marker') log.addMarker();
+          if (kind === 'send') for (const one of logs) log.send(one, count);
+          if (kind === 'twice') log.send(to, count, kind);
+          if (kind === 'lose') for (const { id } of log.send(to, count, 'lost')) if (to === east) lost.add(id);
+          isHidden ||= kind === 'trim' || kind === 'restart';
+          if (kind === 'ack') consume(east.open.slice(other, other + count));
+          if (kind === 'ackSome') consume(east.open.slice(count).filter((_, index) => index % 3 > 0));
+          if (kind === 'roll') log.roll();
+          if (kind === 'begin' && log === west) log.openTransaction ??= log.entries.at(-1);
+          if (kind === 'commit') log.openTransaction = undefined;
+          if (kind === 'trim') east.trim();
+          if (kind === 'restart') round = follower(east, west, grant);
+          if (kind === 'round') await check();
+        }
+        west.openTransaction = undefined;
+        for (const from of logs) for (const to of logs) from.send(to);
+        consume(east.open.slice(1));
+        await check();
+        if (grant === 'processed' && isHidden) return;
+        const kept = new Set(east.entries.flatMap(({ id, isAcknowledged }) => (isAcknowledged ? [id] : [])));
+        const open = new Set(east.open.map(({ id }) => id));
+        const isProven = ({ id, origin }: Stored) =>
+          id !== undefined &&
+          (origin === 'east'
+            ? !open.has(id)
+            : kept.has(id) || (origin === 'west' && consumed.has(id) && !open.has(id)));
+        expect(
+          west.open
+            .filter(isProven)
+            .map(({ id, origin }) => `${origin} ${id}`)
+            .slice(0, 3),
+        ).toEqual([]);
+      });
+      await fc.assert(course, { numRuns: cases(160) });
+    },
+    120_000,
+  );
 
   it.each(['east', 'west'])(
     'reads only what is newly acknowledged of a long backlog that %s has written',
@@ -155,31 +176,80 @@ describe('a follower of twins', () => {
     west.roll();
     west.trim();
     await round();
-    await follower(west, east)();
+    await follower(west, east, 'processed')();
     expect(east.open).toHaveLength(1);
   });
 
-  it('counts the messages whose copies the source had acknowledged as a standby as unproven', async () => {
+  it('counts the messages whose copies the source had acknowledged as a standby as doubted', async () => {
     const [east, west, north] = threeLogs();
     west.publish(4);
     for (const log of [east, north]) west.send(log);
     acknowledge(west.open.slice(0, 3));
     await follower(west, east)();
     await follower(west, east)();
-    expect(await follower(east, north)()).toMatchObject({ messages: 0, unproven: 3 });
+    expect(await follower(east, north, 'processed')()).toMatchObject({ messages: 0, doubted: 3 });
   });
 
-  it('counts the messages whose copies the source has deleted unread as unproven, until consumers acknowledge them', async () => {
+  it.each([
+    ['everything', { messages: 5, doubted: 0, unproven: 0 }],
+    ['processed', { messages: 0, doubted: 5, unproven: 0 }],
+  ] as const)('with the grant %s, copies that the source has deleted unread give %o', async (grant, counts) => {
     const [east, west] = threeLogs();
-    const round = follower(east, west);
+    const round = follower(east, west, grant);
     west.publish(5);
     west.send(east);
-    expect(await round()).toMatchObject({ unproven: 0 });
+    expect(await round()).toMatchObject({ messages: 0, doubted: 0, unproven: 0 });
+    east.consume(east.open);
+    east.roll();
+    east.trim();
+    west.publish(2);
+    expect(await round()).toMatchObject(counts);
+    acknowledge(west.open);
+    expect(await round()).toMatchObject({ doubted: 0, unproven: 0 });
+  });
+
+  it('finds deleted copies although the source begins with late copies of a third cluster', async () => {
+    const [east, west, north] = threeLogs();
+    north.publish(150, 1_000);
+    west.publish(3);
+    west.send(east);
     acknowledge(east.open);
     east.roll();
     east.trim();
-    expect(await round()).toMatchObject({ messages: 0, unproven: 5 });
-    acknowledge(west.open);
-    expect(await round()).toMatchObject({ unproven: 0 });
+    north.send(east);
+    expect(await follower(east, west)()).toMatchObject({ messages: 3 });
+  });
+
+  it('keeps a late copy that is deep in the backlog of the source', async () => {
+    const [east, west] = threeLogs();
+    west.publish(3);
+    east.publish(300);
+    west.send(east);
+    expect(await follower(east, west)()).toMatchObject({ messages: 0 });
+  });
+
+  it('keeps a message that it has seen the replicator lose, also after a deletion and a restart', async () => {
+    const [east, west] = threeLogs();
+    const round = follower(east, west);
+    west.publish(3);
+    for (const fate of ['once', 'lost', 'once'] as const) west.send(east, 1, fate);
+    acknowledge(east.open);
+    await round();
+    await round();
+    east.roll();
+    east.trim();
+    await round();
+    await follower(east, west)();
+    expect(west.open).toEqual([west.entries[1]]);
+  });
+
+  it('reads the entries of the source once for a standby that is no mirror', async () => {
+    const [east, west] = threeLogs();
+    const round = follower(east, west, 'processed');
+    await round();
+    east.publish(40);
+    east.send(west);
+    east.consume(east.open);
+    expect([(await round())?.messages, east.reads]).toEqual([40, 40]);
   });
 });

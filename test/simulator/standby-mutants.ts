@@ -6,23 +6,23 @@ const test = 'world/standby/standby.test.ts';
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'standby world: what a standby has dropped flows back',
-    file: 'adapters/pulsar/subscriptions/twin-topic.ts',
-    from: 'unproven && entryKey(unproven)',
-    to: 'undefined',
+    file: 'core/subscriptions/authority.ts',
+    from: 'isConfirmed || (isMirror && isFromActive)',
+    to: 'true',
     test,
   },
   {
     what: 'standby world: the follower keeps its consumer',
-    file: 'adapters/pulsar/subscriptions/twin-topic.ts',
+    file: 'adapters/pulsar/subscriptions/followed-topic.ts',
     from: 'await consumer.close();',
     to: '',
     test,
   },
   {
     what: 'standby world: markers stay open on the standby',
-    file: 'core/subscriptions/twin-transfer.ts',
-    from: 'if (run !== undefined) position',
-    to: 'if (false) position',
+    file: 'core/subscriptions/classic/transfer.ts',
+    from: 'unionOf(twins, pass.hidden)',
+    to: 'twins',
     test,
   },
   {

@@ -1,11 +1,11 @@
 /** The settings of the entries of `classicTopics`. */
 import type { z } from 'zod';
 import { type ClassicTopicSettings, classicConflict, MISMATCH_CHOICES } from '../../core/selection/index.js';
-import { subscriptionName, topicName, type Warn, withoutScheme } from './names.js';
+import { clusterName, subscriptionName, topicName, type Warn, withoutScheme } from './names.js';
 import { choice, FLAG, group, one, optional, refuse, several, table } from './values.js';
 import { expand } from './variables.js';
 
-export function classicSchema(warn: Warn) {
+export function classicSchema(clusters: readonly string[], warn: Warn) {
   const shape = {
     createTopics: optional(one(FLAG), {
       about: 'Create the topic where it is missing, with the partitions of its source. Otherwise that is only reported',
@@ -18,6 +18,11 @@ export function classicSchema(warn: Warn) {
     subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
       about: 'Subscriptions whose positions follow on the other clusters, so that their consumers can fail over',
       absent: 'none',
+    }),
+    active: optional(one(clusterName(clusters)), {
+      about:
+        'The cluster on which their consumers run. The subscriptions of the other clusters become its mirrors, and get all its acknowledgements',
+      absent: 'only a subscription that isthmus has created is a mirror',
     }),
     audit: optional(one(FLAG), {
       about:

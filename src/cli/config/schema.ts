@@ -280,7 +280,7 @@ export function configSchema(surroundings: Surroundings) {
       example: '{ public/default/invoices: { from: east, to: west, partitions: 5, hash: java } }',
       table: 'moves',
     }),
-    classicTopics: optional(classicSchema(surroundings.warn), {
+    classicTopics: optional(classicSchema(surroundings.clusters, surroundings.warn), {
       about:
         "The classic topics that Pulsar's own replicator copies, and which isthmus looks after. The last part of a name may have `*`",
       example: '{ shop/classic/*: { createTopics: true } }',

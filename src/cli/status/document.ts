@@ -69,6 +69,7 @@ export interface DirectionView {
 /** The failover status of a subscription that applications consume on the cluster `from`. */
 export interface SubscriptionLine {
   readonly subscription: string;
+  /** The active cluster. */
   readonly from: string;
   /** The cluster on which the consumers would continue if `from` was lost. */
   readonly to: string;

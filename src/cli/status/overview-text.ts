@@ -106,7 +106,8 @@ const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asl
 function repeatsText({ subscriptions }: TopicLine): string {
   if (subscriptions.length === 0) return 'no consumers';
   const sum = subscriptions.reduce((all, one) => all + (one.failure ? Number.NaN : (one.repeats ?? Number.NaN)), 0);
-  return Number.isNaN(sum) ? 'repeats unknown' : plural(sum, 'repeat');
+  const active = [...new Set(subscriptions.map(({ from }) => from))].sort().join(', ');
+  return `${Number.isNaN(sum) ? 'repeats unknown' : plural(sum, 'repeat')} (active: ${active})`;
 }
 
 function cellsOf(row: TopicRow): readonly string[] {

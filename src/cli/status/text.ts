@@ -57,7 +57,7 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
   for (const audit of audits.filter((one) => !pairs.includes(arrowOf(one))))
     yield `  ${arrowOf(audit)}  verified up to: ${verifiedText([audit])}`;
   if (line?.isClassic && subscriptions.length === 0)
-    yield '  no subscription follows yet: that begins when one has a consumer, and the standby has the topic';
+    yield '  no subscription follows yet: that begins when its active cluster is known, and the standby has the topic';
   for (const subscription of subscriptions) yield* subscriptionLines(subscription);
   for (const cluster of clusters) yield* clusterLines(cluster, isDetailed);
 }
@@ -93,7 +93,7 @@ function progressText(direction: DirectionLine | undefined, lag: DirectionLag | 
 
 function* subscriptionLines({ subscription, from, to, repeats, failure }: SubscriptionLine): Iterable<string> {
   const count = repeats === undefined ? 'an unknown number of messages' : plural(repeats, 'message');
-  yield `  subscription ${subscription}: if ${from} was lost now, ${count} would come again on ${to}`;
+  yield `  subscription ${subscription}: if ${from} was lost now, ${count} would come again on ${to} (active: ${from})`;
   if (failure !== undefined) yield `    not up to date: ${failure}`;
 }
 

@@ -19,6 +19,8 @@ export function classicSettingsFor(
 export function classicConflict(entries: ReadonlyMap<string, ClassicTopicSettings>, entry: string): string | undefined {
   if (!/^[^/]+\/[^/]+\/[^/]+$/.test(entry)) return 'must be tenant/namespace/topic';
   if (isPattern(namespaceOf(entry))) return 'only the last part of the name may have a *';
+  const hasSubscriptions = [...entries.values()].some(({ subscriptions }) => subscriptions !== undefined);
+  if (entries.get(entry)?.active !== undefined && !hasSubscriptions) return 'active is set, which needs subscriptions';
   const isIdle =
     entries.get(entry)?.onPartitionMismatch === 'expand' && !classicSettingsFor(entries, entry)?.createTopics;
   return isIdle ? 'onPartitionMismatch is expand, which needs createTopics: true' : undefined;

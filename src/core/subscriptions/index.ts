@@ -15,7 +15,7 @@
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
  *    - Cut-over of a move (moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
  *      broker leaves it out of the locked backlog (backlog-search.ts).
- *    - Topics that the brokers replicate themselves (twin-evidence.ts): the cursor lists a twin as acknowledged. Reading that
+ *    - Topics that the brokers replicate themselves (classic/evidence.ts): the cursor lists a twin as acknowledged. Reading that
  *      twin proves fact 1 too.
  *    - Failover (standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.
@@ -34,18 +34,24 @@ export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './authority.js';
 export * from './backlog-search.js';
+export * from './classic/index.js';
 export * from './cuts.js';
 export * from './history.js';
 export * from './moved-position.js';
 export * from './partition-pass.js';
 export * from './plan.js';
-export { countEntries, openRuns, type PositionRanges, prefixOf, rangeOfEntry, unionOf } from './position-ranges.js';
+export {
+  commonRanges,
+  countEntries,
+  openRuns,
+  type PositionRanges,
+  prefixOf,
+  rangeOfEntry,
+  unionOf,
+} from './position-ranges.js';
 export * from './segment-progress.js';
 export * from './source-cursor.js';
 export * from './standby-position.js';
 export * from './standby-tracker.js';
 export type { Stretch } from './stretches.js';
-export * from './twin-backlogs.js';
-export * from './twin-transfer.js';
-export { entriesIn, type Marks, MIN_SKIPPED, type Reading, type TwinRead, type TwinSide } from './twins.js';
 export * from './unacknowledged.js';

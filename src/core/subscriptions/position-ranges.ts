@@ -57,6 +57,10 @@ export function withoutRanges(ranges: PositionRanges, removed: PositionRanges): 
   return rest;
 }
 
+export function commonRanges(a: PositionRanges, b: PositionRanges): PositionRanges {
+  return withoutRanges(a, withoutRanges(a, b));
+}
+
 /** Consecutive entries of one ledger. */
 export interface EntryRun {
   readonly ledgerId: bigint;

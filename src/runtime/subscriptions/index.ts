@@ -3,10 +3,8 @@
  * and `failOverSubscription` for the loss of one. core/subscriptions states the invariant that all of them keep.
  */
 export type { SubscriptionTopic } from './arrival.js';
+export * from './classic/index.js';
 export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover.js';
 export { type FollowedSubscription, SubscriptionFollower, type SubscriptionFollowerOptions } from './follower.js';
 export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch.js';
 export { type PlannedTransfer, planTransfer, type SubscriptionTransfer, type TransferOptions } from './transfer.js';
-export { NotReplicated } from './twin-direction.js';
-export { LACKS_POSITIONS, TwinFollower } from './twin-follower.js';
-export { switchTwins } from './twin-switch.js';

@@ -1,14 +1,14 @@
-/** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the consumers' cluster follows. */
+/** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the active cluster follows. */
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
-import { TwinFollower } from '../subscriptions/index.js';
+import { ClassicFollower } from '../subscriptions/index.js';
 import type { Context } from './context.js';
 import type { SupervisedTopicStatus } from './types.js';
 
 const PARTITIONS_AT_ONCE = 128;
 
 export class ClassicFollowing {
-  private readonly followers = new Map<string, TwinFollower>();
+  private readonly followers = new Map<string, ClassicFollower>();
   private readonly turns = new Map<string, ConcurrencyLimit>();
 
   constructor(
@@ -21,23 +21,32 @@ export class ClassicFollowing {
     return Array.from(this.followers, ([topic, follower]) => ({ topic, ...rest, subscriptions: follower.lines() }));
   }
 
-  /** Adds the topics that were found. A follower knows where the consumers were last, so it outlives a failure of the search. */
+  /** Adds the topics that were found. A follower knows what consumers have processed, so it outlives a failure of the search. */
   follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
     const { clock, random, clusters, stopping, emit } = this.context;
     const turns = (...pair: string[]) =>
       getOrCreate(this.turns, `${pair}`, () => new ConcurrencyLimit(PARTITIONS_AT_ONCE));
     for (const topic of new Set([...this.followers.keys(), ...found])) {
-      const subscriptions = stopping.aborted ? [] : (classicSettingsFor(classicTopics, topic)?.subscriptions ?? []);
+      const { subscriptions = [], active } = stopping.aborted ? {} : (classicSettingsFor(classicTopics, topic) ?? {});
       const running = this.followers.get(topic);
-      if (running?.follows(subscriptions)) continue;
+      if (running?.follows(subscriptions, active)) continue;
       running?.stop();
       this.followers.delete(topic);
       if (subscriptions.length === 0 || running?.isGone) continue;
-      const topics = [...clusters.values()].flatMap((cluster) => cluster.twinTopic?.(topic) ?? []);
+      const topics = [...clusters.values()].flatMap((cluster) => cluster.followedTopic?.(topic) ?? []);
       const onBegun = (name: string, from: string, to: string) =>
         emit({ type: 'notice', place: { topic, from, to }, message: `the subscription ${name} follows its consumers` });
+      const onActive = (name: string, cluster: string) =>
+        emit({
+          type: 'notice',
+          place: { topic },
+          message: `the active cluster of the subscription ${name} is now ${cluster}`,
+        });
       const { leads } = this;
-      this.followers.set(topic, new TwinFollower({ topics, subscriptions, leads, turns, onBegun, clock, random }));
+      this.followers.set(
+        topic,
+        new ClassicFollower({ topic, topics, subscriptions, active, leads, turns, onBegun, onActive, clock, random }),
+      );
     }
   }
 }

@@ -61,12 +61,13 @@ function classicOf({ classicTopics: given = {} }: SupervisorSettings, clusters: 
   if (!isRecord(given)) refuse(`classicTopics is ${show(given)}: must map names or patterns to settings`);
   const entries = new Map(Object.entries(given).map(([entry, own]) => [entry, present(entry, own)]));
   for (const [entry, { createTopics = false, onPartitionMismatch = 'stop', ...more }] of entries) {
-    const { subscriptions = [], audit = false, ...others } = more;
+    const { subscriptions = [], audit = false, active, ...others } = more;
     for (const name of Object.keys(others)) refuse(`${entry}: a classic topic has no setting ${show(name)}`);
     checkValue(`${entry}: createTopics`, createTopics, { kind: 'flag' });
     checkValue(`${entry}: onPartitionMismatch`, onPartitionMismatch, { kind: 'choice', choices: MISMATCH_CHOICES });
     checkValue(`${entry}: subscriptions`, subscriptions, { kind: 'subscriptions' });
     checkValue(`${entry}: audit`, audit, { kind: 'flag' });
+    if (active !== undefined) checkCluster(`${entry}: active`, active, clusters);
     const conflict = classicConflict(entries, entry);
     if (conflict !== undefined) refuse(`${entry}: ${conflict}`);
     if ([...clusters.values()].filter((one) => one.classicTopics).length < 2)

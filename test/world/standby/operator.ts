@@ -1,8 +1,8 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
 import type { CheckResult } from '../../../src/index.js';
 import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
-import type { ReplicatedTopics, TwinTopic } from '../../../src/ports/index.js';
-import { replicationOf, switchTwins } from '../../../src/runtime/index.js';
+import type { FollowedTopic, ReplicatedTopics } from '../../../src/ports/index.js';
+import { replicationOf, switchClassic } from '../../../src/runtime/index.js';
 import { verifyReplicated } from '../../../src/runtime/operations/index.js';
 import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
@@ -71,11 +71,22 @@ export class Operator extends Commands<World> {
   }
 
   private switching(process: string, topic: string, names: readonly string[], flags: object) {
-    const all = Array.from(this.world.product.connect(process, READER).values(), (one) => one.twinTopic(topic));
-    const [from, to] = names.map((name) => all.find(({ cluster }) => cluster === name)) as [TwinTopic, TwinTopic];
-    return switchTwins({
+    const all = Array.from(this.world.product.connect(process, READER).values(), (one) => one.followedTopic(topic));
+    const [from, to] = names.map((name) => all.find(({ cluster }) => cluster === name)) as [
+      FollowedTopic,
+      FollowedTopic,
+    ];
+    return switchClassic({
       ...{ from, to, others: all.filter((one) => one !== from && one !== to), subscription: BILLING },
-      ...{ isDryRun: false, isForced: false, storedRanges: 10_000, onWaiting: () => undefined, ...running(), ...flags },
+      ...{
+        confirm: async () => true,
+        isDryRun: false,
+        isForced: false,
+        storedRanges: 10_000,
+        onWaiting: () => undefined,
+        ...running(),
+        ...flags,
+      },
     });
   }
 

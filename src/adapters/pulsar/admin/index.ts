@@ -1,7 +1,7 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
 export { objectOf, resultOf, texts } from './answers.js';
-export { isClassic, subscriptionInPath } from './classic.js';
+export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
 export {

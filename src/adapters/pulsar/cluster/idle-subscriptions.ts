@@ -1,10 +1,11 @@
 /** Looks after the subscriptions of sleeping topics. They have no consumer, so an operator or an expiry can delete them. */
 import { namespaceOf } from '../../../core/selection/index.js';
-import { allEnded, systemClock } from '../../../platform/index.js';
-import { type Known, limitsOf, readNamespace } from '../admin/index.js';
+import { allEnded } from '../../../platform/index.js';
+import type { Known } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
+import { SubscriptionExpiries } from '../subscriptions/index.js';
 import { required, subscriptionsOf } from '../topic/index.js';
 
 const POLICIES_MS = 60_000;
@@ -16,9 +17,11 @@ export interface WatchedSegment {
 }
 
 export class IdleSubscriptions {
-  private readonly expiries = new Map<string, { readonly atMs: number; readonly minutes: Promise<Known<number>> }>();
+  private readonly expiries: SubscriptionExpiries;
 
-  constructor(private readonly cluster: PulsarConnection) {}
+  constructor(private readonly cluster: PulsarConnection) {
+    this.expiries = new SubscriptionExpiries(cluster.admin, POLICIES_MS);
+  }
 
   /** True if the brokers are known to delete the subscriptions of a topic that have no consumer. */
   async expire(topic: string): Promise<boolean> {
@@ -53,14 +56,6 @@ export class IdleSubscriptions {
   }
 
   private expiryMinutes(topic: string): Promise<Known<number>> {
-    const [namespace, atMs] = [namespaceOf(topic), systemClock.now()];
-    const known = this.expiries.get(namespace);
-    if (known !== undefined && atMs - known.atMs < POLICIES_MS) return known.minutes;
-    const minutes = readNamespace(this.cluster.admin, namespace, limitsOf).then(
-      (limits) => required(limits, `the limits of ${namespace}`).subscriptionExpirationMinutes,
-    );
-    this.expiries.set(namespace, { atMs, minutes });
-    minutes.catch(() => this.expiries.delete(namespace));
-    return minutes;
+    return this.expiries.minutes(namespaceOf(topic));
   }
 }

@@ -51,7 +51,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     caps,
     topicAdmin,
     classicTopics: connection.classicTopics,
-    twinTopic: (topic) => connection.twinTopic(topic),
+    followedTopic: (topic) => connection.followedTopic(topic),
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,

@@ -1,7 +1,7 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
 
 import { systemClock } from '../../../platform/index.js';
-import type { ClassicTopics, TopicAdmin, TwinTopic } from '../../../ports/index.js';
+import type { ClassicTopics, FollowedTopic, TopicAdmin } from '../../../ports/index.js';
 import { classicTopics, PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
@@ -12,7 +12,7 @@ import {
 } from '../protocol/index.js';
 import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
-import { PulsarTwinTopic } from '../subscriptions/index.js';
+import { PulsarFollowedTopic, SubscriptionExpiries } from '../subscriptions/index.js';
 import { askBrokerName } from './names.js';
 import { replicatedTopics } from './replicated.js';
 import { adminWithRoles, clientWithRoles } from './roles.js';
@@ -33,6 +33,9 @@ export interface PulsarConnectionOptions extends PulsarClientOptions {
   readonly subscriptionPrefix?: string;
 }
 
+/** How long a new expiry of subscriptions can go unnoticed. */
+const EXPIRIES_MS = 15_000;
+
 /** Connects on first use. */
 export class PulsarConnection {
   readonly name: string;
@@ -52,6 +55,7 @@ export class PulsarConnection {
   readonly lockTopic: string;
   /** @internal By topic and segment id: what the watch of a sleeping topic has seen, until its replicators have run. */
   readonly watched = new Map<string, Map<number, Emptiness>>();
+  private expiries: SubscriptionExpiries | undefined;
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {
@@ -93,8 +97,9 @@ export class PulsarConnection {
   }
 
   /** @internal */
-  twinTopic(topic: string): TwinTopic {
-    return new PulsarTwinTopic(this, `persistent://${topic}`);
+  followedTopic(topic: string): FollowedTopic {
+    this.expiries ??= new SubscriptionExpiries(this.admin, EXPIRIES_MS);
+    return new PulsarFollowedTopic(this, `persistent://${topic}`, this.expiries);
   }
 
   async close(): Promise<void> {

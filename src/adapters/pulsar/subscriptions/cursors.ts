@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, show } from '../../../core/errors.js';
 import { type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
-import type { TwinPartition } from '../../../ports/index.js';
+import type { ClassicPartition } from '../../../ports/index.js';
 import { objectOf } from '../admin/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';
@@ -11,7 +11,9 @@ import { boundAt } from '../reading/index.js';
 const REPLICATOR = 'pulsar.repl.';
 
 /** `floor` is the position before the newest ledger. */
-type Cursors = Omit<TwinPartition, 'createdAtMs'> & { readonly floor: SourcePosition | undefined };
+type Cursors = Pick<ClassicPartition, 'ledgers' | 'acknowledged' | 'replicated' | 'deleted'> & {
+  readonly floor: SourcePosition | undefined;
+};
 
 /** Throws for anything unknown, because a ledger that is not listed counts as consumed. */
 export function parseCursors(value: unknown): Cursors {
@@ -38,6 +40,18 @@ export function parseCursors(value: unknown): Cursors {
     acknowledged: new Map(all),
     replicated: new Map(replicators.map(([name, passed]) => [name.slice(REPLICATOR.length), passed])),
   };
+}
+
+/** The other facts of statistics that `parseCursors` has accepted. A missing one gets the value that proves the least. */
+export function parseProgress(value: unknown): Omit<ClassicPartition, keyof Cursors | 'createdAtMs'> {
+  const { ledgers, entriesAddedCounter, cursors } = objectOf(value);
+  const idAt = (index: number) => BigInt(checkInteger('ledgerId', objectOf([ledgers].flat().at(index)).ledgerId));
+  const readUpTo = Object.entries(objectOf(cursors)).map(([name, one]) => {
+    const { ledgerId, entryId } = positionIn(objectOf(one).readPosition ?? '0:0');
+    return [decoded(name), boundAt({ ledgerId, entryId: entryId - 1n })] as const;
+  });
+  const added = typeof entriesAddedCounter === 'number' ? entriesAddedCounter : Number.POSITIVE_INFINITY;
+  return { oldestLedger: idAt(0), newestLedger: idAt(-1), added, readUpTo: new Map(readUpTo) };
 }
 
 /** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */

@@ -149,7 +149,8 @@ function topicBody(row, isOpen) {
 function repeatsText({ subscriptions }) {
   if (subscriptions.length === 0) return 'no consumers';
   const repeats = sum(subscriptions.map(({ repeats, failure }) => (failure === undefined ? repeats : NaN)));
-  return Number.isNaN(repeats) ? 'repeats unknown' : plural(repeats, 'repeat');
+  const active = [...new Set(subscriptions.map(({ from }) => from))].sort().join(', ');
+  return `${Number.isNaN(repeats) ? 'repeats unknown' : plural(repeats, 'repeat')} (active: ${active})`;
 }
 
 // The time up to which all audited directions were compared, in the time zone of the browser.

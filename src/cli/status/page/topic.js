@@ -104,7 +104,7 @@ function remarks({ subscriptions, convergence, clusters }) {
   const notes = clusters.flatMap(({ cluster, notes }) => notes.map((note) => `${cluster}: ${note}`));
   for (const { subscription, from, to, repeats, failure } of subscriptions) {
     const number = repeats === undefined ? 'an unknown number of messages' : plural(repeats, 'message');
-    notes.push(`subscription ${subscription}: if ${from} was lost now, ${number} would come again on ${to}${failure === undefined ? '' : `; not up to date: ${failure}`}`);
+    notes.push(`subscription ${subscription}: if ${from} was lost now, ${number} would come again on ${to} (active: ${from})${failure === undefined ? '' : `; not up to date: ${failure}`}`);
   }
   if (convergence.state === 'unknown') notes.unshift(convergence.reason);
   return el('ul', { class: 'differences', 'aria-label': 'differences and remarks' },

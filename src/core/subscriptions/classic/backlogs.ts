@@ -1,17 +1,19 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
-import { hasReached, isAfter } from '../entry/index.js';
-import { BacklogSet, type Identity } from './entry-set.js';
-import { prefixOf, withoutRanges } from './position-ranges.js';
+import { earliest, hasReached, isAfter, type SourcePosition } from '../../entry/index.js';
+import { BacklogSet, type Identity } from '../entry-set.js';
+import { prefixOf, withoutRanges } from '../position-ranges.js';
 import {
   allBefore,
   allOf,
+  type ClassicSide,
   DISORDER_MS,
+  entriesIn,
+  openOn,
   publishedBefore,
   type Reading,
   readRanges,
   SAMPLE_ENTRIES,
   sample,
-  type TwinSide,
 } from './twins.js';
 
 /** Numbers of messages. A partly acknowledged batch counts in full. */
@@ -24,12 +26,18 @@ export interface BacklogDifference {
   readonly skipped: number;
 }
 
-function openOn(side: TwinSide) {
-  return withoutRanges(allOf(side), side.acknowledged);
+/** Reads a backlog, and returns the first message of each origin. Undefined if an entry is held back or does not name its original. */
+export function* firstOpenOf(side: ClassicSide): Reading<ReadonlyMap<string, SourcePosition> | undefined> {
+  const found = new Map<string, SourcePosition>();
+  const stoppedAt = yield* readRanges(side, openOn(side), (one) => {
+    if (one !== undefined) found.set(one.cluster, earliest(found.get(one.cluster) ?? one.position, one.position));
+    return one !== undefined;
+  });
+  return stoppedAt === undefined ? found : undefined;
 }
 
 /** Reads both backlogs. The ledgers of the destination must be newer than the source's, and its acknowledgements older. */
-export function* compareBacklogs(source: TwinSide, destination: TwinSide): Reading<BacklogDifference> {
+export function* compareBacklogs(source: ClassicSide, destination: ClassicSide): Reading<BacklogDifference> {
   const [wanted, found] = [new BacklogSet(), new BacklogSet()];
   const counts = { open: 0, missing: 0, skipped: 0 };
   let oldestMs = Number.POSITIVE_INFINITY;
@@ -59,12 +67,25 @@ export function* compareBacklogs(source: TwinSide, destination: TwinSide): Readi
 
 /**
  * True if the destination's position has passed one of the first open messages of the source. It reads only the entries around
- * both positions, because the entries of one origin have the same order on all clusters.
+ * both positions, because the entries of one origin have the same order on all clusters. The source's own messages up to
+ * `arrived` were replicated before the destination was read.
  */
-export function* hasPassedOpen(source: TwinSide, destination: TwinSide): Reading<boolean> {
+export function* hasPassedOpen(
+  source: ClassicSide,
+  destination: ClassicSide,
+  arrived: SourcePosition | undefined,
+): Reading<boolean> {
   const open = yield* sample(source, openOn(source));
   if (open.length === 0) return false;
   const prefix = prefixOf(destination.acknowledged);
+  // A destination that has deleted everything has no entry to compare with.
+  if (entriesIn(destination, allOf(destination)) === 0) {
+    const gone = new Map([
+      [source.cluster, arrived],
+      [destination.cluster, prefix],
+    ]);
+    return open.some(({ cluster, position }) => hasReached(gone.get(cluster), position));
+  }
   const before = withoutRanges(destination.acknowledged.slice(0, 1), allBefore(destination, prefix, SAMPLE_ENTRIES));
   const passed = prefix === undefined ? [] : yield* sample(destination, before);
   const next = yield* sample(destination, withoutRanges(allOf(destination), prefix ? [[undefined, prefix]] : []));

@@ -3,40 +3,53 @@
  * identity, in whichever cluster they were first stored. The procedures of this kind are generators: each yields the reads that it
  * needs, and continues when the runtime has made them.
  */
-import { originOf } from '../comparison/index.js';
-import { type Entry, hasReached, later, parseEntry, positionBefore, type SourcePosition } from '../entry/index.js';
-import type { Fact, StoredEntry } from '../replication/index.js';
-import { allButLast } from './backlog-search.js';
-import type { Identity } from './entry-set.js';
-import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRanges } from './position-ranges.js';
+import { originOf } from '../../comparison/index.js';
+import { type Entry, hasReached, later, parseEntry, positionBefore, type SourcePosition } from '../../entry/index.js';
+import { continuity, type Fact, type StoredEntry } from '../../replication/index.js';
+import { allButLast } from '../backlog-search.js';
+import type { Identity } from '../entry-set.js';
+import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRanges } from '../position-ranges.js';
 
 /** Positions that are stored with a subscription, because its cursor does not show them. */
 export interface Marks {
-  /** The acknowledgements up to here prove nothing: the cluster had them while it was a standby, and no consumer may have made them. */
+  /** A standby that is no mirror had acknowledged all up to here. An unacknowledged entry before it was rewound. */
   readonly unproven?: SourcePosition | undefined;
   /** Up to here, there are copies whose originals their cluster has forgotten. A deleted original proves nothing for them. */
   readonly forgotten?: SourcePosition | undefined;
+  /** Up to here, there are messages that never reached the active cluster. A deleted ledger proves nothing for them. */
+  readonly lost?: SourcePosition | undefined;
 }
 
 /** A subscription in one partition of one cluster. */
-export interface TwinSide {
+export interface ClassicSide {
   readonly cluster: string;
   /** See `PartitionCursors`. */
   readonly ledgers: readonly SourcePosition[];
   readonly acknowledged: PositionRanges;
-  readonly marks: Marks;
+}
+
+export interface ClassicSource extends ClassicSide {
+  readonly createdAtMs: number;
+  /** The first ledger that is not deleted. It can be empty. */
+  readonly oldestLedger: bigint;
+  /** The acknowledgements that consumers have made. */
+  readonly processed: PositionRanges;
+  /** By origin: how far its replicator to this cluster was, before this cluster was read. */
+  readonly sent: ReadonlyMap<string, SourcePosition | undefined>;
+  /** How far the replicator from this cluster to the destination is. */
+  readonly replicated: SourcePosition | undefined;
 }
 
 /** Asks for the entries after a position, up to `through` or until `visit` returns false. */
-export interface TwinRead {
-  readonly side: TwinSide;
+export interface ClassicRead {
+  readonly side: ClassicSide;
   readonly after: SourcePosition | undefined;
   readonly through: SourcePosition;
   visit(entry: StoredEntry): boolean;
 }
 
 /** The answer to a read is true if it has ended early, because an open transaction holds the next entries back. */
-export type Reading<Result> = Generator<TwinRead, Result, boolean>;
+export type Reading<Result> = Generator<ClassicRead, Result, boolean>;
 
 /** Fewer entries than these are read rather than skipped, because a new reader costs several round trips. */
 export const MIN_SKIPPED = 500;
@@ -57,7 +70,7 @@ export function identityIn(entry: Entry, cluster: string, at: SourcePosition): I
 }
 
 /** Whether the ledgers have a position that the partition once had. */
-export function positionFact({ ledgers, acknowledged }: TwinSide, position: SourcePosition): Fact<'entry'> {
+export function positionFact({ ledgers, acknowledged }: ClassicSide, position: SourcePosition): Fact<'entry'> {
   const [first] = ledgers;
   if (first === undefined) return hasReached(prefixOf(acknowledged), position) ? 'deleted' : 'gone';
   if (position.ledgerId < first.ledgerId) return 'deleted';
@@ -65,16 +78,29 @@ export function positionFact({ ledgers, acknowledged }: TwinSide, position: Sour
   return hasReached(end, position) ? 'same' : 'gone';
 }
 
-export function entriesIn({ ledgers }: Pick<TwinSide, 'ledgers'>, ranges: PositionRanges): number {
+/** False if the partition has lost entries other than by the deletion of old ledgers. */
+export function keepsLedgers(before: ClassicSide, now: ClassicSide): boolean {
+  return before.ledgers.every((end) => continuity({ entry: positionFact(now, end) }).answer === 'continues');
+}
+
+export function openOn(side: ClassicSide): PositionRanges {
+  return withoutRanges(allOf(side), side.acknowledged);
+}
+
+export function entriesIn({ ledgers }: Pick<ClassicSide, 'ledgers'>, ranges: PositionRanges): number {
   return countEntries(runsIn(ranges, ledgers));
 }
 
-export function allOf({ ledgers }: TwinSide): PositionRanges {
+export function allOf({ ledgers }: ClassicSide): PositionRanges {
   return ledgers.slice(-1).map((end) => [undefined, end]);
 }
 
 /** The entries up to a position, except the last `count` of them. */
-export function allBefore({ ledgers }: TwinSide, through: SourcePosition | undefined, count: number): PositionRanges {
+export function allBefore(
+  { ledgers }: ClassicSide,
+  through: SourcePosition | undefined,
+  count: number,
+): PositionRanges {
   const runs = runsIn(through === undefined ? [] : [[undefined, through]], ledgers);
   return allButLast(
     runs.map(({ ledgerId, last }) => ({ ledgerId, entryId: last })),
@@ -85,7 +111,11 @@ export function allBefore({ ledgers }: TwinSide, through: SourcePosition | undef
 type Visit = (identity: Identity | undefined, entry: Entry, at: SourcePosition) => boolean;
 
 /** Visits the entries in some ranges. If `visit` or an open transaction ends that early, it returns how far it has come. */
-export function* readRanges(side: TwinSide, ranges: PositionRanges, visit: Visit): Reading<SourcePosition | undefined> {
+export function* readRanges(
+  side: ClassicSide,
+  ranges: PositionRanges,
+  visit: Visit,
+): Reading<SourcePosition | undefined> {
   const spans: { after: SourcePosition | undefined; through: SourcePosition }[] = [];
   for (const { ledgerId, first, last } of runsIn(ranges, side.ledgers)) {
     const [span, through] = [spans.at(-1), { ledgerId, entryId: last }];
@@ -111,7 +141,7 @@ export function* readRanges(side: TwinSide, ranges: PositionRanges, visit: Visit
 }
 
 /** Returns the first entries in some ranges. */
-export function* sample(side: TwinSide, ranges: PositionRanges): Reading<readonly Identity[]> {
+export function* sample(side: ClassicSide, ranges: PositionRanges): Reading<readonly Identity[]> {
   const found: Identity[] = [];
   let count = 0;
   yield* readRanges(side, ranges, (identity) => {
@@ -122,7 +152,7 @@ export function* sample(side: TwinSide, ranges: PositionRanges): Reading<readonl
 }
 
 /** Searches backwards from the last acknowledgement. Returns the entries that were published before `sinceMs`, or fewer. */
-export function* publishedBefore(side: TwinSide, sinceMs: number): Reading<PositionRanges> {
+export function* publishedBefore(side: ClassicSide, sinceMs: number): Reading<PositionRanges> {
   const last = side.acknowledged.at(-1)?.[1];
   for (let count = MIN_SKIPPED; ; count *= 4) {
     const older = allBefore(side, last, count);

@@ -1,36 +1,43 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { StoredEntry } from '../core/replication/index.js';
-import type { Acknowledgement, Marks, PartitionCursors, PositionRanges } from '../core/subscriptions/index.js';
+import type {
+  Acknowledgement,
+  ClassicSubscription,
+  PartitionCursors,
+  PositionRanges,
+  Stored,
+} from '../core/subscriptions/index.js';
 
-/** A durable subscription of a `TwinTopic`. */
-export interface TwinSubscription {
-  /** True if a consumer of an application is connected to any partition. */
-  readonly hasConsumers: boolean;
-  /** A number that rises when a consumer asks for messages. It shows consumers that have come and gone. */
-  readonly activity: number;
-  /** By partition, for those that have the subscription. */
-  readonly marks: ReadonlyMap<number, Marks>;
-  /** The properties of the application, for the partitions that have some. */
-  readonly properties: ReadonlyMap<number, object>;
-}
-
-export interface TwinPartition extends PartitionCursors {
+export interface ClassicPartition extends PartitionCursors {
   /** By destination cluster: the entries that the brokers' replicator has passed. It may have dropped some of them. */
   readonly replicated: PartitionCursors['acknowledged'];
   /** The positions before the first entry. A new subscription has acknowledged them. */
   readonly deleted: PositionRanges;
+  /** The first and the last ledger, also if they are empty. */
+  readonly oldestLedger: bigint;
+  readonly newestLedger: bigint;
+  /** The entries that were stored since the topic was loaded. */
+  readonly added: number;
+  /** By subscription: the broker has given no later entry to a consumer. */
+  readonly readUpTo: ReadonlyMap<string, SourcePosition | undefined>;
   createdAtMs(): Promise<number>;
 }
 
 /** The subscriptions of a topic that the brokers replicate themselves, on one cluster. Failures are rejections. */
-export interface TwinTopic {
+export interface FollowedTopic {
   readonly cluster: string;
-  /** Undefined if the cluster does not have the topic. */
-  subscriptions(): Promise<ReadonlyMap<string, TwinSubscription> | undefined>;
+  /** The durable subscriptions. Undefined if the cluster does not have the topic. */
+  subscriptions(): Promise<ReadonlyMap<string, ClassicSubscription> | undefined>;
   /** Leaves out the partitions that the brokers do not report. The other calls take only the partitions that this has returned. */
-  partitions(): Promise<ReadonlyMap<number, TwinPartition>>;
+  partitions(): Promise<ReadonlyMap<number, ClassicPartition>>;
   /** Replaces all that is stored with a subscription. */
-  mark(subscription: string, partition: number, marks: Marks, properties: object | undefined): Promise<void>;
+  store(subscription: string, partition: number, stored: Stored): Promise<void>;
+  /** Creates a subscription that begins after a position. It leaves one that exists as it is. */
+  create(subscription: string, partition: number, after: SourcePosition | undefined, stored: Stored): Promise<void>;
+  /** Deletes a subscription in all partitions. Rejects if a consumer is connected. */
+  remove(subscription: string): Promise<void>;
+  /** After how long the namespace deletes a subscription without a consumer. Infinite for never; undefined if that is unknown. */
+  expiryMs(): Promise<number | undefined>;
   /**
    * Visits the entries of a range that consumers would get, until `visit` returns false. It changes no subscription. If an open
    * transaction holds entries back, it calls `onHeldBack` and ends. Without that function, it waits.

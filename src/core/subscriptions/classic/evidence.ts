@@ -1,31 +1,36 @@
 /**
- * The entries that a subscription has consumed on the source, by their identities. The brokers' replicator can lose messages
+ * The entries that a subscription has acknowledged on the source, by their identities. The brokers' replicator can lose messages
  * without a trace, so its cursor proves nothing: a twin is proven only by reading it, or by the deletion of its original's ledger.
  *
  * It reads each entry when it is newly acknowledged, and keeps only the latest ones. Older ones are read again on demand.
  */
-import { hasReached, isAfter, later, positionBefore, type SourcePosition } from '../entry/index.js';
-import { continuity } from '../replication/index.js';
-import { EntrySet, type Identity } from './entry-set.js';
+import { hasReached, isAfter, later, positionBefore, type SourcePosition } from '../../entry/index.js';
+import { continuity } from '../../replication/index.js';
+import { EntrySet, type Identity } from '../entry-set.js';
 import {
   appendRange,
   type PositionRanges,
+  prefixOf,
   type Range,
   rangeAt,
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from './position-ranges.js';
-import type { Bounds } from './stretches.js';
-import { allOf, positionFact, publishedBefore, type Reading, readRanges, sample, type TwinSide } from './twins.js';
+} from '../position-ranges.js';
+import type { Bounds } from '../stretches.js';
+import { DeletedCopies } from './deleted-copies.js';
+import { allOf, type ClassicSource, positionFact, publishedBefore, type Reading, readRanges } from './twins.js';
 
 /**
- * The state of a twin on the source. `open` includes a twin that has not arrived. `passed`: it is open or not read yet, and later
- * entries are acknowledged. `unnamed`: a copy lacks its position. `forgotten`: the source has gone back in time, and no longer has it.
+ * The state of a twin on the source.
+ * - `processed`: a consumer has acknowledged it. `doubted`: it is acknowledged or deleted, without evidence of a consumer.
+ * - `open`: it is unacknowledged, or has not arrived. `passed`: it is open or not read yet, and later entries are acknowledged.
+ * - `unproven`: it is not found. `unnamed`: a copy lacks its position. `forgotten`: the source was restored, and no longer has it.
  */
-export type TwinState = 'consumed' | 'open' | 'passed' | 'unproven' | 'unnamed' | 'forgotten';
+export type TwinState = 'processed' | 'doubted' | 'open' | 'passed' | 'unproven' | 'unnamed' | 'forgotten';
 
-export type TwinSource = TwinSide & { readonly createdAtMs: number };
+/** If `isNew` is set, the next `gather` reads the twin if necessary. With the other two, a deletion proves nothing; see `Marks`. */
+type Doubts = Readonly<Record<'isNew' | 'mayBeForgotten' | 'mayBeLost', boolean>>;
 
 /** No restore is faster than this. */
 const PRECISION_MS = 2_000;
@@ -38,30 +43,31 @@ export class TwinEvidence {
   readonly fresh = new Map<string, PositionRanges>();
   /** By origin: the position of the last consumed entry that was read. */
   readonly highest = new Map<string, SourcePosition>();
-  private readonly consumed = new EntrySet(PRECISION_MS);
+  /** The same, among the entries before the mark-delete position. */
+  readonly passed = new Map<string, SourcePosition>();
+  readonly deleted: DeletedCopies;
+  private readonly acknowledged = new EntrySet(PRECISION_MS);
+  private readonly processed = new EntrySet(PRECISION_MS);
   /** The acknowledged entries that need not be read. */
   private read: PositionRanges;
   /** The positions of the source that the last read has delivered. */
   private delivered: Range[] = [];
-  /** `consumed` has all consumed copies that were published from then on. */
+  /** The sets have all acknowledged copies that were published from then on. */
   private sinceMs = Number.POSITIVE_INFINITY;
   /** The originals and the oldest copy that `stateOf` has lacked. */
   private wanted: { originals?: Bounds; copyMs?: number } = {};
-  private hasCopies = false;
   /** The latest publish time of a consumed copy that lacks its position. */
   private unnamedMs = Number.NEGATIVE_INFINITY;
-  /** The first entries of the source that can prove anything. Earlier copies are deleted, or before its mark. */
-  private oldest: readonly Identity[] | undefined;
   /** True if all twins have to be judged again, for example because the source has deleted entries. */
   isOutdated = false;
 
-  constructor(private source: TwinSource) {
-    this.read = this.existing(source.acknowledged);
+  constructor(private source: ClassicSource) {
+    this.read = source.acknowledged;
+    this.deleted = new DeletedCopies(source);
   }
 
-  update(source: TwinSource): void {
-    if (source.ledgers[0]?.ledgerId !== this.source.ledgers[0]?.ledgerId)
-      [this.oldest, this.isOutdated] = [undefined, true];
+  update(source: ClassicSource): void {
+    this.deleted.update(source);
     this.source = source;
   }
 
@@ -76,31 +82,30 @@ export class TwinEvidence {
       this.read = withoutRanges(this.read, withoutRanges(allOf(source), older));
       this.sinceMs = older.length === 0 ? Number.NEGATIVE_INFINITY : copyMs;
     }
-    const unproven: PositionRanges = source.marks.unproven ? [[undefined, source.marks.unproven]] : [];
-    this.isOutdated ||= this.hasCopies && this.oldest === undefined;
-    if (this.hasCopies && !this.oldest?.length)
-      this.oldest = yield* sample(source, withoutRanges(allOf(source), unproven));
-    const proven = withoutRanges(this.existing(source.acknowledged), unproven);
-    const unread = withoutRanges(proven, this.read);
+    if (yield* this.deleted.gather()) this.isOutdated = true;
+    const unread = withoutRanges(source.acknowledged, this.read);
     const found = new Map<string, Range[]>([[source.cluster, this.delivered]]);
     const stoppedAt = yield* readRanges(source, unread, (identity, { metadata }, at) => {
       appendRange(this.delivered, rangeOfEntry(at));
       if (identity === undefined) {
-        [this.unnamedMs, this.isOutdated] = [Math.max(this.unnamedMs, metadata.publishTimeMs), true];
+        this.unnamedMs = Math.max(this.unnamedMs, metadata.publishTimeMs);
+        this.isOutdated = true;
         return this.delivered.length < MAX_RANGES;
       }
       const { cluster, position } = identity;
-      this.consumed.add(identity);
+      this.acknowledged.add(identity);
+      if (rangeAt(source.processed, at) !== undefined) this.processed.add(identity);
       this.highest.set(cluster, later(position, this.highest.get(cluster) ?? position));
+      if (hasReached(prefixOf(source.acknowledged), at)) this.passed.set(cluster, position);
       const ranges = found.get(cluster) ?? [];
       // A copy that is stored twice comes out of order.
       if (isAfter(position, ranges.at(-1)?.[1])) appendRange(ranges, rangeOfEntry(position));
       else if (cluster !== source.cluster) ranges.push(rangeOfEntry(position));
       found.set(cluster, ranges);
-      return this.consumed.size < BLOCKS.read && this.delivered.length + ranges.length < MAX_RANGES;
+      return this.acknowledged.size < BLOCKS.read && this.delivered.length + ranges.length < MAX_RANGES;
     });
     const left = stoppedAt === undefined ? [] : withoutRanges(unread, [[undefined, stoppedAt]]);
-    this.read = withoutRanges(unionOf(this.read, proven), left);
+    this.read = withoutRanges(unionOf(this.read, source.acknowledged), left);
     for (const [cluster, ranges] of found) if (ranges.length > 0) this.fresh.set(cluster, unionOf(ranges, []));
     return this.fresh.size > 0 || this.isOutdated;
   }
@@ -108,27 +113,27 @@ export class TwinEvidence {
   /** Call this when the twins of all fresh entries are judged. */
   settle(): void {
     this.fresh.clear();
-    [this.delivered, this.isOutdated] = [[], false];
-    this.sinceMs = Math.max(this.sinceMs, this.consumed.trim(BLOCKS.kept) + 1);
+    this.delivered = [];
+    this.isOutdated = false;
+    for (const set of [this.acknowledged, this.processed])
+      this.sinceMs = Math.max(this.sinceMs, set.trim(BLOCKS.kept) + 1);
   }
 
-  /** If `isNew` is set, the next `gather` reads the twin if necessary. A deletion proves nothing if `mayBeForgotten` is set. */
-  stateOf(twin: Identity, { isNew, mayBeForgotten }: Record<'isNew' | 'mayBeForgotten', boolean>): TwinState {
-    if (this.consumed.has(twin)) return 'consumed';
-    return twin.cluster === this.source.cluster
-      ? this.ofOriginal(twin, isNew, mayBeForgotten)
-      : this.ofCopy(twin, isNew);
+  stateOf(twin: Identity, doubts: Doubts): TwinState {
+    if (this.processed.has(twin)) return 'processed';
+    if (this.acknowledged.has(twin)) return 'doubted';
+    return twin.cluster === this.source.cluster ? this.ofOriginal(twin, doubts) : this.ofCopy(twin, doubts);
   }
 
-  private ofOriginal({ position, publishTimeMs }: Identity, isNew: boolean, mayBeForgotten: boolean): TwinState {
+  private ofOriginal({ position, publishTimeMs }: Identity, { isNew, mayBeForgotten }: Doubts): TwinState {
     const { source } = this;
     // If the position was read and the twin was not found, another entry is there.
     const entry = rangeAt(this.delivered, position) ? 'gone' : positionFact(source, position);
     const segment = entry === 'deleted' && publishTimeMs < source.createdAtMs ? 'replaced' : 'same';
     const { answer } = continuity({ segment, entry });
     if (answer !== 'continues') return answer === 'wentBack' ? 'forgotten' : 'unproven';
-    if (hasReached(source.marks.unproven, position)) return 'unproven';
-    if (entry === 'deleted') return mayBeForgotten ? 'unproven' : 'consumed';
+    if (entry === 'deleted' && mayBeForgotten) return 'unproven';
+    if (entry === 'deleted') return rangeAt(source.processed, position) ? 'processed' : 'doubted';
     if (isNew && rangeAt(source.acknowledged, position) !== undefined) {
       const [first, last] = this.wanted.originals ?? [position, position];
       this.wanted.originals = [isAfter(first, position) ? position : first, later(last, position)];
@@ -136,21 +141,13 @@ export class TwinEvidence {
     return hasReached(source.acknowledged.at(-1)?.[1], position) ? 'passed' : 'open';
   }
 
-  private ofCopy({ cluster, position, publishTimeMs }: Identity, isNew: boolean): TwinState {
-    this.hasCopies = true;
+  private ofCopy(twin: Identity, { isNew, mayBeForgotten, mayBeLost }: Doubts): TwinState {
+    const { publishTimeMs } = twin;
     if (isNew && publishTimeMs < this.sinceMs)
       this.wanted.copyMs = Math.min(publishTimeMs, this.wanted.copyMs ?? publishTimeMs);
     if (publishTimeMs <= this.unnamedMs) return 'unnamed';
-    if (this.oldest === undefined) return 'open';
-    const first = this.oldest.find((one) => one.cluster === cluster);
-    const isOlder = first
-      ? isAfter(first.position, position)
-      : this.oldest.every((one) => publishTimeMs < one.publishTimeMs);
-    return isOlder ? 'unproven' : 'open';
-  }
-
-  /** A cursor can be newer than the list of ledgers in the same answer. */
-  private existing(ranges: PositionRanges): PositionRanges {
-    return withoutRanges(ranges, withoutRanges(ranges, allOf(this.source)));
+    const place = this.deleted.placeOf(twin);
+    if (place === 'ahead') return 'open';
+    return place === 'deleted' && !mayBeForgotten && !mayBeLost ? 'doubted' : 'unproven';
   }
 }

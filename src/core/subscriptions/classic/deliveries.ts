@@ -1,0 +1,69 @@
+/** Decides whether the deliveries of a broker account for new acknowledgements. Only then do they count as processed by consumers. */
+import { isAfter, positionBefore, type SourcePosition } from '../../entry/index.js';
+import { type PositionRanges, type Range, unionOf, withoutRanges } from '../position-ranges.js';
+import { type ClassicSide, DISORDER_MS, type Reading, readRanges } from './twins.js';
+import type { Usage } from './usage.js';
+
+/** The time between two readings of a cursor. */
+export interface Interval {
+  /** The counters before the first reading, and after the second. */
+  readonly from: Usage;
+  readonly to: Usage;
+  /** The deliveries that earlier acknowledgements have used up, or that no consumer can acknowledge any more. */
+  readonly spent: number;
+  /** At the first reading, no consumer held an entry after this position. */
+  readonly readUpTo: SourcePosition | undefined;
+  /** If true, only a consumer that is still connected counts, because the traces of one that has left can be misleading. */
+  readonly needsWitness: boolean;
+  /** True if the interval began when the broker loaded the topic. */
+  readonly isSinceLoad: boolean;
+}
+
+export interface Accounted {
+  /** The part of the new acknowledgements that consumers have made. */
+  readonly ranges: PositionRanges;
+  /** The positions that the reader has covered. It leaves out a ledger that is deleted meanwhile, and the last markers. */
+  readonly covered: PositionRanges;
+  readonly messages: number;
+}
+
+/** Undefined if none of the `fresh` acknowledgements is accounted for. */
+export function* accountFor(
+  side: ClassicSide,
+  fresh: PositionRanges,
+  interval: Interval,
+): Reading<Accounted | undefined> {
+  const { from, to, needsWitness } = interval;
+  const isWitnessed = to.acknowledgedAtMs > from.acknowledgedAtMs;
+  const hasLeft = to.departed > from.departed && !needsWitness;
+  if (!isWitnessed && !hasLeft) return undefined;
+  // A broker sets the time of an advance a little late, so the witness must do without it.
+  const hasAdvanced = (isWitnessed || to.advancedAtMs > from.advancedAtMs) && to.expired === from.expired;
+  const all = hasAdvanced ? yield* count(side, fresh, interval) : undefined;
+  // An expiry, an eviction and a skip move only the mark-delete position, so the acknowledgements after it are tried alone.
+  const prefix = side.acknowledged.slice(0, 1).filter(([after]) => after === undefined);
+  return all ?? (yield* count(side, withoutRanges(fresh, prefix), interval));
+}
+
+/** The counters count messages and a cursor counts entries, so the entries have to be read. */
+function* count(side: ClassicSide, ranges: PositionRanges, interval: Interval): Reading<Accounted | undefined> {
+  const { from, to, spent, readUpTo, isSinceLoad } = interval;
+  const lastAckMs = Math.max(to.acknowledgedAtMs, to.advancedAtMs);
+  const covered = new Map<bigint, Range>();
+  let messages = 0;
+  let newlyRead = 0;
+  const stoppedAt = yield* readRanges(
+    side,
+    ranges,
+    (_, { metadata: { numMessagesInBatch = 1, publishTimeMs } }, at) => {
+      messages += numMessagesInBatch;
+      if (isAfter(at, readUpTo)) newlyRead += numMessagesInBatch;
+      covered.set(at.ledgerId, [positionBefore({ ...at, entryId: 0n }), at]);
+      // Redeliveries add up over a long time, and could hide a backlog that was cleared after the consumers had stopped.
+      const isLate = isSinceLoad && publishTimeMs > lastAckMs + DISORDER_MS && !isAfter(at, side.acknowledged[0]?.[1]);
+      return !isLate && messages <= to.delivered - spent && newlyRead <= to.delivered - from.delivered;
+    },
+  );
+  if (stoppedAt !== undefined || messages === 0) return undefined;
+  return { ranges, covered: unionOf([...covered.values()], []), messages };
+}

@@ -1,0 +1,15 @@
+/**
+ * Syncs acknowledgements between classic topics that Pulsar's own replicator copies.
+ *
+ * - roles.ts: which cluster is active, and which subscriptions are its mirrors.
+ * - cursor-history.ts: who has moved a cursor, as far as the broker's counters show it.
+ * - transfer.ts: which entries of a standby have a twin that the source has acknowledged.
+ */
+export * from './backlogs.js';
+export * from './cursor-history.js';
+export * from './roles.js';
+export * from './start.js';
+export * from './transfer.js';
+export { type ClassicRead, type ClassicSide, entriesIn, type Marks, MIN_SKIPPED, type Reading } from './twins.js';
+export type { Usage } from './usage.js';
+export * from './watched-subscription.js';

@@ -1,0 +1,184 @@
+/**
+ * Carries the acknowledgements of one subscription in one partition to another cluster. The destination's cursor is the state: all
+ * that is kept here only saves reads.
+ */
+import { hasReached, isAfter, later, type SourcePosition } from '../../entry/index.js';
+import type { Grant } from '../authority.js';
+import { SegmentPlan } from '../plan.js';
+import {
+  commonRanges,
+  openRuns,
+  type PositionRanges,
+  prefixOf,
+  rangeAt,
+  rangeOfRun,
+  runsIn,
+  unionOf,
+  withoutRanges,
+} from '../position-ranges.js';
+import type { Acknowledgement } from '../segment-progress.js';
+import { hasPassedOpen } from './backlogs.js';
+import type { CursorHistory } from './cursor-history.js';
+import { TwinEvidence } from './evidence.js';
+import { type Judge, StandbyPass } from './pass.js';
+import {
+  type ClassicSide,
+  type ClassicSource,
+  entriesIn,
+  keepsLedgers,
+  type Marks,
+  openOn,
+  type Reading,
+} from './twins.js';
+
+export type ClassicDestination = ClassicSide & Pick<CursorHistory, 'rewound' | 'unstored'> & { readonly marks: Marks };
+
+export interface ClassicPlan {
+  readonly acknowledgements: () => Iterable<Acknowledgement>;
+  /** The positions, entries and messages that the plan acknowledges. */
+  readonly added: PositionRanges;
+  readonly entries: number;
+  readonly messages: number;
+  /** The messages that stay, because the source has acknowledged them without evidence of a consumer, or after a rewind. */
+  readonly doubted: number;
+  /** An upper bound on the other messages that stay although consumers may have processed them. */
+  readonly unproven: number;
+  /** The number of separate ranges that the destination then has after its first unacknowledged entry. */
+  readonly ranges: number;
+  /** True if some of the unproven messages are copies that do not name their original. */
+  readonly lacksPositions: boolean;
+  /** True if the destination's position has passed a message that is unacknowledged on the source. */
+  readonly skips: boolean;
+  /** True if an open transaction has kept this plan from reading any new entry of the destination. */
+  readonly isBlocked: boolean;
+  /** The marks that the destination needs, whether they are stored or not. */
+  readonly marks: Marks;
+}
+
+export class ClassicTransfer {
+  private readonly evidence: TwinEvidence;
+  private readonly pass = new StandbyPass();
+  private lacksPositions = false;
+  private isBlocked = false;
+  private skips = false;
+  private firstOpen = { key: undefined as string | undefined, rounds: 0 };
+  /** The acknowledgements of the destination after the last plan. */
+  private expected: PositionRanges = [];
+  private isMovedByOthers = true;
+  /** The source's replicator had sent its messages up to here before the destination was read. */
+  private arrived: SourcePosition | undefined;
+
+  constructor(
+    private source: ClassicSource,
+    private destination: ClassicDestination,
+    private marks: Marks = {},
+  ) {
+    this.evidence = new TwinEvidence(source);
+  }
+
+  /** Returns the transfer for newer facts. That is a new one after a seek, a restore, or the loss of our acknowledgements. */
+  with(source: ClassicSource, destination: ClassicDestination): ClassicTransfer {
+    if (!keepsLedgers(this.destination, destination)) return new ClassicTransfer(source, destination);
+    // A restored source has lost copies that their replicator will not send again.
+    if (source.createdAtMs !== this.source.createdAtMs || !keepsLedgers(this.source, source))
+      return new ClassicTransfer(source, destination, { ...this.marks, lost: destination.ledgers.at(-1) });
+    const keeps = (now: ClassicSide, before: PositionRanges) =>
+      entriesIn(now, withoutRanges(before, now.acknowledged)) === 0;
+    if (!keeps(source, this.source.acknowledged) || !keeps(destination, this.expected))
+      return new ClassicTransfer(source, destination, this.marks);
+    const hasDeleted = destination.ledgers[0]?.ledgerId !== this.destination.ledgers[0]?.ledgerId;
+    const moved = withoutRanges(destination.acknowledged.slice(0, 1), this.expected);
+    this.isMovedByOthers = hasDeleted || entriesIn(destination, moved) > 0;
+    this.arrived = this.source.replicated;
+    this.source = source;
+    this.destination = destination;
+    this.evidence.update(source);
+    return this;
+  }
+
+  /** Reads what is new on both clusters. The facts of the destination must be older than those of the source. */
+  *survey(): Reading<void> {
+    const { source, destination, evidence, pass } = this;
+    const { seen } = pass;
+    this.marks = laterMarks(this.marks, destination.marks);
+    pass.drop(destination.acknowledged);
+    for (let isFirst = true; (yield* evidence.gather()) || (isFirst && pass.stop !== 'ahead'); isFirst = false) {
+      yield* pass.run(destination, evidence, this.judge);
+      evidence.settle();
+    }
+    evidence.deleted.settle(evidence.passed, pass.latest);
+    this.isBlocked = pass.stop === 'transaction' && hasReached(seen, pass.seen);
+    this.lacksPositions &&= pass.unproven.ranges.length > 0;
+    // A message that the destination has dropped can reach the source later, so one that stays unacknowledged is checked too.
+    const [first] = openRuns(source.acknowledged, source.ledgers);
+    const isSent = first && hasReached(this.arrived, { ledgerId: first.ledgerId, entryId: first.first });
+    const key = first && `${first.ledgerId}:${first.first} ${isSent}`;
+    this.firstOpen = { key, rounds: key === this.firstOpen.key ? this.firstOpen.rounds + 1 : 0 };
+    if (this.isMovedByOthers || this.skips || this.firstOpen.rounds === 1)
+      this.skips = yield* hasPassedOpen(source, destination, this.arrived);
+  }
+
+  /** The result of the last survey. The next survey expects that the last plan was applied. */
+  plan(grant: Grant): ClassicPlan {
+    const { destination, pass } = this;
+    const { ledgers, acknowledged } = destination;
+    const isAll = grant === 'everything';
+    const granted = isAll ? [pass.processed, pass.doubted] : [pass.processed];
+    const twins = unionOf(
+      granted.flatMap(({ ranges }) => ranges),
+      [],
+    );
+    const added = unionOf(twins, pass.hidden);
+    this.expected = unionOf(acknowledged, added);
+    const runs = runsIn(added, ledgers).map(rangeOfRun);
+    // A cumulative acknowledgement would undo a rewind that an operator makes during this round.
+    const upTo = isAll ? runs.findLast(([, last]) => hasReached(prefixOf(this.expected), last))?.[1] : undefined;
+    const plan = new SegmentPlan(ledgers, acknowledged, unionOf(upTo ? [[undefined, upTo]] : [], runs));
+    return {
+      acknowledgements: () => plan.acknowledgements(),
+      added: runs.length > 0 ? added : [],
+      entries: entriesIn(destination, twins),
+      messages: granted.reduce((sum, tally) => sum + tally.messagesOn(destination), 0),
+      doubted: isAll ? 0 : pass.doubted.messagesOn(destination),
+      unproven: pass.unproven.messagesOn(destination),
+      ranges: this.expected.filter(([after]) => after !== undefined).length,
+      lacksPositions: this.lacksPositions,
+      skips: this.skips,
+      isBlocked: this.isBlocked,
+      marks: laterMarks(this.marks, isAll ? { lost: this.lastLost() } : { unproven: prefixOf(acknowledged) }),
+    };
+  }
+
+  /** The last message of the destination's own producers that is known not to have reached the source. */
+  private lastLost(): SourcePosition | undefined {
+    const { destination, evidence, expected } = this;
+    const judged = evidence.deleted.judged.get(destination.cluster);
+    const open = commonRanges(openOn({ ...destination, acknowledged: expected }), judged ? [[undefined, judged]] : []);
+    const last = runsIn(open, destination.ledgers).at(-1);
+    return last && rangeOfRun(last)[1];
+  }
+
+  private readonly judge: Judge = (twin, { metadata }, at, isNew) => {
+    const { source, destination, marks } = this;
+    const { replicatedFrom = destination.cluster, replicateTo } = metadata;
+    if (replicatedFrom !== source.cluster && replicateTo.length > 0 && !replicateTo.includes(source.cluster))
+      return 'passed';
+    const doubts = { isNew, mayBeForgotten: hasReached(marks.forgotten, at), mayBeLost: hasReached(marks.lost, at) };
+    const state = twin === undefined ? 'unnamed' : this.evidence.stateOf(twin, doubts);
+    this.lacksPositions ||= state === 'unnamed';
+    // Later copies may be forgotten too, although new entries have got the positions of their originals.
+    if (state === 'forgotten' && isAfter(at, marks.forgotten))
+      this.marks = { ...marks, forgotten: destination.ledgers.at(-1) };
+    if (state !== 'processed' && state !== 'doubted') return state;
+    if (rangeAt(destination.unstored, at) !== undefined) return 'processed';
+    return rangeAt(destination.rewound, at) !== undefined || hasReached(marks.unproven, at) ? 'doubted' : state;
+  };
+}
+
+export function laterMarks(a: Marks, b: Marks): Marks {
+  return {
+    unproven: later(a.unproven, b.unproven),
+    forgotten: later(a.forgotten, b.forgotten),
+    lost: later(a.lost, b.lost),
+  };
+}

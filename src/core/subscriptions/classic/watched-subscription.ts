@@ -1,0 +1,135 @@
+/** All that a process knows about one subscription on one cluster, and the roles that its partitions have to store. */
+import { type Circumstances, CursorHistory, type CursorReading } from './cursor-history.js';
+import { type Activation, latestOf, type MirrorState, mirrorState, type Role } from './roles.js';
+import { type ClassicSide, keepsLedgers, type Marks, type Reading } from './twins.js';
+import { UNUSED, type Usage } from './usage.js';
+
+/** What is stored with a subscription in one partition. */
+export interface Stored {
+  readonly role: Role | undefined;
+  readonly marks: Marks;
+  /** The properties of the application, if it has any. */
+  readonly properties: object | undefined;
+}
+
+/** By partition, for those that have the subscription. */
+export type ClassicSubscription = ReadonlyMap<number, Stored & { readonly usage: Usage }>;
+
+export function hasConsumers(subscription: ClassicSubscription | undefined): boolean {
+  return [...(subscription?.values() ?? [])].some(({ usage }) => usage.hasConsumers);
+}
+
+export class WatchedSubscription {
+  /** The latest statistics. */
+  shown: ClassicSubscription = new Map();
+  readonly histories = new Map<number, CursorHistory>();
+  /** See `Candidate`. */
+  usedAtMs: number | undefined;
+
+  constructor(readonly cluster: string) {}
+
+  get exists(): boolean {
+    return this.shown.size > 0;
+  }
+
+  get hasConsumers(): boolean {
+    return hasConsumers(this.shown);
+  }
+
+  get isAcknowledging(): boolean {
+    return [...this.shown.values()].some(({ usage }) => usage.acknowledgedAtMs > 0);
+  }
+
+  /** A new partition has the role of the others. If one partition has stored the end of a mirror, that holds for all. */
+  get role(): Role | undefined {
+    const roles = [...this.shown.values()].flatMap(({ role }) => role ?? []);
+    const latest = latestOf(roles);
+    return roles.find(({ term, mirror }) => term === latest?.term && mirror === undefined) ?? latest;
+  }
+
+  /** Undefined unless the stored role is that of a mirror. */
+  get mirror(): MirrorState | undefined {
+    if (this.role?.mirror === undefined) return undefined;
+    const states = Array.from(this.shown, ([partition, { role, usage }]) => {
+      const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
+      return mirrorState(role?.mirror, { usage, isDisturbed, newestLedger: last?.newestLedger });
+    });
+    return (['used', 'unsure'] as const).find((state) => states.includes(state)) ?? 'mirror';
+  }
+
+  show(shown: ClassicSubscription | undefined, atMs: number): void {
+    this.shown = shown ?? new Map();
+    if (this.isAcknowledging) this.usedAtMs = atMs;
+  }
+
+  /** `now` is undefined if the partition lacks the subscription. */
+  hasMoved(partition: number, now: ClassicSide | undefined): boolean {
+    const history = this.histories.get(partition);
+    return history === undefined ? now !== undefined : now === undefined || history.hasMoved(now);
+  }
+
+  *add(
+    partition: number,
+    { usage = UNUSED, ...cursor }: Omit<CursorReading, 'usage'> & { readonly usage: Usage | undefined },
+    circumstances: Omit<Circumstances, 'counted'> & { readonly isCounted: boolean; readonly atMs: number },
+  ): Reading<void> {
+    const known = this.histories.get(partition);
+    // After a restore, the same positions can name other entries.
+    const history = known?.last && keepsLedgers(known.last, cursor) ? known : new CursorHistory();
+    const isFirst = history !== known;
+    const stored = this.shown.get(partition);
+    // The earlier acknowledgements of a standby include those of isthmus.
+    const wasStandby = this.role !== undefined || stored?.marks.unproven !== undefined;
+    const counted = circumstances.isCounted && !(isFirst && wasStandby) ? stored?.usage : undefined;
+    const isUsed = yield* history.add({ ...cursor, usage }, { ...circumstances, counted });
+    this.histories.set(partition, history);
+    if (isUsed && this.mirror !== 'mirror') this.usedAtMs = isFirst ? (this.usedAtMs ?? 0) : circumstances.atMs;
+  }
+
+  /** Notes that no consumer has acknowledged up to the last readings. */
+  confirmMirror(): void {
+    for (const history of this.histories.values()) history.isDisturbed = false;
+  }
+
+  /** True if the setting `active` makes this subscription a mirror, and that is not stored yet. */
+  isDeclaredBy({ active, setting }: Activation): boolean {
+    return setting === active && active !== this.cluster && this.role?.setting !== setting;
+  }
+
+  /** The roles that differ from the stored ones. With `hasOtherWriter`, a moved cursor is no sign of a consumer. */
+  newRoles(activation: Activation, { hasOtherWriter }: Pick<Circumstances, 'hasOtherWriter'>): Map<number, Role> {
+    const { role, mirror } = this;
+    const isActive = activation.active === this.cluster;
+    // The subscription of a cluster that has always been active is never written to.
+    if (activation.term === 0 || activation.term < (role?.term ?? 0) || (isActive && role === undefined))
+      return new Map();
+    const hasEnded = isActive || this.isAcknowledging;
+    if (!hasEnded && this.isDeclaredBy(activation)) return this.rolesFor(activation, 'declared');
+    const isKept = !hasEnded && mirror !== undefined && (mirror !== 'used' || hasOtherWriter);
+    return this.rolesFor(activation, !isKept ? 'own' : mirror === 'mirror' && !hasOtherWriter ? 'checked' : 'kept');
+  }
+
+  /** `own` is no mirror. The other kinds differ in the counters that they store. Leaves out the roles that are stored already. */
+  rolesFor({ active, term, setting }: Activation, kind: 'own' | 'declared' | 'checked' | 'kept'): Map<number, Role> {
+    const isCreated = kind === 'own' ? undefined : this.role?.isCreated;
+    const roles = new Map<number, Role>();
+    for (const [partition, { role, usage }] of this.shown) {
+      const last = this.histories.get(partition)?.last;
+      const checks = {
+        own: undefined,
+        declared: last && { newestLedger: last.newestLedger, departed: usage.departed },
+        // Only counters from before the cursor was read are known to be harmless.
+        checked: last && { newestLedger: last.newestLedger, departed: last.usage.departed },
+        kept: role?.mirror,
+      };
+      const wanted = { active, term, setting, isCreated, mirror: checks[kind] };
+      if ((kind === 'own' || wanted.mirror !== undefined) && keyOf(wanted) !== (role && keyOf(role)))
+        roles.set(partition, wanted);
+    }
+    return roles;
+  }
+}
+
+function keyOf({ active, term, setting, mirror }: Role): string {
+  return [active, term, setting, mirror?.newestLedger, mirror?.departed].join();
+}

@@ -1,0 +1,233 @@
+/** Reads the subscriptions of one topic on one cluster, and makes all changes to them. It asks for statistics only when it needs them. */
+import { messageOf } from '../../../core/errors.js';
+import {
+  type ClassicPlan,
+  type ClassicSide,
+  commonRanges,
+  type Stored,
+  unionOf,
+  WatchedSubscription,
+} from '../../../core/subscriptions/index.js';
+import { allEnded, type ConcurrencyLimit, getOrCreate, Sequence } from '../../../platform/index.js';
+import type { ClassicPartition, Clock, FollowedTopic } from '../../../ports/index.js';
+import { type ReadOptions, runReadings } from './reads.js';
+import { RememberedReads } from './remembered-reads.js';
+
+export interface ViewOptions extends ReadOptions {
+  readonly subscriptions: readonly string[];
+  readonly clock: Clock;
+  /** Limits the partitions that are read at once. */
+  readonly turns: ConcurrencyLimit;
+}
+
+/** `isCounted`: it matters whether consumers have made the new acknowledgements of a subscription. */
+export type Needs = (name: string) => Readonly<Record<'isCounted' | 'hasOtherWriter', boolean>>;
+
+export type Partitions = ReadonlyMap<number, ClassicPartition>;
+
+/** Cursors with more ranges cost more than the statistics, which then show whether anything has changed. */
+const MANY_RANGES = 500;
+const TIMES = { reusedMs: 120_000, outageMs: 30_000 };
+
+export function sideOf(cluster: string, name: string, partition: ClassicPartition | undefined): ClassicSide {
+  const { ledgers = [], deleted = [] } = partition ?? {};
+  // A cursor can be newer than the list of ledgers in the same answer.
+  const existing = unionOf(
+    deleted,
+    ledgers.slice(-1).map((end) => [undefined, end]),
+  );
+  return { cluster, ledgers, acknowledged: commonRanges(partition?.acknowledged.get(name) ?? deleted, existing) };
+}
+
+export class ClusterView {
+  readonly cluster: string;
+  readonly reads: RememberedReads;
+  /** Undefined until the cluster has answered. */
+  hasTopic: boolean | undefined;
+  partitions: Partitions | undefined;
+  /** Why the last request has failed. */
+  failure: string | undefined;
+  /** Rises when a partition has new entries or ledgers, or others have moved a cursor. */
+  changes = 0;
+  lookedAtMs = Number.NEGATIVE_INFINITY;
+  private readonly watched = new Map<string, WatchedSubscription>();
+  /** A reading must not overlap an acknowledgement, which would then look like a rewind. */
+  private readonly steps = new Sequence();
+  /** Orders the requests for statistics and the changes of properties, so that a late answer replaces nothing newer. */
+  private readonly requests = { begun: 0, shown: 0 };
+  private last = { isBusy: true, counters: '', readAtMs: 0, checkedAtMs: Number.POSITIVE_INFINITY };
+  private wasDown = false;
+  /** By partition and subscription: when a consumer of ours was last connected. */
+  private readonly touchedAtMs = new Map<string, number>();
+
+  constructor(
+    readonly topic: FollowedTopic,
+    private readonly options: ViewOptions,
+  ) {
+    this.cluster = topic.cluster;
+    this.reads = new RememberedReads(topic);
+  }
+
+  of(name: string): WatchedSubscription {
+    return getOrCreate(this.watched, name, () => new WatchedSubscription(this.cluster));
+  }
+
+  sendsTo({ cluster }: ClusterView): boolean {
+    return [...(this.partitions?.values() ?? [])].some(({ replicated }) => replicated.has(cluster));
+  }
+
+  /** Reads the statistics. */
+  async look(): Promise<void> {
+    const atMs = this.options.clock.now();
+    const request = ++this.requests.begun;
+    this.lookedAtMs = atMs;
+    const all = await this.noting(this.topic.subscriptions());
+    if (request < this.requests.shown) return;
+    this.requests.shown = request;
+    this.hasTopic = all !== undefined;
+    for (const name of this.options.subscriptions) this.of(name).show(all?.get(name), atMs);
+  }
+
+  /** Reads the cursors, and works out who has moved them. */
+  refresh(needs: Needs): Promise<Partitions> {
+    return this.steps.run(async () => {
+      const partitions = await this.noting(this.read(needs));
+      this.partitions = partitions;
+      this.failure = undefined;
+      this.wasDown = false;
+      this.last.checkedAtMs = this.options.clock.now();
+      return partitions;
+    });
+  }
+
+  acknowledge(plans: readonly (ClassicPlan & { name: string; partition: number })[], way: 'brief' | 'stored') {
+    const send = async ({ name, partition, acknowledgements, added }: (typeof plans)[number]) => {
+      const history = this.of(name).histories.get(partition);
+      history?.wrote([]);
+      await this.topic.acknowledge(name, partition, acknowledgements(), way);
+      history?.wrote(added);
+      this.touchedAtMs.set(`${partition} ${name}`, this.options.clock.now());
+    };
+    return this.steps.run(() => allEnded(plans.filter(({ added }) => added.length > 0).map(send)));
+  }
+
+  /** Connects briefly to the partitions of a subscription that have had no consumer of ours for `everyMs`. */
+  async touch(name: string, everyMs: number): Promise<void> {
+    const nowMs = this.options.clock.now();
+    const isDue = (id: number) =>
+      nowMs - (this.touchedAtMs.get(`${id} ${name}`) ?? Number.NEGATIVE_INFINITY) >= everyMs;
+    const due = () => (this.of(name).hasConsumers ? [] : [...this.of(name).shown.keys()].filter(isDue));
+    const connect = async (id: number) => {
+      await this.topic.acknowledge(name, id, [], 'brief');
+      this.touchedAtMs.set(`${id} ${name}`, nowMs);
+    };
+    if (due().length === 0) return;
+    await this.steps.run(async () => {
+      // A consumer would create a deleted subscription again, without its role.
+      await this.look();
+      await allEnded(due().map(connect));
+    });
+  }
+
+  /**
+   * Stores what `changesOf` returns by partition. A write replaces all properties, so it is called again with new statistics.
+   * `model` is the subscription whose application's properties a partition without any gets.
+   */
+  async store(name: string, changesOf: () => ReadonlyMap<number, Partial<Stored>>, model?: ClusterView): Promise<void> {
+    if (changesOf().size === 0) return;
+    const one = this.of(name);
+    const write = async ([partition, change]: readonly [number, Partial<Stored>]) => {
+      const before = one.shown.get(partition);
+      if (before === undefined) return;
+      // A broker takes the properties of a consumer only while its subscription has none.
+      const properties = before.properties ?? model?.of(name).shown.get(partition)?.properties;
+      await this.topic.store(name, partition, { ...before, ...change, properties });
+      one.shown = new Map(one.shown).set(partition, { ...before, ...one.shown.get(partition), ...change, properties });
+      this.requests.shown = ++this.requests.begun;
+    };
+    await this.steps.run(async () => {
+      await this.look();
+      await allEnded(Array.from(changesOf(), write));
+    });
+  }
+
+  private async read(needs: Needs, mustLook = false): Promise<Partitions> {
+    const { subscriptions, clock } = this.options;
+    const isLarge = [...(this.partitions?.values() ?? [])].some(({ acknowledged }) =>
+      [...acknowledged.values()].some(({ length }) => length > MANY_RANGES),
+    );
+    const looks = mustLook || isLarge || this.last.isBusy || this.wasDown || !this.hasTopic;
+    if (looks) await this.look();
+    const before = new Map(subscriptions.map((name) => [name, this.of(name).shown]));
+    const counters = looks
+      ? JSON.stringify([...before.values()].map((one) => [...one.values()].map(({ usage }) => usage)))
+      : '';
+    const atMs = clock.now();
+    const isSame =
+      isLarge && !this.wasDown && counters === this.last.counters && atMs - this.last.readAtMs < TIMES.reusedMs;
+    if (isSame && this.partitions !== undefined) return this.partitions;
+    const partitions: Partitions = this.hasTopic ? await this.topic.partitions() : new Map();
+    const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
+    const isBusy = moved.some((name) => needs(name).isCounted || this.isOutdated(name, partitions));
+    // The counters must enclose the reading closely, or a consumer's earlier acknowledgement would vouch for a later skip.
+    if (isBusy && !looks) return this.read(needs, true);
+    if (isBusy) await this.look();
+    const isAfterOutage = this.wasDown || atMs - this.last.checkedAtMs > TIMES.outageMs;
+    const readingsOf = (id: number, partition: ClassicPartition) =>
+      subscriptions.flatMap((name) => {
+        if (!partition.acknowledged.has(name)) {
+          this.of(name).histories.delete(id);
+          return [];
+        }
+        const { newestLedger, added } = partition;
+        const usage = before.get(name)?.get(id)?.usage;
+        const cursor = {
+          ...sideOf(this.cluster, name, partition),
+          newestLedger,
+          added,
+          usage,
+          readUpTo: partition.readUpTo.get(name),
+        };
+        const { isCounted, hasOtherWriter } = needs(name);
+        return [this.of(name).add(id, cursor, { isCounted: isCounted && isBusy, hasOtherWriter, isAfterOutage, atMs })];
+      });
+    if (moved.length > 0 || endsOf(partitions) !== endsOf(this.partitions)) this.changes++;
+    const reader = this.reads.recording();
+    await allEnded(
+      Array.from(partitions, ([id, one]) =>
+        this.options.turns.run(() => runReadings([reader], id, readingsOf(id, one), this.options)),
+      ),
+    );
+    this.last = { ...this.last, isBusy, counters, readAtMs: atMs };
+    return partitions;
+  }
+
+  private hasMoved(name: string, partitions: Partitions): boolean {
+    return [...partitions].some(([id, one]) =>
+      this.of(name).hasMoved(id, one.acknowledged.has(name) ? sideOf(this.cluster, name, one) : undefined),
+    );
+  }
+
+  /** True if a partition has gained or lost the subscription since the last statistics. */
+  private isOutdated(name: string, partitions: Partitions): boolean {
+    return [...partitions].some(([id, { acknowledged }]) => acknowledged.has(name) !== this.of(name).shown.has(id));
+  }
+
+  private noting<T>(request: Promise<T>): Promise<T> {
+    return request.catch((error: unknown) => {
+      this.failure = messageOf(error);
+      this.wasDown = true;
+      throw error;
+    });
+  }
+}
+
+function endsOf(partitions: Partitions | undefined): string {
+  const ends = Array.from(partitions ?? [], ([id, one]) => [
+    id,
+    one.oldestLedger,
+    one.newestLedger,
+    one.ledgers.at(-1)?.entryId,
+  ]);
+  return ends.join();
+}

@@ -1,0 +1,79 @@
+/** Creates and removes the subscriptions of standbys. */
+import type { SourcePosition } from '../../../core/entry/index.js';
+import {
+  type Activation,
+  openRuns,
+  prefixOf,
+  type Role,
+  startOfMirror,
+  WatchedSubscription,
+} from '../../../core/subscriptions/index.js';
+import { allEnded } from '../../../platform/index.js';
+import type { FollowedTopic } from '../../../ports/index.js';
+import { type ClusterView, sideOf } from './cluster-view.js';
+import type { Snapshot, StandbyDirection } from './direction.js';
+import { runReadings } from './reads.js';
+
+/**
+ * Creates a subscription in the partitions of the destination that lack it. It is a mirror, unless its other partitions are none.
+ * With `searched`, a mirror begins after the messages that are only retained. Returns false if no partition has lacked it.
+ */
+export async function createMissing(
+  { from, to, options }: StandbyDirection,
+  name: string,
+  { active, term, setting }: Activation,
+  { sources, earlier }: Snapshot,
+  start: 'earliest' | 'searched',
+): Promise<boolean> {
+  const standby = to.of(name);
+  const isMirror = !standby.exists || standby.role?.mirror !== undefined;
+  const isCreated = !standby.exists || standby.role?.isCreated;
+  const lacking = [...(earlier.get(to.cluster) ?? [])].filter(
+    ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
+  );
+  const create = async ([id, there]: (typeof lacking)[number]) => {
+    const lagging = new Map<string, SourcePosition | undefined>();
+    for (const [origin, partitions] of earlier) {
+      const { replicated, ledgers = [] } = partitions?.get(id) ?? {};
+      const passed = replicated?.get(from.cluster);
+      if (partitions === undefined || (passed && openRuns(passed, ledgers).length > 0))
+        lagging.set(origin, prefixOf(passed ?? []));
+    }
+    const search = startOfMirror(sideOf(from.cluster, name, sources.get(id)), sideOf(to.cluster, name, there), lagging);
+    const [after] =
+      isMirror && start === 'searched' ? await runReadings([from.topic, to.topic], id, [search], options) : [];
+    const mirror = isMirror ? { newestLedger: there.newestLedger, departed: 0 } : undefined;
+    const properties = from.of(name).shown.get(id)?.properties;
+    await to.topic.create(name, id, after, {
+      role: { active, term, setting, mirror, isCreated },
+      marks: {},
+      properties,
+    });
+  };
+  await allEnded(lacking.map((one) => options.turns.run(() => create(one))));
+  return lacking.length > 0;
+}
+
+export function storeRoles(
+  view: ClusterView,
+  name: string,
+  rolesOf: () => Iterable<readonly [number, Role]>,
+  model?: ClusterView,
+) {
+  return view.store(name, () => new Map(Array.from(rolesOf(), ([partition, role]) => [partition, { role }])), model);
+}
+
+/** Removes the subscriptions of one cluster that isthmus has created, and that show no trace of a consumer. Returns their names. */
+export async function removeMirrors(
+  topic: FollowedTopic,
+  { isKept, isDryRun }: { readonly isKept: (name: string) => boolean; readonly isDryRun: boolean },
+): Promise<readonly string[]> {
+  const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, shown]) => {
+    const one = new WatchedSubscription(topic.cluster);
+    one.show(shown, 0);
+    return !isKept(name) && one.role?.isCreated && one.mirror !== 'used' && !one.hasConsumers;
+  });
+  const names = unused.map(([name]) => name).sort();
+  if (!isDryRun) await allEnded(names.map((name) => topic.remove(name)));
+  return names;
+}

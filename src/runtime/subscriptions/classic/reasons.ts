@@ -1,0 +1,35 @@
+/** Says why a standby is not up to date, and what settles that. */
+import { shellWord } from '../../../platform/index.js';
+import { type Planned, sumOf } from './direction.js';
+
+export const LACKS_POSITIONS =
+  'copies lack the position of their originals, which brokers write from 3.0.11, 3.3.6 and 4.0.4 on';
+
+export type Place = Readonly<Record<'topic' | 'name' | 'from' | 'to', string>>;
+
+export function reasonOf(plans: readonly Planned[], partitions: number, place: Place): string | undefined {
+  const { from, to } = place;
+  if (plans.length < partitions) return `${from} or ${to} does not report all partitions`;
+  if (plans.some(({ lacksPositions }) => lacksPositions)) return LACKS_POSITIONS;
+  if (plans.some(({ isBlocked }) => isBlocked)) return `an open transaction on ${to} holds the later messages back`;
+  const skips = `a failover would skip messages: they are unacknowledged on ${from}, but acknowledged, deleted or missing on ${to}`;
+  const reasons = [
+    ...(plans.some((one) => one.skips) ? [skips] : []),
+    ...(sumOf(plans, 'doubted') > 0 ? [doubtOf(place)] : []),
+  ];
+  return reasons.join('; ') || undefined;
+}
+
+function doubtOf({ topic, name, from, to }: Place): string {
+  const options = ['--from', to, '--to', from];
+  const words = [topic, name].some((one) => one.startsWith('-'))
+    ? [...options, '--', topic, name]
+    : [topic, name, ...options];
+  const what = `messages stay unacknowledged on ${to}, because they were rewound there, or acknowledged on ${from} without evidence of a consumer`;
+  const remedy = `change the setting active to ${from}, or run: isthmus switch ${words.map(shellWord).join(' ')}`;
+  return `${what}. If the application runs on ${from}, and ${to} is only its standby, ${remedy}`;
+}
+
+export function orphanReason({ name, from, to }: Place): string {
+  return `the active cluster ${from} lacks the subscription, so its backlog on ${to} grows. If no application needs ${name} any more, unsubscribe it on ${to} too`;
+}

@@ -1,0 +1,228 @@
+/** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
+import { IsthmusError } from '../../../core/errors.js';
+import { compareBacklogs, grantOf, hasConsumers, latestOf, openRuns } from '../../../core/subscriptions/index.js';
+import { allEnded, ConcurrencyLimit } from '../../../platform/index.js';
+import type { Clock, FollowedTopic } from '../../../ports/index.js';
+import { eachOnce, withAttempts } from '../attempts.js';
+import type { SwitchResult } from '../switch.js';
+import { ClusterView, sideOf } from './cluster-view.js';
+import { StandbyDirection, sumOf } from './direction.js';
+import { createMissing, storeRoles } from './mirrors.js';
+import { runReadings } from './reads.js';
+
+export interface ClassicSwitchOptions {
+  readonly from: FollowedTopic;
+  readonly to: FollowedTopic;
+  /** The other clusters. */
+  readonly others: readonly FollowedTopic[];
+  readonly subscription: string;
+  /** If true, nothing is changed, nothing is awaited, and consumers may run. */
+  readonly isDryRun: boolean;
+  readonly isForced: boolean;
+  /** Asks whether this many messages may be acknowledged without evidence that consumers have processed them. */
+  readonly confirm: (messages: number) => Promise<boolean>;
+  /** See `SubscriptionCluster.storedRanges`. */
+  readonly storedRanges: number;
+  readonly onWaiting: (reason: string) => void;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+export interface ClassicSwitchResult extends SwitchResult {
+  /** The messages that consumers would lack or get again if they had continued on `to` without the switch. */
+  readonly failover: { readonly missing: number; readonly repeated: number; readonly skipped: number };
+  /** The messages that need a confirmation. */
+  readonly withoutEvidence: number;
+  readonly lacksPositions: boolean;
+}
+
+const POLL_MS = 200;
+const QUIET_MS = 2_000;
+const PARTITIONS_AT_ONCE = 16;
+
+/** Carries the acknowledgements, makes `to` the active cluster, and `from` its mirror. */
+export function switchClassic(options: ClassicSwitchOptions): Promise<ClassicSwitchResult> {
+  return attempts(options, (one) => one.switch());
+}
+
+/**
+ * For consumers that already run on `to`: makes `from` their mirror, if that is confirmed. Returns the messages that this has
+ * acknowledged there; undefined if nothing was changed.
+ */
+export function declareStandby(options: ClassicSwitchOptions): Promise<number | undefined> {
+  return attempts(options, (one) => one.declare());
+}
+
+function attempts<T>(options: ClassicSwitchOptions, run: (attempt: Attempt) => Promise<T>): Promise<T> {
+  const onWaiting = eachOnce(options.onWaiting);
+  let confirmed = -1;
+  const confirm = async (messages: number) => {
+    if (messages > confirmed && (await options.confirm(messages))) confirmed = messages;
+    return messages <= confirmed;
+  };
+  return withAttempts(() => run(new Attempt({ ...options, onWaiting, confirm })), options, onWaiting);
+}
+
+class Attempt {
+  private readonly from: ClusterView;
+  private readonly to: ClusterView;
+  private readonly others: readonly ClusterView[];
+  private readonly name: string;
+  private readonly reading: StandbyDirection['options'];
+
+  constructor(private readonly options: ClassicSwitchOptions) {
+    const { subscription, signal, clock } = options;
+    this.name = subscription;
+    this.reading = { signal, turns: new ConcurrencyLimit(PARTITIONS_AT_ONCE) };
+    const viewOf = (topic: FollowedTopic) =>
+      new ClusterView(topic, { ...this.reading, clock, subscriptions: [subscription] });
+    this.from = viewOf(options.from);
+    this.to = viewOf(options.to);
+    this.others = options.others.map(viewOf);
+  }
+
+  async switch(): Promise<ClassicSwitchResult> {
+    const { from, to, name } = this;
+    const { isDryRun, isForced, storedRanges, confirm } = this.options;
+    const differences = await this.compare(await this.refuseRunning());
+    const missing = sumOf(differences, 'missing');
+    const skipped = sumOf(differences, 'skipped');
+    const direction = new StandbyDirection(from, to, this.reading);
+    const snapshot = await this.survey(direction);
+    const withoutEvidence = sumOf(direction.plan(name, this.grant(direction, false)), 'doubted');
+    const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
+    const isApplied = isPossible && (withoutEvidence === 0 || (await confirm(withoutEvidence)));
+    const plans = direction.plan(name, this.grant(direction, withoutEvidence > 0));
+    if (isApplied) {
+      // The question can have taken any time.
+      if (withoutEvidence > 0) await this.refuseRunning();
+      if (await createMissing(direction, name, this.next(from), snapshot, 'earliest')) await to.look();
+      await to.acknowledge(plans, 'stored');
+      await direction.storeMarks(name, plans, ['forgotten']);
+      // A mirror would lose the messages that a forced switch leaves behind.
+      await this.changeRoles(skipped + missing > 0 ? 'own' : 'declared');
+    }
+    const messages = sumOf(plans, 'messages');
+    const unproven = sumOf(plans, 'unproven');
+    const unstoredRanges = Math.max(...plans.map(({ ranges }) => ranges)) - storedRanges;
+    return {
+      ...{ isApplied, acknowledged: sumOf(plans, 'entries'), divided: 0, unproven, notDelivered: missing + skipped },
+      remaining: Math.max(0, sumOf(differences, 'open') - messages),
+      ...(unstoredRanges > 0 && { unstoredRanges }),
+      failover: { missing, repeated: messages + unproven, skipped },
+      withoutEvidence,
+      lacksPositions: plans.some(({ lacksPositions }) => lacksPositions),
+    };
+  }
+
+  async declare(): Promise<number | undefined> {
+    const { from, to, name } = this;
+    await allEnded([from.look(), to.look()]);
+    // A consumer that only looks must not turn the application's cluster into a standby.
+    const isActive = to.of(name).isAcknowledging || this.latest?.active === to.cluster;
+    if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
+    const direction = new StandbyDirection(to, from, this.reading);
+    await this.survey(direction);
+    const grant = this.grant(direction, false);
+    if (grant === 'everything' || !(await this.options.confirm(sumOf(direction.plan(name, grant), 'doubted'))))
+      return undefined;
+    const plans = direction.plan(name, this.grant(direction, true));
+    await from.acknowledge(plans, 'stored');
+    await this.changeRoles('declared');
+    return sumOf(plans, 'messages');
+  }
+
+  private get latest() {
+    return latestOf([this.from, this.to, ...this.others].map((view) => view.of(this.name).role));
+  }
+
+  private next({ cluster }: ClusterView) {
+    return { active: cluster, term: (this.latest?.term ?? 0) + 1, setting: this.latest?.setting };
+  }
+
+  private grant({ from, to }: StandbyDirection, isConfirmed: boolean) {
+    const { exists, mirror } = to.of(this.name);
+    return grantOf({
+      isMirror: !exists || mirror === 'mirror',
+      isFromActive: !exists || this.latest?.active === from.cluster,
+      isConfirmed,
+    });
+  }
+
+  private async survey(direction: StandbyDirection) {
+    const isCounted = (view: ClusterView) => view === direction.from && this.grant(direction, false) === 'processed';
+    const refresh = (view: ClusterView) => view.refresh(() => ({ isCounted: isCounted(view), hasOtherWriter: false }));
+    // A third cluster that does not answer only leaves the messages of its producers unproven.
+    if (!this.options.isDryRun) await Promise.allSettled(this.others.map(refresh));
+    await direction.survey([this.name], await direction.snapshot(refresh, this.others));
+    // The source can delete consumed entries while they are read. The second survey knows that.
+    const snapshot = await direction.snapshot(refresh, this.others);
+    await direction.survey([this.name], snapshot);
+    return snapshot;
+  }
+
+  /** The mirror comes first. Otherwise a follower could take its last acknowledgements for consumers that have come back. */
+  private async changeRoles(left: 'declared' | 'own'): Promise<void> {
+    const { from, to, name } = this;
+    const activation = this.next(to);
+    await storeRoles(from, name, () => from.of(name).rolesFor(activation, left));
+    await storeRoles(to, name, () => to.of(name).rolesFor(activation, 'own'), from);
+  }
+
+  /** Refuses a subscription that cannot be switched now. Returns its partitions on the source. */
+  private async refuseRunning(): Promise<readonly number[]> {
+    const { from, to, subscription: name, isDryRun } = this.options;
+    const shown = [from, to].map(async (topic) => {
+      const { cluster } = topic;
+      const all = await topic.subscriptions();
+      if (all === undefined) throw new IsthmusError('invalidOperation', `${cluster} does not have the topic`);
+      if (hasConsumers(all.get(name)) && !isDryRun)
+        throw new IsthmusError('invalidOperation', `applications consume ${name} on ${cluster}. Stop them first`);
+      return all;
+    });
+    const [sources] = await allEnded(shown);
+    const source = sources?.get(name);
+    if (source !== undefined) return [...source.keys()];
+    const names = [...(sources?.keys() ?? [])].sort().join(', ') || 'none';
+    throw new IsthmusError('invalidOperation', `${from.cluster} has no subscription ${name}. It has ${names}`);
+  }
+
+  private async compare(partitions: readonly number[]) {
+    const { from, to, others, isDryRun, subscription: name } = this.options;
+    // In this order, an acknowledgement that follows meanwhile does not look skipped, and a message on its way does not look missing.
+    const earlier = await to.partitions();
+    const sources = await from.partitions();
+    if (!isDryRun) await allEnded([from, ...others].map((source) => untilReplicated(source, this.options)));
+    const later = await to.partitions();
+    const compared = partitions.map(async (partition) => {
+      if (!sources.has(partition)) throw new Error(`${from.cluster} does not report partition ${partition} now`);
+      const there = {
+        ...sideOf(to.cluster, name, earlier.get(partition)),
+        ledgers: later.get(partition)?.ledgers ?? [],
+      };
+      const reading = compareBacklogs(sideOf(from.cluster, name, sources.get(partition)), there);
+      return this.reading.turns.run(() => runReadings([from, to], partition, [reading], this.reading));
+    });
+    return (await allEnded(compared)).flat();
+  }
+}
+
+/** Waits until the replicator has passed the entries that a cluster has now. The comparison shows whether they have arrived. */
+async function untilReplicated(
+  source: FollowedTopic,
+  { to, clock, signal, onWaiting }: ClassicSwitchOptions,
+): Promise<void> {
+  if ((await source.subscriptions()) === undefined) return;
+  const first = await source.partitions();
+  const sinceMs = clock.now();
+  for (let now = first; ; now = await source.partitions()) {
+    const late = [...first].filter(([partition, { ledgers, replicated }]) => {
+      const passed = now.get(partition)?.replicated.get(to.cluster) ?? [];
+      return replicated.has(to.cluster) && openRuns(passed, ledgers).length > 0;
+    });
+    if (late.length === 0) return;
+    if (clock.now() - sinceMs >= QUIET_MS)
+      onWaiting(`waiting until Pulsar has replicated all messages of ${source.cluster} to ${to.cluster}`);
+    await clock.sleep(POLL_MS, signal);
+  }
+}
