@@ -1,3 +1,4 @@
+import type { AuditBacklog } from '../core/comparison/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout, Segment } from '../core/layout/index.js';
 import type { Creation, TopicShape } from '../core/topic-creation/index.js';
@@ -11,6 +12,10 @@ export interface Replication {
   readonly cursors: ReadonlyMap<string, ReadonlyMap<number, SourcePosition | undefined>>;
   /** By partition: the place before its newest ledger. Each entry that is stored later comes after it. */
   readonly floors: ReadonlyMap<number, SourcePosition | undefined>;
+  /** By partition: its last stored entry. */
+  readonly ends: ReadonlyMap<number, SourcePosition | undefined>;
+  /** The subscriptions of the audit, by their names in `keep`: how many partitions have each. */
+  readonly keepers: ReadonlyMap<string, number>;
   /** The names of the other cursors of any partition, also those of readers. */
   readonly subscriptions: ReadonlySet<string>;
 }
@@ -30,6 +35,10 @@ export interface ReplicatedTopics {
   keep(topic: string, name: string, partition: Segment, after: SourcePosition | undefined): Promise<void>;
   /** Removes that subscription from all partitions. Returns false if `known` does not have it. */
   release(topic: string, name: string, known: Replication | undefined): Promise<boolean>;
+  /** The subscriptions of the audit, on the partitions that answer. Sizes and ages are read only where a quota limits them. */
+  auditBacklogs(topic: string): Promise<readonly AuditBacklog[]>;
+  /** Moves such a subscription to the end of its partition. */
+  giveWay(backlog: AuditBacklog): Promise<void>;
 }
 
 /**

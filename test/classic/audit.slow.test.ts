@@ -1,6 +1,6 @@
 /** The setting `audit` under `classicTopics`, with a supervisor on models of brokers that delete what is acknowledged. */
 import { createSupervisor, type SupervisorSettings } from 'isthmus';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { defaultCodecs } from '../../src/platform/index.js';
 import { copyOf } from '../world/broker/entries.js';
@@ -13,9 +13,12 @@ const settingsOf = (audit: boolean | undefined): SupervisorSettings => ({
   defaults: { auditIntervalSeconds: 10 },
 });
 
-async function started(stage: Stage, audit = true) {
+async function started(stage: Stage, audit = true, auditIntervalSeconds = 10) {
   const clusters = ['a', 'b'].map((name) => supervisedCluster(stage.connect(name)));
-  const supervisor = createSupervisor({ clusters }, { ...settingsOf(audit), codecs: await defaultCodecs() });
+  const supervisor = createSupervisor(
+    { clusters },
+    { ...settingsOf(audit), defaults: { auditIntervalSeconds }, codecs: await defaultCodecs() },
+  );
   supervisor.start();
   await pass(60_000);
   return supervisor;
@@ -130,4 +133,81 @@ it('check and the audit name a source whose copies lack the position, and nothin
       { severity: 'fault', what: lacks('a') },
       { severity: 'advice', what: lacks('b') },
     ]);
+  }));
+
+const HOLD = { limitSize: -1, limitTime: -1, policy: 'producer_request_hold' };
+const BY_SIZE = { backlogQuota: { ...HOLD, limitSize: 5_000 } };
+const BY_AGE = { ageQuota: { ...HOLD, limitTime: 60 } };
+const backlogs = (stage: Stage) => [
+  stage.topic('a').subscriptions.get('isthmus.audit.to-b')?.backlog,
+  stage.topic('b').subscriptions.get('isthmus.audit.from-a')?.backlog,
+];
+
+it('while the replicator stands still, the audit compares and releases what is replicated, and later finds what is dropped', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    await stage.write('a', 5);
+    stage.block();
+    const blockedAtMs = Date.now();
+    await stage.write('a', 3);
+    const supervisor = await started(stage);
+    await stage.write('b', 4);
+    stage.roll('b');
+    await stage.write('b', 1);
+    await pass(30_000);
+    const [audit] = supervisor.status().audits;
+    expect([audit?.compared, audit?.difference, backlogs(stage)]).toEqual([5, undefined, [3, 0]]);
+    expect(audit?.verifiedUpToMs).toBeLessThan(blockedAtMs);
+    await stage.drop(0);
+    await pass(30_000);
+    expect(supervisor.status().audits[0]?.difference).toMatch(/^3 messages missing/);
+  }));
+
+it.each([BY_SIZE, BY_AGE])(
+  'after a restart, the audit frees a cluster from the quota %j while the other one is down',
+  (quota) =>
+    onStage(DELETING, async (stage) => {
+      await (await started(stage)).stop();
+      await stage.write('a', 200);
+      stage.roll('a');
+      stage.setPolicies('a', quota);
+      await pass(90_000);
+      expect(stage.topic('a').isOverQuota).toBe(true);
+      stage.broker('b').end('killed');
+      const supervisor = await started(stage);
+      expect(stage.topic('a').isOverQuota).toBe(false);
+      const gaveWay = supervisor.status().problems.filter(({ code }) => code === 'auditGaveWay');
+      expect(gaveWay).toMatchObject([{ place: { cluster: 'a' }, cause: expect.stringContaining('200 entries') }]);
+      const backAtMs = Date.now();
+      stage.broker('b').start();
+      await pass(120_000);
+      const [audit] = supervisor.status().audits;
+      expect([audit?.difference, backlogs(stage)]).toEqual([undefined, [0, 0]]);
+      expect(audit?.verifiedSinceMs).toBeGreaterThan(backAtMs);
+    }),
+);
+
+it('the audit compares earlier than its interval if a quota is filling, and so gives nothing up', () =>
+  onStage({ ...DELETING, partitions: 2 }, async (stage) => {
+    for (const name of ['a', 'b']) stage.setPolicies(name, BY_SIZE);
+    const supervisor = await started(stage, true, 300);
+    await pass(300_000);
+    for (let i = 0; i < 70; i++) {
+      await stage.write('a', 1, 1);
+      expect(stage.topic('b', 1).isOverQuota).toBe(false);
+    }
+    await pass(310_000);
+    expect(supervisor.status()).toMatchObject({ problems: [], audits: [{ compared: 70 }] });
+  }));
+
+it('the audit of an idle topic opens no reader, and its verified time goes on', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await started(stage);
+    await stage.write('a', 3);
+    await pass(40_000);
+    const subscribed = ['a', 'b'].map((name) => vi.spyOn(stage.topic(name).subscriptions, 'set'));
+    const idleAtMs = Date.now();
+    await pass(60_000);
+    expect([subscribed.flatMap(({ mock }) => mock.calls).length, backlogs(stage)]).toEqual([0, [0, 0]]);
+    expect(supervisor.status().audits[0]?.verifiedUpToMs).toBeGreaterThan(idleAtMs);
   }));

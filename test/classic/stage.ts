@@ -7,6 +7,7 @@ import { defaultCodecs } from '../../src/platform/index.js';
 import { invocationOf } from '../cli/calls.js';
 import { tokenOf } from '../world/broker/access.js';
 import type { Broker, BrokerSettings } from '../world/broker/broker.js';
+import type { Policies } from '../world/broker/disk.js';
 import { type Content, type Outer, readEntry, writeEntry } from '../world/broker/entries.js';
 import { routeBetween } from '../world/broker/replication.js';
 import type { Topic } from '../world/broker/topic.js';
@@ -62,6 +63,11 @@ export class Stage {
     return this.broker(cluster).topic(
       `persistent://${TOPIC}${this.partitions ? `-partition-${partition}` : ''}`,
     ) as Topic;
+  }
+
+  setPolicies(cluster: string, policies: Policies): void {
+    const { namespaces } = this.broker(cluster).disk;
+    namespaces.set(NAMESPACE, { ...namespaces.get(NAMESPACE), ...policies });
   }
 
   entry(outer: Partial<Outer> = {}): Content {

@@ -19,8 +19,8 @@ const CHANGES = [
   {
     what: 'a copy that is stored ahead of the comparison is not read again',
     file: MARKS,
-    from: 'if (isNew || isCut)',
-    to: 'if (isCut)',
+    from: '(isNew || isCut)',
+    to: 'isCut',
   },
   {
     what: 'a copy that is read again counts as a duplicate',

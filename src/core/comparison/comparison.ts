@@ -9,6 +9,7 @@ import {
   entryKey,
   hasReached,
   parseEntry,
+  positionBefore,
   type SegmentPlace,
   type SourcePosition,
 } from '../entry/index.js';
@@ -153,6 +154,8 @@ export class Comparison {
    * have to pass them, because a cut-over must not end before these messages are copied.
    */
   private readonly lastChunks: DifferingSpan[] = [];
+  /** The complete messages in chunks, in the order of their last chunks. */
+  private readonly chunked: DifferingSpan[] = [];
   private readonly order = new CopyOrder();
   /** The positions of the parts that count as out of order, by the order of their source entry. */
   private readonly movedParts = new Map<number, readonly SourcePosition[]>();
@@ -193,7 +196,8 @@ export class Comparison {
     chunks.positions.push(position);
     if (chunk.chunkId === chunk.numChunks - 1) chunks.last = { segment, first: position, last: position };
     if (chunks.ids.add(chunk.chunkId).size < chunk.numChunks) this.chunks.set(key, chunks);
-    else this.chunks.delete(key);
+    else if (this.chunks.delete(key))
+      this.chunked.push({ segment, first: chunks.positions[0] ?? position, last: position });
   }
 
   private ledgerOf(segment: Segment, position: SourcePosition): Ledger {
@@ -240,17 +244,31 @@ export class Comparison {
     return [...compared, ...this.lastChunks];
   }
 
-  /** Leaves out the entries that are not replicated yet. Call this before the first `addCopy`. @internal */
-  stopAt(cursorOf: (segment: Segment) => SegmentPlace): void {
+  /**
+   * Leaves out the messages that are not replicated yet, and returns the place before them for each segment that has some. Call
+   * this before the first `addCopy`. @internal
+   */
+  stopAt(cursorOf: (segment: Segment) => SegmentPlace): ReadonlyMap<number, SegmentPlace> {
+    const stops = new Map<number, SegmentPlace>();
+    const stopOf = (segment: Segment) =>
+      stops.has(segment.segmentId) ? stops.get(segment.segmentId) : cursorOf(segment);
+    // The copies of chunks count only when all are there.
+    for (const { segment, first, last } of this.chunked.toReversed()) {
+      const stop = stopOf(segment);
+      if (hasReached(stop, first) && !hasReached(stop, last)) stops.set(segment.segmentId, positionBefore(first));
+    }
     for (const { segment, last } of this.lastChunks) {
       if (!hasReached(cursorOf(segment), last)) this.leftOut.add({ reason: 'pending' }, 1);
     }
     for (const ledger of this.ledgers.values()) {
-      const cursor = cursorOf(ledger.segment);
+      const cursor = stopOf(ledger.segment);
       for (let index = ledger.length - 1; index >= 0 && !hasReached(cursor, ledger.positionAt(index)); index--) {
-        if (ledger.isCompared(index)) this.leftOut.add({ reason: 'pending' }, this.drop(ledger, index));
+        if (!ledger.isCompared(index)) continue;
+        this.leftOut.add({ reason: 'pending' }, this.drop(ledger, index));
+        stops.set(ledger.segment.segmentId, cursor);
       }
     }
+    return stops;
   }
 
   /** Takes the messages of an entry that have no copy out of the comparison, and returns their number. */

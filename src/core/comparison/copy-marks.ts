@@ -46,6 +46,8 @@ export interface CopyMarksOptions {
   readonly current: readonly ComparedSpan[];
   /** True if this comparison has not read the source to its end. */
   readonly isCut: boolean;
+  /** If each partition is copied in order into the one with its number: where the comparison has ended on the source. */
+  readonly reached?: ReadonlyMap<number, SegmentPlace> | undefined;
 }
 
 export class CopyMarks {
@@ -57,6 +59,8 @@ export class CopyMarks {
   /** By segment: the last entry that was read, or the place before the first copy that the next comparison needs. */
   private readonly places = new Map<number, SegmentPlace>();
   private readonly held = new Set<number>();
+  /** By partition, with `reached`: the last copy of a compared entry. */
+  private readonly lastCopies = new Map<number, SourcePosition>();
 
   constructor(private readonly options: CopyMarksOptions) {
     this.isEarlier = isWithin(options.earlier);
@@ -67,31 +71,43 @@ export class CopyMarks {
   /** Adds an entry of the destination. Add the entries of each segment in stored order. */
   add({ segmentId }: Segment, stored: StoredEntry): void {
     const { position: at, bytes } = stored;
-    const { from, marks, isCut } = this.options;
+    const { from, marks, isCut, reached } = this.options;
     const copy = copyIn(bytes, at, from);
     // A copy without a source position can be that of a later entry too.
     if (copy === undefined ? brokerCopyIn(stored, from) !== undefined : !this.isCurrent(copy.source)) {
       const isNew = !hasReached(marks.get(segmentId)?.seen, at);
       const { chunk, numMessagesInBatch = 1 } = copy?.entry.metadata ?? {};
       if (copy === undefined || !this.isEarlier(copy.source)) {
-        if (isNew || isCut) this.held.add(segmentId);
+        const isPassed = copy !== undefined && hasReached(reached?.get(segmentId), copy.source);
+        if ((isNew || isCut) && !isPassed) this.held.add(segmentId);
       } else if (isNew && !copy.isSentAgain && chunk === undefined) {
         // Chunks are left out, because all chunks of a message are sent again if a segment is sealed between them.
         this.lateMessages += numMessagesInBatch;
         this.firstLate ??= { position: copy.source, segmentId, at };
       }
-    }
+    } else if (copy !== undefined && reached !== undefined && !this.held.has(segmentId))
+      this.lastCopies.set(segmentId, at);
     if (!this.held.has(segmentId)) this.places.set(segmentId, at);
   }
 
   /**
    * Returns the mark of a segment that was read up to `end`. All that it has stored since this comparison began comes after `floor`.
    * That can be after the end of an idle segment, whose deleted ledgers would otherwise leave the next copies in doubt.
+   * `deletedUpTo` was asked after the read. It matters only if the comparison was cut short.
    */
-  markOf(segmentId: number, end: SegmentPlace, floor?: SegmentPlace): CopyMark {
+  markOf(
+    segmentId: number,
+    end: SegmentPlace,
+    floor?: SegmentPlace,
+    kept?: { readonly deletedUpTo: SegmentPlace },
+  ): CopyMark {
     const before = this.options.marks.get(segmentId);
-    const copiesAfter = this.options.isCut ? before?.copiesAfter : later(before?.seen, floor);
-    return { copiesAfter, resume: this.held.has(segmentId) ? this.places.get(segmentId) : end, seen: end };
+    const isHeld = this.held.has(segmentId);
+    const read = { resume: isHeld ? this.places.get(segmentId) : end, seen: end };
+    if (!this.options.isCut) return { copiesAfter: later(before?.seen, floor), ...read };
+    const known = later(before?.copiesAfter, this.lastCopies.get(segmentId));
+    const hasReadAll = kept !== undefined && hasReached(known, kept.deletedUpTo);
+    return { copiesAfter: hasReadAll ? later(known, isHeld ? read.resume : later(end, floor)) : known, ...read };
   }
 }
 

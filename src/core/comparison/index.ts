@@ -8,6 +8,7 @@ export * from './copy-marks.js';
 export type { NotCompared, NotComparedReason } from './left-out.js';
 export * from './message-differences.js';
 export * from './origin.js';
+export * from './quota.js';
 export type { KeptSegment } from './retention.js';
 export * from './slice.js';
 export * from './verdict.js';

@@ -282,6 +282,12 @@ export const PROBLEM_KINDS = Object.freeze({
   }),
   /** The continuous audit fails, or does not keep up with replication. */
   auditStalled: warning('remove the cause, or raise the rate limit of the audit', EFFECT),
+  /**
+   * The audit of a classic topic has cleared its own backlog, because a backlog quota was nearly full. It still compares those messages
+   * unless a cluster deletes them first; `verifiedSinceMs` then moves past them. The problem lasts for an hour, or until a restart.
+   * Do: Nothing, if isthmus, a cluster or the replicator was down. Otherwise raise the quota or `auditBytesPerSecond`.
+   */
+  auditGaveWay: warning('if this happens without an outage, raise the quota or the rate limit of the audit'),
 });
 
 /** The stable name of a kind of problem. `PROBLEM_KINDS` describes each. */

@@ -12,7 +12,7 @@ import {
 import type { Codecs } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { DirectionAudit } from '../../core/health/index.js';
-import { orAborted, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
+import { Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
 import type { AuditStore, Clock, Random, StoredEntry } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';
 import { type ComparedPorts, timeOfDay } from './compare.js';
@@ -30,12 +30,14 @@ export interface AuditSettings {
 export interface KeepingPorts extends ComparedPorts {
   readonly store: AuditStore;
   /** Called with each stored progress. Lets both clusters delete what it no longer needs, and nothing else. */
-  readonly keep?: (progress: AuditProgress) => Promise<void>;
+  readonly keep?: (progress: AuditProgress, isCut: boolean) => Promise<void>;
 }
 
 export interface AuditorOptions {
   /** Called before each comparison. If it rejects, the audit reports a failure. */
   readonly ports: (signal: AbortSignal) => Promise<KeepingPorts>;
+  /** Lets an idle topic do without the ports. The fingerprint changes with each new entry or ledger on both clusters. */
+  readonly idle?: { readonly store: AuditStore; fingerprint(): Promise<string> };
   /** True while this process is the one that compares. */
   readonly isResponsible: () => boolean;
   readonly codecs: () => Promise<Codecs>;
@@ -52,11 +54,20 @@ const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
 /** The audit is behind if its latest complete comparison began this long ago, and two intervals more. */
 const BEHIND_MS = 10 * 60_000;
 
+/** The destination's entries are released by the comparison after the one that has read them. */
+const ROUNDS_TO_REST = 2;
+
 export class Auditor {
   private progress: AuditProgress | undefined;
   private failure: string | undefined;
   /** True while the comparison waits for the replicator. */
   private isWaiting = false;
+  /** The cursors at which the last comparison has stopped, and the progress that it has stored. */
+  private stalled: { readonly cursors: Round['stalled']; readonly after: string } | undefined;
+  /** The number of complete comparisons in a row that began with this fingerprint. */
+  private unchanged: { readonly fingerprint: string; readonly rounds: number } | undefined;
+  private isUrgent = false;
+  private readonly urged = new Notifier();
   private readonly startedAtMs: number;
   private readonly limit: SharedLimit;
   private readonly stopping = sharedAbortController();
@@ -74,6 +85,12 @@ export class Auditor {
   change(settings: AuditSettings): void {
     this.settings = settings;
     this.limit.configure({ bytesPerSecond: settings.bytesPerSecond });
+  }
+
+  /** Compares now what is replicated, because a quota is filling. */
+  hurry(): void {
+    this.isUrgent = true;
+    this.urged.wake();
   }
 
   /** Gives up the current comparison. The next auditor repeats it. */
@@ -102,14 +119,15 @@ export class Auditor {
     if (ageMs <= BEHIND_MS + 2 * this.settings.intervalMs) return undefined;
     const behind = `the audit is more than ${BEHIND_MS / 60_000} minutes behind`;
     if (!isResponsible()) return `${behind}; the process that leads the source cluster has to run it`;
-    return `${behind}, because ${this.isWaiting ? 'it waits for the replicator' : 'it reads too slowly: raise auditBytesPerSecond'}`;
+    return `${behind}, because ${this.isWaiting || this.stalled ? 'it waits for the replicator' : 'it reads too slowly: raise auditBytesPerSecond'}`;
   }
 
   private async run(): Promise<void> {
     const { clock, random } = this.options;
     const { signal } = this.stopping;
+    const pause = (ms: number) => this.urged.changedWithin(clock, ms, signal).catch(() => undefined);
     // Spread the comparisons of many topics over the interval.
-    await sleepOrAbort(clock, random.next() * this.settings.intervalMs, signal);
+    await pause(random.next() * this.settings.intervalMs);
     while (!signal.aborted) {
       try {
         const hasMore = await orAborted(this.compareOnce(signal), signal);
@@ -118,35 +136,64 @@ export class Auditor {
       } catch (error) {
         this.failure = messageOf(error);
       }
-      await sleepOrAbort(clock, this.settings.intervalMs, signal);
+      this.isUrgent = false;
+      await pause(this.settings.intervalMs);
     }
   }
 
   /** Returns true if the source has more entries to compare. */
   private async compareOnce(signal: AbortSignal): Promise<boolean> {
+    const { clock, isResponsible, idle } = this.options;
+    const { unchanged } = this;
+    this.unchanged = undefined;
+    const known = idle && (await loadProgress(idle.store));
+    this.progress = known ?? this.progress;
+    if (known !== undefined && !isResponsible()) return false;
+    const atMs = timeOfDay(clock);
+    const fingerprint = known && (await idle?.fingerprint());
+    const rounds = unchanged !== undefined && unchanged.fingerprint === fingerprint ? unchanged.rounds : 0;
+    let round: Round | undefined;
+    if (idle !== undefined && known !== undefined && rounds >= ROUNDS_TO_REST) {
+      const progress = { ...known, upToMs: Math.max(known.upToMs, atMs) };
+      round = await this.save(idle.store, known, { progress, isCut: false }, signal);
+    } else round = await this.compare(signal);
+    if (fingerprint !== undefined && round?.isCut === false) this.unchanged = { fingerprint, rounds: rounds + 1 };
+    return round?.isCut === true && round.stalled === undefined;
+  }
+
+  /** Returns the comparison if its progress is stored. */
+  private async compare(signal: AbortSignal): Promise<Round | undefined> {
     const { clock, isResponsible, maxEntries = 2_000_000 } = this.options;
     const ports = await this.options.ports(signal);
     const before = await loadProgress(ports.store);
     this.progress = before;
-    if (!isResponsible()) return false;
+    // Another process can have compared meanwhile.
+    const stalled = this.stalled?.after === placesOf(before) ? this.stalled?.cursors : undefined;
+    if (!isResponsible()) return undefined;
     const round = await auditRound(ports, before, {
-      ...{ clock, signal, maxEntries, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
+      ...{ clock, signal, maxEntries, stalled, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
       pace: (entries) => this.pace(entries, signal),
       isWanted: isResponsible,
+      isUrgent: () => this.isUrgent,
       onStep: ({ step }) => {
         this.isWaiting = step === 'replication';
         if (this.isWaiting) this.failure = undefined;
       },
     });
-    if (round === undefined) return false;
+    const saved = round && (await this.save(ports.store, before, round, signal));
+    this.stalled = saved?.stalled && { cursors: saved.stalled, after: placesOf(saved.progress) };
+    if (saved !== undefined) await ports.keep?.(saved.progress, saved.isCut);
+    return saved;
+  }
+
+  private async save(store: AuditStore, before: AuditProgress | undefined, round: Round, signal: AbortSignal) {
     // Load again: an operator may have repaired the topic, or another process may have compared the same entries.
-    const stored = await loadProgress(ports.store);
-    if (signal.aborted || !isResponsible() || placesOf(stored) !== placesOf(before)) return false;
+    const stored = await loadProgress(store);
+    if (signal.aborted || !this.options.isResponsible() || placesOf(stored) !== placesOf(before)) return undefined;
     const progress = { ...round.progress, differences: this.withFound(stored?.differences, round) };
-    await ports.store.save(formatAuditProgress(progress));
+    await store.save(formatAuditProgress(progress));
     this.progress = progress;
-    await ports.keep?.(progress);
-    return round.isCut;
+    return round;
   }
 
   private async pace(entries: readonly StoredEntry[], signal: AbortSignal): Promise<void> {

@@ -3,9 +3,10 @@
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
 import { type AuditProgress, BrokerCopies, lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
+import { later } from '../../core/entry/index.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { CursorRecord, ReplicatedTopics } from '../../ports/index.js';
-import type { KeepingPorts } from './auditor.js';
+import type { AuditorOptions, KeepingPorts } from './auditor.js';
 import { createdAtMsOf, whyBroken } from './bookmark.js';
 import type { ComparedPorts } from './compare.js';
 import { type ReaderOptions, TopicReader } from './reader.js';
@@ -80,10 +81,12 @@ export async function classicAuditPorts(direction: ClassicDirection, options: Re
   const { topic, from } = direction;
   const { oldVersion, ...ports } = await classicPorts(direction, options);
   if (oldVersion !== undefined) throw new Error(lacksPositionText(from, oldVersion));
-  const keep = async ({ source, destination }: AuditProgress) => {
+  const keep = async ({ source, destination }: AuditProgress, isCut: boolean) => {
     for (const side of ['source', 'destination'] as const) {
       const keeps = Array.from((await ports[side].layout()).segments, ([id, segment]) => {
-        const after = side === 'source' ? source.get(id)?.after : destination.get(id)?.copiesAfter;
+        const { copiesAfter, resume } = destination.get(id) ?? {};
+        // While the replicator stands still, `copiesAfter` can stand still too.
+        const after = side === 'source' ? source.get(id)?.after : isCut ? later(copiesAfter, resume) : copiesAfter;
         options.signal.throwIfAborted();
         return after === 'end' || direction[side].keep(topic, keepersOf(direction)[side], segment, after);
       });
@@ -91,4 +94,22 @@ export async function classicAuditPorts(direction: ClassicDirection, options: Re
     }
   };
   return { ...ports, store: direction.destination.auditStore(topic, from), keep };
+}
+
+export function classicIdleCheck(direction: ClassicDirection): NonNullable<AuditorOptions['idle']> {
+  const { topic, from } = direction;
+  const stateOf = async (side: 'source' | 'destination') => {
+    const facts = await direction[side].replication(topic);
+    if (facts === undefined) return undefined;
+    const { layout, floors, ends, keepers } = facts;
+    const partitions = Array.from(layout.segments.keys(), (id) => [floors.get(id), ends.get(id)]);
+    return [createdAtMsOf(layout), partitions, keepers.get(keepersOf(direction)[side])];
+  };
+  return {
+    store: direction.destination.auditStore(topic, from),
+    async fingerprint() {
+      const states = await Promise.all([stateOf('source'), stateOf('destination')]);
+      return JSON.stringify(states, (_, value) => (typeof value === 'bigint' ? String(value) : value));
+    },
+  };
 }

@@ -66,6 +66,9 @@ export function timeOfDay(clock: Clock): number {
 }
 
 export class Compare {
+  /** By source segment, after a wait in vain: the entries after this place are left out. */
+  stops: Places = new Map();
+
   private constructor(
     private readonly ports: ComparedPorts,
     private readonly options: CompareOptions,
@@ -101,15 +104,15 @@ export class Compare {
     return new Compare(ports, options, readers, { ...snapshot, atMs }, comparison, cursors);
   }
 
-  /** Reads about `maxEntries` at most. Returns how far each segment was read. */
-  async readSource(starts: Starts, maxEntries: number, slice?: Slice): Promise<Places> {
+  /** Reads about `maxEntries` at most. Returns how far each segment was read. A segment in `leftOut` is not read. */
+  async readSource(starts: Starts, maxEntries: number, slice?: Slice, leftOut?: Places): Promise<Places> {
     const { layout, ends } = this.source;
     const reached = new Map(Array.from(layout.segments.keys(), (segmentId) => [segmentId, starts(segmentId)]));
     let entries = 0;
     await this.sideBySide('source', layout, async (segment) => {
       const { segmentId } = segment;
       let at = starts(segmentId);
-      let goesOn = entries < maxEntries;
+      let goesOn = entries < maxEntries && !leftOut?.has(segmentId);
       if (goesOn) {
         await this.readers.source.read(segment, at, ends.get(segmentId), (entry) => {
           this.comparison.addEntry(segment, entry);
@@ -155,7 +158,7 @@ export class Compare {
       if (hasMoved) movedAtMs = clock.now();
       before = places;
       if (!isPatient(clock.now() - movedAtMs)) {
-        this.comparison.stopAt(cursorOf);
+        this.stops = this.comparison.stopAt(cursorOf);
         return false;
       }
       onStep?.({ step: 'replication', done: 0, segments: 0 });

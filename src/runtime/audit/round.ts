@@ -10,11 +10,12 @@ import {
   type LateCopy,
   type MovedCopy,
   markOf,
+  type Places,
   summaryOf,
 } from '../../core/comparison/index.js';
-import { entryKey, hasReached, LAST_ID, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
+import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { lastStepBackMs } from '../../core/replication/index.js';
+import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 import type { Snapshot, TopicReader } from './reader.js';
@@ -24,15 +25,24 @@ export interface RoundOptions extends CompareOptions {
   readonly maxEntries: number;
   /** The comparison is given up when this returns false while it waits for the replicator. */
   readonly isWanted: () => boolean;
+  /** True if a quota leaves no time to wait for a replicator that lags. */
+  readonly isUrgent?: () => boolean;
+  /** The result `stalled` of the previous comparison. */
+  readonly stalled?: Places | undefined;
 }
 
 export interface Round {
   /** The new progress, without differences. */
   readonly progress: AuditProgress;
   readonly found?: DifferenceCounts & { readonly example: string };
-  /** True if the source has more entries than the comparison has read. */
+  /** True if the source has more entries than the comparison has covered. */
   readonly isCut: boolean;
+  /** The cursors of the segments whose next entries wait for the replicator. Absent if there are none. */
+  readonly stalled?: Places;
 }
+
+/** If the replicator rests for this time, only what it has replicated is compared. It may be waiting for the audit to free a quota. */
+const STALL_MS = 10_000;
 
 /** Returns undefined if the comparison was given up. */
 export async function auditRound(
@@ -52,14 +62,20 @@ export async function auditRound(
     belongTo(before.destination, await readers.destination.layout());
   if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
 
-  const reached = await compare.readSource((id) => before.source.get(id)?.after, options.maxEntries);
+  const { reached, stalled, hasGap } = await readReplicated(compare, before, options);
+  if (!options.isWanted()) return undefined;
   const isCut = [...source.ends].some(([id, end]) => !hasReached(reached.get(id), end));
-  const hasGap = await hasDeletedUnread(compare, before, reached);
-  if (!(await compare.awaitReplication(options.isWanted))) return undefined;
 
   const spans = comparison.spans();
   const from = ports.source.cluster;
-  const marks = new CopyMarks({ from, marks: before.destination, earlier: before.spans, current: spans, isCut });
+  const marks = new CopyMarks({
+    from,
+    marks: before.destination,
+    earlier: before.spans,
+    current: spans,
+    isCut,
+    reached: ports.brokerCopies && reached,
+  });
   let first: Difference | undefined;
   const destination = await compare.readDestination((id) => before.destination.get(id)?.resume, {
     needsRecord: false,
@@ -69,6 +85,9 @@ export async function auditRound(
       first ??= difference;
     },
   });
+  const kept = new Map<number, { deletedUpTo: SegmentPlace }>();
+  for (const [id, segment] of isCut && ports.brokerCopies ? destination.layout.segments : [])
+    kept.set(id, { deletedUpTo: await readers.destination.deletedUpTo(segment) });
   // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
   if (lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
   const traces = tracesOf(compare, destination.layout, before);
@@ -80,7 +99,9 @@ export async function auditRound(
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
-    destination: marksOf(destination.layout, (id) => marks.markOf(id, destination.ends.get(id), ports.floors?.get(id))),
+    destination: marksOf(destination.layout, (id) =>
+      marks.markOf(id, destination.ends.get(id), ports.floors?.get(id), kept.get(id)),
+    ),
     spans: joinSpans(before.spans, spans),
     sinceMs: hasGap || inDoubt.length > 0 ? timeOfDay(options.clock) : before.sinceMs,
     ...traces,
@@ -89,7 +110,36 @@ export async function auditRound(
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
   };
   const example = exampleOf(first ?? comparison.moved[0], marks.firstLate, from);
-  return { progress, isCut, ...(hasDifferences(found) && { found: { ...found, example } }) };
+  return {
+    progress,
+    isCut,
+    ...(stalled.size > 0 && { stalled }),
+    ...(hasDifferences(found) && { found: { ...found, example } }),
+  };
+}
+
+/** Reads the new entries of the source, and returns how far they are replicated. */
+async function readReplicated(compare: Compare, before: AuditProgress, options: RoundOptions) {
+  const { clock, isWanted, isUrgent } = options;
+  const startOf = (id: number) => before.source.get(id)?.after;
+  const cursorOf = (id: number): SegmentPlace => {
+    const segment = compare.source.layout.segments.get(id);
+    const cursor = segment && recordOf(segment, compare.cursors);
+    return cursor?.drained || segment === undefined ? 'end' : cursor?.settled;
+  };
+  // The backlog of a replicator that has not moved is not read once more.
+  const stalled = new Map([...(options.stalled ?? [])].filter(([id, at]) => hasReached(at, cursorOf(id))));
+  const reached = new Map(await compare.readSource(startOf, options.maxEntries, undefined, stalled));
+  const hasGap = await hasDeletedUnread(compare, before, reached);
+  const readAtMs = clock.now();
+  await compare.awaitReplication(
+    (stalledMs) => isWanted() && (isUrgent?.() ? clock.now() - readAtMs : stalledMs) < STALL_MS,
+  );
+  for (const [id, stop] of compare.stops) {
+    reached.set(id, later(startOf(id), stop));
+    stalled.set(id, cursorOf(id));
+  }
+  return { reached, stalled, hasGap };
 }
 
 function tracesOf(

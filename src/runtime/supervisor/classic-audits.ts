@@ -4,18 +4,24 @@ import { auditConditions, type Condition, type DirectionAudit } from '../../core
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { ReplicatedTopics } from '../../ports/index.js';
-import { Auditor, classicAuditPorts, keepersOf } from '../audit/index.js';
+import { Auditor, classicAuditPorts, classicIdleCheck, keepersOf, QuotaGuard } from '../audit/index.js';
 import { classicNames, replicationOf } from '../classic-topics.js';
 import type { Context } from './context.js';
 import type { DirectionPlace } from './types.js';
 
 const AT_ONCE = 8;
+/** Finding the directions costs a request for each partition, so an audited topic is asked only this often, in milliseconds. */
+const DIRECTIONS_MS = 120_000;
 
 export class ClassicAudits {
   /** By topic, then by direction. A topic stays here until the subscriptions of its ended audits are removed. */
   private readonly running = new Map<string, Map<string, { place: DirectionPlace; auditor: Auditor }>>();
   /** By topic without an audit: the clusters that this process led when it found no subscription of an earlier audit. */
   private readonly clean = new Map<string, string>();
+  /** By audited topic: when all clusters last answered. */
+  private readonly askedAtMs = new Map<string, number>();
+  private readonly guards = new Map<string, { readonly guard: QuotaGuard; readonly stopping: AbortController }>();
+  private entries: NonNullable<Selection['classicTopics']> = new Map();
   private failures: readonly Condition[] = [];
 
   constructor(
@@ -25,6 +31,32 @@ export class ClassicAudits {
 
   stop(): void {
     for (const { auditor } of this.all()) auditor.stop();
+    for (const { stopping } of this.guards.values()) stopping.abort();
+  }
+
+  /** Each process that leads a cluster watches the quotas of all, because its comparisons free both ends of a direction. */
+  guard({ classicTopics: entries = new Map() }: Selection, clusters: ReadonlyMap<string, ReplicatedTopics>): void {
+    const { clock, emit } = this.context;
+    this.entries = entries;
+    if (this.context.stopping.aborted || !(entries.size > 0 || this.isBusy) || ![...clusters.keys()].some(this.leads)) {
+      for (const { stopping } of this.guards.values()) stopping.abort();
+      return this.guards.clear();
+    }
+    for (const [cluster, ports] of clusters) {
+      if (this.guards.has(cluster)) continue;
+      const guard = new QuotaGuard({
+        ...{ cluster, ports, clock },
+        topics: async () => (await classicNames(new Map([[cluster, ports]]), this.entries.keys())).topics,
+        isAudited: (topic) => classicSettingsFor(this.entries, topic)?.audit === true,
+        hurry: (topic) => {
+          for (const { auditor } of this.running.get(topic)?.values() ?? []) auditor.hurry();
+        },
+        notify: (topic, message) => emit({ type: 'notice', place: { topic, cluster }, message }),
+      });
+      const stopping = new AbortController();
+      this.guards.set(cluster, { guard, stopping });
+      void guard.run(stopping.signal);
+    }
   }
 
   get isBusy(): boolean {
@@ -36,7 +68,12 @@ export class ClassicAudits {
   }
 
   get conditions(): readonly Condition[] {
-    return [...this.failures, ...this.statuses.flatMap((audit) => [...auditConditions(audit.topic, audit)])];
+    const ofGuards = [...this.guards.values()].flatMap(({ guard }) => [...guard.conditions()]);
+    return [
+      ...this.failures,
+      ...ofGuards,
+      ...this.statuses.flatMap((audit) => [...auditConditions(audit.topic, audit)]),
+    ];
   }
 
   private all() {
@@ -50,10 +87,16 @@ export class ClassicAudits {
     const settings = { intervalMs: auditIntervalSeconds * 1_000, bytesPerSecond, ttlMs: 0 };
     const led = [...this.context.clusters.keys()].filter(this.leads).join();
     const failures: Condition[] = [];
+    const nowMs = this.context.clock.now();
+    for (const { auditor } of this.all()) auditor.change(settings);
     const followTopic = async (topic: string) => {
       const isAudited = classicSettingsFor(entries, topic)?.audit === true;
       if (!isAudited && !this.running.has(topic) && (this.clean.get(topic) ?? '') === led) return;
+      const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
+      if (isAudited && isRecent && this.running.get(topic)?.size) return;
       const { facts, failures: unread } = await replicationOf(clusters, topic);
+      if (isAudited && facts.size === this.context.clusters.size) this.askedAtMs.set(topic, nowMs);
+      else this.askedAtMs.delete(topic);
       const fail = (cluster: string, cause: string) =>
         failures.push({ code: 'auditStalled', place: { topic, cluster }, cause });
       if (this.context.stopping.aborted) return;
@@ -70,10 +113,9 @@ export class ClassicAudits {
             const { clock, random, codecs } = this.context;
             const ports = (signal: AbortSignal) =>
               classicAuditPorts({ ...place, source, destination }, { clock, signal });
-            const options = { ports, isResponsible: () => this.leads(from), codecs, clock, random };
-            getOrCreate(running, key, () => ({ place, auditor: new Auditor(options, settings) })).auditor.change(
-              settings,
-            );
+            const idle = classicIdleCheck({ ...place, source, destination });
+            const options = { ports, idle, isResponsible: () => this.leads(from), codecs, clock, random };
+            getOrCreate(running, key, () => ({ place, auditor: new Auditor(options, settings) }));
             continue;
           }
           running.get(key)?.auditor.stop();

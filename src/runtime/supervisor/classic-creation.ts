@@ -36,6 +36,7 @@ export class ClassicCreation {
   /** Call this when the settings or a leadership have changed. */
   refresh(): void {
     this.following.follow(this.owner.selection());
+    this.audits.guard(this.owner.selection(), this.clusters());
     this.changes.wake();
   }
 
@@ -47,6 +48,7 @@ export class ClassicCreation {
     while (!stopping.aborted) {
       const pauseMs = Math.max(PAUSE.minMs, (await this.round()) * PAUSE.msPerTopic);
       await this.audits.follow(this.owner.selection(), this.clusters());
+      this.audits.guard(this.owner.selection(), this.clusters());
       const isUsed =
         Boolean(this.owner.selection().classicTopics?.size) || this.conditions.length > 0 || this.audits.isBusy;
       const pause = isUsed ? this.changes.changedWithin(clock, pauseMs, stopping) : this.changes.changed(stopping);

@@ -59,6 +59,19 @@ describe('the auditor', () => {
     expect(auditor.state().failure).toContain('it waits for the replicator');
   });
 
+  it('the audit reports a missing message although later ones are not replicated, and compares those afterwards', async () => {
+    const { stage, auditor } = await audited({ intervalMs: MINUTE });
+    await removeOne(stage);
+    await stage.stop();
+    stage.writeMany(2);
+    await stage.advance(3 * MINUTE);
+    const difference = expect.stringMatching(/^1 message missing;/);
+    expect(auditor.state()).toMatchObject({ compared: 3, difference });
+    stage.start();
+    await stage.advance(2 * MINUTE);
+    expect(auditor.state()).toMatchObject({ compared: 5, difference });
+  });
+
   it('a new auditor continues from the stored progress, and reads no entry twice', async () => {
     let entries = 0;
     const counting = (ports: AuditPorts): AuditPorts => ({

@@ -22,6 +22,8 @@ export interface ClassicRequests {
 export interface ClassicStatistics {
   /** 1 for a topic that is not partitioned. */
   readonly count: number;
+  /** True for a topic that is not partitioned. */
+  readonly isWhole?: true;
   /** By partition. Lacks those that a broker has deleted for being idle, or cannot read now. */
   readonly partitions: ReadonlyMap<number, Statistics>;
 }
@@ -129,7 +131,9 @@ export class ClassicAdmin {
     }
     if (all.type !== 'notFound') return all;
     const only = await this.ofPartition(topic);
-    return only.type === 'ok' ? { type: 'ok', value: { count: 1, partitions: new Map([[0, only.value]]) } } : only;
+    return only.type === 'ok'
+      ? { type: 'ok', value: { count: 1, isWhole: true, partitions: new Map([[0, only.value]]) } }
+      : only;
   }
 
   /** Returns the durable subscriptions. Shared ones have the type `QUEUE`, and all others `STREAM`. */

@@ -37,6 +37,7 @@ export {
   policyValue,
   subscriptionRate,
 } from './policy-table.js';
+export { backlogsIn, quotaOf } from './quotas.js';
 export { classicTopics } from './replicated-classic.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';

@@ -10,6 +10,7 @@ import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, lastOfLedger } from '../reading/index.js';
 import { parseCursors } from '../subscriptions/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
+import { auditBacklogs, giveWay } from './audit-backlogs.js';
 import { type AuditedCluster, auditedTopic } from './audited.js';
 
 type Cluster = AuditedCluster & { readonly subscriptionPrefix: string };
@@ -24,7 +25,7 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
       const topics = names.map(plainName).map((name) => splitPartitionName(name)?.base ?? name);
       return [...new Set(topics)].filter((topic) => !SYSTEM_TOPIC.test(topic));
     },
-    replication: (topic) => replicationOf(cluster, topic),
+    replication: (topic) => replicationOf(cluster, topic, auditPrefix),
     async brokers() {
       const [version, clusters] = await Promise.all([admin.version(), admin.read('clusters', texts)]);
       return {
@@ -48,6 +49,8 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
     },
     auditStore: (topic, from) => cluster.state.audit(storeOf(`persistent://${topic}`, from, cluster.name)),
     keep: (topic, name, segment, after) => keep(cluster, segmentTopic(topic, segment), auditPrefix + name, after),
+    auditBacklogs: (topic) => auditBacklogs(admin, topic, auditPrefix),
+    giveWay: (backlog) => giveWay(admin, backlog),
     async release(topic, name, known) {
       if (!known?.subscriptions.has(auditPrefix + name)) return false;
       for (const segment of known.layout.segments.values()) {
@@ -59,25 +62,32 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
   };
 }
 
-async function replicationOf({ admin }: Cluster, topic: string): Promise<Replication | undefined> {
+async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: string): Promise<Replication | undefined> {
   const found = await admin.layout(`persistent://${topic}`);
   if (found.type === 'notFound') return undefined;
   const layout = resultOf(found);
   const cursors = new Map<string, Map<number, SourcePosition | undefined>>();
   const floors = new Map<number, SourcePosition | undefined>();
+  const ends = new Map<number, SourcePosition | undefined>();
+  const keepers = new Map<string, number>();
   const subscriptions = new Set<string>();
   const reads = Array.from(layout.segments.values(), async (segment) => {
     const path = `${persistentPath(segmentTopic(topic, segment))}/internalStats`;
     const read = await admin.read(path, parseCursors);
     if (read.type === 'notFound') return;
-    const { floor, acknowledged, replicated } = resultOf(read);
+    const { floor, ledgers, acknowledged, replicated } = resultOf(read);
     floors.set(segment.segmentId, floor);
-    for (const name of acknowledged.keys()) subscriptions.add(name);
+    ends.set(segment.segmentId, ledgers.at(-1));
+    for (const name of acknowledged.keys()) {
+      subscriptions.add(name);
+      const keeper = name.slice(auditPrefix.length);
+      if (name.startsWith(auditPrefix)) keepers.set(keeper, (keepers.get(keeper) ?? 0) + 1);
+    }
     for (const [to, passed] of replicated)
       getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
   });
   await Promise.all(reads);
-  return { layout, cursors, floors, subscriptions };
+  return { layout, cursors, floors, ends, keepers, subscriptions };
 }
 
 async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {
