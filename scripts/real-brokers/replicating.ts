@@ -26,7 +26,8 @@ export async function startReplicating(
   }
 }
 
-function addressOf({ adminUrl, serviceUrl, secure }: Cluster): object {
+/** The record with which another cluster reaches this one. */
+export function addressOf({ adminUrl, serviceUrl, secure }: Cluster): object {
   if (secure === undefined) return { serviceUrl: adminUrl, brokerServiceUrl: serviceUrl };
   return {
     serviceUrl: secure.plainAdminUrl,

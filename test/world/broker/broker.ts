@@ -23,6 +23,8 @@ export interface BrokerSettings {
   /** If true, each client needs a token, and its role needs rights. */
   readonly hasTokens?: boolean;
   readonly hasTopicPolicies?: boolean;
+  /** If true, a classic topic or partition is deleted after a minute without subscriptions, producers and retention. */
+  readonly deletesIdleTopics?: boolean;
   readonly maxMessageBytes?: number;
   /** An older version ignores acknowledgements of a part of a batch. The copies that 3.0.7 sends lack the source position. */
   readonly olderVersion?: '4.0.8' | '3.0.7' | undefined;
@@ -55,6 +57,8 @@ export interface Observer {
   onAcknowledged?(acknowledged: Acknowledged): void;
   /** Called with entries that the broker has deleted, with their ledger or their topic. */
   onDeleted?(entries: readonly Entry[], topic: string): void;
+  /** Called when a durable subscription is created. */
+  onSubscribed?(topic: string, subscription: string): void;
   /** Called when a policy has deleted a subscription. */
   onExpired?(topic: string, subscription: string): void;
   /** Called for the events that a run of many worlds should have, such as `pruned`. */

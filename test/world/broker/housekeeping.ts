@@ -1,6 +1,8 @@
 /** The periodic checks of a broker. They reach only the topics that it has loaded. */
 import type { Broker } from './broker.js';
-import type { Topic } from './topic.js';
+import { retentionMs, type Topic } from './topic.js';
+
+const IDLE_MS = 60_000;
 
 export function keepHouse(broker: Broker): void {
   for (const topic of broker.loaded.values()) {
@@ -12,9 +14,17 @@ export function keepHouse(broker: Broker): void {
     expireSubscriptions(topic);
     topic.storeCursors();
     topic.trim();
+    if (broker.settings.deletesIdleTopics && topic.name.startsWith('persistent:')) deleteIfIdle(topic);
   }
   for (const connection of [...broker.connections]) connection.checkToken();
   for (const [name, layout] of broker.disk.scalables) broker.controller.prune(name, layout);
+}
+
+function deleteIfIdle(topic: Topic): void {
+  const { broker, subscriptions, producers, policies } = topic;
+  if (subscriptions.size + producers.size > 0) topic.usedAtMs = broker.loop.nowMs;
+  else if (broker.loop.nowMs - topic.usedAtMs > Math.max(IDLE_MS, retentionMs(policies)))
+    broker.deleteTopic(topic.name);
 }
 
 function expireSubscriptions(topic: Topic): void {

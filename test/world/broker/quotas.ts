@@ -5,7 +5,7 @@ import { BY_EXPIRY, type Subscription } from './subscription.js';
 import type { Topic } from './topic.js';
 
 export const EVICTION = 'consumer_backlog_eviction';
-/** An eviction by size leaves this share of the quota. */
+/** An eviction by size leaves this share of the quota. Older versions round so that they leave a little more. */
 const KEPT_SHARE = 0.9;
 
 export class Quotas {
@@ -45,15 +45,16 @@ export class Quotas {
   }
 
   private evictBySize(subscription: Subscription, limit: number): void {
-    const { ledgers } = this.topic;
+    const { ledgers, broker } = this.topic;
     let position = subscription.cursor.markDelete;
     let bytes = ledgers.bytesAfter(position);
     if (bytes < limit) return;
     for (let next = ledgers.after(position); next && bytes > KEPT_SHARE * limit; next = ledgers.after(position)) {
       bytes -= next.bytes.length;
+      if (bytes < KEPT_SHARE * limit && broker.settings.olderVersion !== undefined) break;
       position = next.position;
     }
-    this.evict(subscription, position);
+    if (position > subscription.cursor.markDelete) this.evict(subscription, position);
   }
 
   private evictByAge(subscription: Subscription, limit: number): void {

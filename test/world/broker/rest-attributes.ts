@@ -1,4 +1,5 @@
 /** The routes of what namespaces and classic topics have beside their messages: policies, properties, rights and schemas. */
+import { ADMIN } from './access.js';
 import type { Broker } from './broker.js';
 import { type Policies, partitionNames, partsOf } from './disk.js';
 import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
@@ -61,12 +62,24 @@ function describe({ disk, name: cluster }: Broker, namespace: string, policies: 
 function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>): Handler {
   return (call) => {
     const { settings, disk } = call.broker;
+    if (call.role !== ADMIN) return failure(403, 'Unauthorized to validateTopicPolicyOperation');
     if (!settings.hasTopicPolicies) {
       return failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.');
     }
     if (partitionNames(disk, call.name).length === 0) return failure(404, `Topic persistent://${call.name} not found`);
     return handle(call, (!call.query.has('isGlobal') && disk.topicPolicies.get(call.name)) || {});
   };
+}
+
+const NO_QUOTA = { limitSize: -1, limitTime: -1, policy: 'producer_request_hold' };
+const NO_RATE = { dispatchThrottlingRateInMsg: 0, dispatchThrottlingRateInByte: 0, ratePeriodInSecond: 1 };
+
+/** Empty unless the request asks for the applied policy. */
+function inherited({ broker, name, query }: Call): Policies {
+  if (query.get('applied') !== 'true') return {};
+  const policies = broker.disk.namespaces.get(partsOf(name).namespace) ?? {};
+  const { backlogQuota = NO_QUOTA, ageQuota = NO_QUOTA, dispatchRate = NO_RATE } = policies;
+  return { ...policies, backlogQuota, ageQuota, dispatchRate };
 }
 
 /** A namespace or a classic topic. */
@@ -94,11 +107,15 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
   ),
   route(
     'GET persistent/TOPIC/backlogQuotaMap',
-    ofTopicPolicies((_, own) => ok(quotasOf(own))),
+    // One quota of the topic hides both inherited ones here, although the other kind still applies.
+    ofTopicPolicies((call, own) => ok(quotasOf(own.backlogQuota || own.ageQuota ? own : inherited(call)))),
   ),
   route(
     `GET persistent/TOPIC/${oneOf([...ON_TOPIC.keys(), ...UNSET])}`,
-    ofTopicPolicies(({ more: [path = ''] }, own) => ok(own[ON_TOPIC.get(path) ?? path])),
+    ofTopicPolicies((call, own) => {
+      const [path = ''] = call.more;
+      return ok({ ...inherited(call), ...own }[ON_TOPIC.get(path) ?? path]);
+    }),
   ),
   route(
     `(?:PUT|POST|DELETE) persistent/TOPIC/${oneOf([...ON_TOPIC.keys(), 'replication'])}`,

@@ -6,12 +6,12 @@ import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, ro
 import { internalStatistics, topicStatistics } from './statistics.js';
 import type { Topic } from './topic.js';
 
-const missing = (name: string) => failure(404, `Topic persistent://${name} not found`);
+const missing = (name: string, status = 404) => failure(status, `Topic persistent://${name} not found`);
 
-export function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
+export function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>, statusIfMissing = 404): Handler {
   return ofNamespace((call) => {
     const topic = call.broker.topic(`persistent://${call.name}`);
-    return topic ? handle(call, topic) : missing(call.name);
+    return topic ? handle(call, topic) : missing(call.name, statusIfMissing);
   });
 }
 
@@ -21,6 +21,17 @@ function ofPartitions(act: (topic: Topic) => void, answer = DONE): Handler {
     const names = partitionNames(broker.disk, name);
     for (const one of names) act(broker.createTopic(one));
     return names.length > 0 ? answer : missing(name);
+  });
+}
+
+/** A partition that cannot be read is left out, without a sign. */
+function byPartition(describe: (topic: Topic, query: URLSearchParams) => object): Handler {
+  return ofNamespace(({ broker, name, query }) => {
+    const partitions = broker.disk.partitions.get(name);
+    if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
+    const topics = partitionNames(broker.disk, name).flatMap((one) => broker.topic(one) ?? []);
+    const all = topics.map((topic) => [topic.name, describe(topic, query)]);
+    return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
   });
 }
 
@@ -66,27 +77,8 @@ export const CLASSIC_ROUTES: readonly Route[] = [
         : missing(name),
     ),
   ),
-  route(
-    'GET persistent/TOPIC/partitioned-stats',
-    ofNamespace(({ broker, name, query }) => {
-      const partitions = broker.disk.partitions.get(name);
-      if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
-      const all = partitionNames(broker.disk, name).map((one) => [
-        one,
-        topicStatistics(broker.createTopic(one), query),
-      ]);
-      return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
-    }),
-  ),
-  route(
-    'GET persistent/TOPIC/partitioned-internalStats',
-    ofNamespace(({ broker, name }) => {
-      const partitions = broker.disk.partitions.get(name);
-      if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
-      const all = partitionNames(broker.disk, name).map((one) => [one, internalStatistics(broker.createTopic(one))]);
-      return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
-    }),
-  ),
+  route('GET persistent/TOPIC/partitioned-stats', byPartition(topicStatistics)),
+  route('GET persistent/TOPIC/partitioned-internalStats', byPartition(internalStatistics)),
   route(
     'GET persistent/TOPIC/subscriptions',
     ofNamespace(({ broker, name }) => {
@@ -105,11 +97,13 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   ),
   route(
     'GET persistent/TOPIC/internal-info',
-    ofClassic((_, { stored: { createdAtMs, terminatedAt } }) =>
-      ok({
-        creationDate: new Date(createdAtMs).toISOString(),
-        terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
-      }),
+    ofClassic(
+      (_, { stored: { createdAtMs, terminatedAt } }) =>
+        ok({
+          creationDate: new Date(createdAtMs).toISOString(),
+          terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
+        }),
+      500,
     ),
   ),
   route(

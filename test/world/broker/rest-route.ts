@@ -5,6 +5,7 @@ import { type Policies, partsOf } from './disk.js';
 
 export interface Call {
   readonly broker: Broker;
+  readonly role: string;
   /** The first group of the pattern: the name of a topic or a namespace. */
   readonly name: string;
   readonly more: readonly string[];

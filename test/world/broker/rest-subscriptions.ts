@@ -49,8 +49,8 @@ export const SUBSCRIPTION_ROUTES: readonly Route[] = [
     ofClassic(({ more: [name = ''], body }, topic) => {
       if (topic.subscriptions.has(name)) return failure(409, 'Subscription already exists for topic');
       const start = body as Start | undefined;
-      topic.subscribe(name, start === undefined ? 'latest' : 'earliest');
-      if (start !== undefined && start.ledgerId >= 0) topic.subscriptions.get(name)?.seek(positionOf(start));
+      topic.subscribe(name, 'latest');
+      if (start !== undefined) topic.subscriptions.get(name)?.seek(positionOf(start));
       if (start?.properties) setProperties(topic, name, start.properties);
       return DONE;
     }),

@@ -2,7 +2,7 @@
 import { partsOf, type Scalable, segmentName } from './disk.js';
 import type { Change } from './layouts.js';
 import { type Call, DONE, failure, type Handler, ok, type Route, route } from './rest-route.js';
-import { scalableStatistics, topicStatistics } from './statistics.js';
+import { scalableStatistics, segmentStatistics } from './statistics.js';
 
 /** Requests that need the topic's controller report a missing topic with the status 500. */
 function ofTopic(statusIfMissing: number, handle: (call: Call, layout: Scalable) => ReturnType<Handler>): Handler {
@@ -90,7 +90,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
       if (segment === undefined) return failure(404, `Segment ${id} not found in scalable topic topic://${name}`);
       const topic = broker.topic(segmentName(name, segment));
       return topic
-        ? ok(topicStatistics(topic))
+        ? ok(segmentStatistics(topic))
         : failure(404, `Segment topic not found: ${segmentName(name, segment)}`);
     }),
   ),

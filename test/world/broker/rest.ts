@@ -28,8 +28,9 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
   for (const [pattern, handle] of ROUTES) {
     const [, name = '', ...more] = pattern.exec(line) ?? [];
     if (name === '') continue;
-    if (name.includes('/') && !mayUse(broker, role, name)) return answer(failure(401, 'Unauthorized'));
-    const call = { broker, name, more: more.map(decodeURIComponent), query: url.searchParams, answer };
+    const action = / persistent\/.*\/subscription\//.test(line) ? 'consume' : undefined;
+    if (name.includes('/') && !mayUse(broker, role, name, action)) return answer(failure(401, 'Unauthorized'));
+    const call = { broker, role, name, more: more.map(decodeURIComponent), query: url.searchParams, answer };
     const result = handle({ ...call, body: body === undefined ? undefined : JSON.parse(body) });
     return result && answer(result);
   }

@@ -100,11 +100,18 @@ export function topicStatistics(topic: Topic, query = new URLSearchParams()): ob
       oldestBacklogMessageAgeSeconds: quotas.backlogSeconds,
     }),
     ...{ msgInCount: added.messages, msgInCounter: added.messages, bytesInCounter: added.bytes },
+    ...topic.inflow.rates(topic.broker.loop.nowMs),
     backlogSize: quotas.backlogBytes,
     storageSize: ledgers.bytesAfter(0),
     subscriptions: Object.fromEntries(subscriptions),
     replication: replicationStatistics(topic),
   };
+}
+
+/** Those of a segment lack the counters and timestamps of a classic topic. */
+export function segmentStatistics(topic: Topic): object {
+  const isClassic = (key: string) => /(Counter|Timestamp|^totalMsgExpired)$/.test(key);
+  return JSON.parse(JSON.stringify(topicStatistics(topic), (key, value) => (isClassic(key) ? undefined : value)));
 }
 
 /** The backlog counts copies and markers too, until the replicator has passed them. */
@@ -135,9 +142,11 @@ export function internalStatistics({ stored, ledgers, subscriptions, added }: To
       ledgerId: one.id,
       entries: one === ledgers.current ? 0 : one.entries.length,
     })),
-    cursors: Object.fromEntries([...subscriptions].map(([name, one]) => [name, cursorOf(one)])),
+    cursors: Object.fromEntries([...subscriptions].map(([name, one]) => [formEncoded(name), cursorOf(one)])),
   };
 }
+
+const formEncoded = (name: string) => new URLSearchParams({ '': name }).toString().slice(1);
 
 function consumersOf({ accounts }: Subscription): object[] {
   return [...accounts].map(([{ clientVersion, address }, { messagesOut, acknowledgedAtMs }]) => {
@@ -149,6 +158,7 @@ function consumersOf({ accounts }: Subscription): object[] {
       connectedSince: address,
       msgOutCounter: messagesOut,
       lastAckedTimestamp: acknowledgedAtMs,
+      lastAckedTime: acknowledgedAtMs > 0 ? new Date(acknowledgedAtMs).toISOString() : undefined,
     };
   });
 }

@@ -43,10 +43,14 @@ export class Subscription {
   /** When an acknowledgement or an expiry last moved the cursor; 0 if none has since the load. No skip, eviction or reset counts. */
   advancedAtMs = 0;
   readonly accounts = new Map<Consumer, Account>();
-  /** The pending entries of consumers that have left, in their order. The other consumers get them first. */
+  /** Consumers get these first, in this order: the pending entries of those that have left, and delayed ones that are due. */
   private again: Position[] = [];
+  /** The entries that were read before their time. */
+  private readonly delayed = new Set<Position>();
   /** The position of the last entry that was read for the consumers. */
   private read: Position;
+  /** After a reset to "earliest", the read position is that of the cursor itself, until a consumer connects. */
+  private earliest: Position | undefined;
   private storedAtMs = 0;
   private willDeliver = false;
 
@@ -66,6 +70,7 @@ export class Subscription {
 
   /** The position from which the broker reads next. It goes back when a first consumer connects, not when the last one leaves. */
   get readPosition(): Position {
+    if (this.read === this.earliest) return this.read;
     return this.topic.ledgers.after(this.read)?.position ?? this.read + 1;
   }
 
@@ -145,12 +150,13 @@ export class Subscription {
     this.acknowledgeUpTo(open.slice(0, count).at(-1)?.position ?? markDelete, BY_OPERATOR);
   }
 
-  /** Closes the consumers. All entries before `start` count as acknowledged, and no other one. */
+  /** Closes the consumers. All entries before `start` count as acknowledged, and no other one. Below 0, it means "earliest". */
   seek(start: Position): void {
     this.closeConsumers();
     this.cursor.later.clear();
-    this.cursor.markDelete = this.topic.ledgers.before(start);
-    this.read = this.cursor.markDelete;
+    this.cursor.markDelete = start < 0 ? this.topic.ledgers.first : this.topic.ledgers.before(start);
+    this.rewind();
+    if (start < 0) this.earliest = this.read;
     this.store();
   }
 
@@ -203,7 +209,9 @@ export class Subscription {
 
   private rewind(): void {
     this.read = this.cursor.markDelete;
+    this.earliest = undefined;
     this.again = [];
+    this.delayed.clear();
   }
 
   /** Notes the time of an acknowledgement. A `clientVersion` stands for the first consumer that has it. */
@@ -237,7 +245,18 @@ export class Subscription {
       if (this.again.shift() === undefined) this.read = entry.position;
       if (entry.isMarker) this.acknowledge(entry.position, 'broker');
       else if (isDue) this.send(consumer, entry, open);
+      else if (open !== 0n) this.delay(entry);
     }
+  }
+
+  private delay({ position, deliverAtMs = 0 }: Entry): void {
+    const { broker } = this.topic;
+    this.delayed.add(position);
+    broker.later(deliverAtMs - broker.loop.nowMs, () => {
+      if (!this.delayed.delete(position)) return;
+      this.again = [...this.again, position].sort((a, b) => a - b);
+      this.deliverSoon();
+    });
   }
 
   private deliverAfter(ms: number): void {
@@ -256,7 +275,6 @@ export class Subscription {
     consumer.onEntry(entry, open);
   }
 
-  /** A delayed entry comes only after its time, and in the model only when all consumers have connected again. */
   private holdsBack({ deliverAtMs = 0 }: Entry): boolean {
     return this.isShared && deliverAtMs > this.topic.broker.loop.nowMs;
   }

@@ -3,6 +3,7 @@ import { Allowance } from './allowance.js';
 import type { Broker } from './broker.js';
 import { type Entry, type Policies, partsOf, type StoredTopic } from './disk.js';
 import type { Content } from './entries.js';
+import { Inflow } from './inflow.js';
 import { Ledgers } from './ledgers.js';
 import { type Position, showPosition } from './position.js';
 import { Producers } from './producers.js';
@@ -27,6 +28,9 @@ export class Topic {
   /** The names whose cursors have failed to open. Each later request for such a name waits for ever. */
   readonly blocked = new Set<string>();
   isTerminated: boolean;
+  /** When the topic was loaded, or a check last found a subscription or a producer. */
+  usedAtMs: number;
+  readonly inflow = new Inflow();
   /** What was stored since the load. */
   readonly added = { entries: 0, messages: 0, bytes: 0 };
   private readonly dispatched = { messages: new Allowance(), bytes: new Allowance() };
@@ -38,6 +42,7 @@ export class Topic {
     readonly stored: StoredTopic,
   ) {
     this.parts = partsOf(name);
+    this.usedAtMs = broker.loop.nowMs;
     this.isTerminated = stored.terminatedAt !== undefined;
     this.ledgers = new Ledgers(stored, () => broker.disk.nextLedgerId++, broker.loop.nowMs);
     this.producers = new Producers(this);
@@ -80,7 +85,9 @@ export class Topic {
       return 'failed';
     }
     if (!isReplicator(name)) this.stored.activeAtMs.set(name, this.broker.loop.nowMs);
-    return this.add(name, at === 'earliest' ? this.ledgers.first : this.ledgers.last, true);
+    const created = this.add(name, at === 'earliest' ? this.ledgers.first : this.ledgers.last, true);
+    this.broker.observer.onSubscribed?.(this.name, name);
+    return created;
   }
 
   addReader(name: string, start: Position, readsCompacted: boolean): Subscription {
@@ -93,6 +100,8 @@ export class Topic {
   /** Returns false if the subscription stays, because a consumer is connected. */
   unsubscribe(name: string): boolean {
     if (this.subscriptions.get(name)?.consumers.size) return false;
+    const { broker } = this;
+    if (this.subscriptions.has(name)) broker.later(1, () => broker.loaded.get(this.name)?.trim());
     for (const known of [this.subscriptions, this.stored.cursors, this.stored.activeAtMs]) known.delete(name);
     for (const known of [this.stored.replicated, this.stored.subscriptionProperties]) known?.delete(name);
     return true;
@@ -102,6 +111,7 @@ export class Topic {
     const { broker, ledgers } = this;
     const { namespace, topic, segmentId } = this.parts;
     const entry = ledgers.append(content);
+    this.inflow.add(broker.loop.nowMs, content);
     this.added.entries++;
     this.added.messages += content.payloads.length;
     this.added.bytes += content.bytes.length;

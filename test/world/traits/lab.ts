@@ -11,7 +11,7 @@ import {
 import { encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
 import { readEntry } from '../broker/entries.js';
 
-/** A broker as a script uses it. Only the full-featured one has tokens. */
+/** A broker as a script uses it. Not each one has tokens. */
 export interface Site {
   readonly serviceUrl: string;
   readonly adminUrl: string;

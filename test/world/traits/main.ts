@@ -7,13 +7,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { backUp, restore } from '../../../scripts/chaos/backups.js';
 import { type Broker, type BrokerOptions, startNamed } from '../../../scripts/real-brokers/brokers.js';
+import { addressOf } from '../../../scripts/real-brokers/replicating.js';
 import { rest } from '../../../scripts/real-brokers/rest.js';
 import { ConcurrencyLimit } from '../../../src/platform/index.js';
 import { ATTRIBUTE_TRAITS, MAX_MESSAGE_BYTES } from './attributes.js';
 import { END_TRAITS } from './ends.js';
 import type { Site } from './lab.js';
-import { REPLICATION_TRAITS } from './replication.js';
-import { OBSERVED, observe, observeModel, TRAITS } from './traits.js';
+import { OBSERVED, observe, observeModel, PAIR_TRAITS, TRAITS } from './traits.js';
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { record: { type: 'boolean' } } });
 const chosen = Object.keys(TRAITS).filter(
@@ -25,7 +25,7 @@ const policies = { systemTopicEnabled: true, topicLevelPoliciesEnabled: true };
 const full = { secure: true, maxMessageBytes: MAX_MESSAGE_BYTES, settings: policies };
 await Promise.all([
   observeAll(
-    chosen.filter((one) => !(one in ATTRIBUTE_TRAITS || one in END_TRAITS || one in REPLICATION_TRAITS)),
+    chosen.filter((one) => !(one in ATTRIBUTE_TRAITS || one in END_TRAITS || one in PAIR_TRAITS)),
     { shortChecks: true },
     6,
   ),
@@ -42,7 +42,7 @@ await Promise.all([
     ),
   ),
 ]);
-await observePair(chosen.filter((one) => one in REPLICATION_TRAITS));
+await observePair(chosen.filter((one) => one in PAIR_TRAITS));
 if (values.record) {
   const before = JSON.parse(readFileSync(OBSERVED, 'utf8'));
   const all = Object.keys(TRAITS).map((trait) => [trait, real.get(trait) ?? before[trait]]);
@@ -73,21 +73,24 @@ async function observeAll(traits: readonly string[], options: BrokerOptions, atO
 
 async function observePair(traits: readonly string[]): Promise<void> {
   if (traits.length === 0) return;
-  const brokers = await startNamed(['a', 'b'], (i) => ({ version: i === 0 ? 5 : 4 }));
+  const brokers = await startNamed(['a', 'b'], (i) => ({
+    version: i === 0 ? 5 : 4,
+    secure: true,
+    shortChecks: true,
+    settings: policies,
+  }));
   const [a, b] = brokers.all as [Broker, Broker];
   try {
     for (const [one, other] of [
       [a, b],
       [b, a],
     ] as const) {
-      await rest(one, 'PUT', `clusters/${other.name}`, {
-        serviceUrl: other.adminUrl,
-        brokerServiceUrl: other.serviceUrl,
-      });
+      await rest(one, 'PUT', `clusters/${other.name}`, addressOf(other));
       await rest(one, 'POST', 'tenants/public', { allowedClusters: ['a', 'b'] });
     }
     const site = { ...siteOf(a), peer: siteOf(b) };
-    await Promise.all(traits.map(async (trait) => real.set(trait, await observe(trait, site))));
+    const turns = new ConcurrencyLimit(8);
+    await Promise.all(traits.map(async (trait) => real.set(trait, await turns.run(() => observe(trait, site)))));
   } finally {
     await brokers.stop();
   }

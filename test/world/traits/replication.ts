@@ -165,6 +165,26 @@ export const REPLICATION_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<v
     lab.see('statistics', { replicated, msgOutCounter, totalMsgExpired });
   }),
 
+  'a full quota stops the replicator, whose backlog then stops the producers': ofPair(async (a, b, lab) => {
+    await b.create([]);
+    await a.create(['b']);
+    await lab.rest('DELETE', `${a.path}/subscription/s`);
+    const quota = { limitSize: 1, limitTime: -1, policy: 'producer_request_hold' };
+    const { send, events } = await lab.producer({ topic: a.topic });
+    await send('x');
+    await a.untilCopied();
+    await b.lab.rest('POST', `namespaces/${lab.namespace}/backlogQuota`, quota);
+    await lab.until('the check on b', async () => (await a.replicators()).join().endsWith('false'));
+    await send('x');
+    await lab.rest('POST', `namespaces/${lab.namespace}/backlogQuota`, quota);
+    await lab.until('the check on a', () => events.length > 1);
+    lab.see('blocked', [await a.replicators(), (await lab.producer({ topic: a.topic })).events]);
+    await b.lab.rest('DELETE', `${b.path}/subscription/s`);
+    await a.untilCopied();
+    await lab.pause();
+    lab.see('without the subscription on b', (await lab.producer({ topic: a.topic })).events);
+  }),
+
   'both versions keep the properties and ranges of a subscription': ofPair(async (a, b, lab) => {
     for (const side of [a, b]) {
       await side.create([]);

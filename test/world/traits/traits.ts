@@ -8,12 +8,17 @@ import { END_TRAITS } from './ends.js';
 import { Lab, type Site } from './lab.js';
 import { LAYOUT_TRAITS } from './layouts.js';
 import { LEDGER_TRAITS } from './ledgers.js';
+import { LIMIT_TRAITS } from './limits.js';
 import { POLICY_TRAITS } from './policies.js';
 import { REPLICATION_TRAITS } from './replication.js';
+import { SUBSCRIPTION_TRAITS } from './subscriptions.js';
+
+/** These need two clusters with tokens: `a` with Pulsar 5.0.1, and `b` with 4.0.8. */
+export const PAIR_TRAITS = { ...REPLICATION_TRAITS, ...SUBSCRIPTION_TRAITS, ...LIMIT_TRAITS };
 
 export const TRAITS = {
   ...{ ...LEDGER_TRAITS, ...CLIENT_TRAITS, ...LAYOUT_TRAITS },
-  ...{ ...POLICY_TRAITS, ...ATTRIBUTE_TRAITS, ...END_TRAITS, ...REPLICATION_TRAITS },
+  ...{ ...POLICY_TRAITS, ...ATTRIBUTE_TRAITS, ...END_TRAITS, ...PAIR_TRAITS },
 };
 
 /** The file with the observations of a real broker, by trait. */
@@ -27,8 +32,9 @@ export async function observe(trait: string, site: Site): Promise<readonly strin
 }
 
 export function observeModel(trait: string): Promise<readonly string[]> {
-  if (trait in REPLICATION_TRAITS) {
-    const pair = { a: {}, b: { olderVersion: '4.0.8' } } as const;
+  if (trait in PAIR_TRAITS) {
+    const a = { hasTokens: true, hasTopicPolicies: true, deletesIdleTopics: true };
+    const pair = { a, b: { ...a, olderVersion: '4.0.8' } } as const;
     return onModels(pair, ({ a, b }) => observe(trait, { ...siteOf(a), peer: siteOf(b) }));
   }
   const isFull = trait in ATTRIBUTE_TRAITS;
