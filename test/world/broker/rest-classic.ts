@@ -98,9 +98,10 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   route(
     'GET persistent/TOPIC/internal-info',
     ofClassic(
-      (_, { stored: { createdAtMs, terminatedAt } }) =>
+      (_, { stored: { createdAtMs, terminatedAt, ledgers } }) =>
         ok({
           creationDate: new Date(createdAtMs).toISOString(),
+          ledgers: ledgers.map(({ id, closedAtMs = 0 }) => ({ ledgerId: id, timestamp: closedAtMs })),
           terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
         }),
       500,
