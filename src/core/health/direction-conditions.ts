@@ -52,7 +52,7 @@ function* lateness({ topic, from, to, lag, segments }: DirectionFacts): Iterable
   const stalled = segments.find(isStalled);
   if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
   // A possible loss makes the state unknown too, but has a problem of its own.
-  if (lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined)) {
+  if (lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined) && !lacksOnlyNew(segments)) {
     const { backlogFailure } = segments.find((segment) => segment.backlogFailure !== undefined) ?? {};
     const general = segments.length === 0 ? 'replication has not started' : `${from} has not reported its backlog`;
     yield { code: 'lagUnknown', place, cause: backlogFailure ?? general };
@@ -62,6 +62,22 @@ function* lateness({ topic, from, to, lag, segments }: DirectionFacts): Iterable
   const worst = late.find(({ waitingFor }) => waitingFor.for !== 'parents') ?? late[0];
   const why = worst === undefined ? 'replication has not started' : causeOf(worst);
   yield { code: 'lagging', place, cause: `messages have waited for more than a minute: ${why}` };
+}
+
+/**
+ * True if only new segments lack a measurement. With frequent layout changes there is always one, although each is replicated or
+ * measured within seconds.
+ */
+function lacksOnlyNew(segments: readonly SegmentFacts[]): boolean {
+  const isAccountedFor = ({ isNew, state, waitingFor, backlog, completeBeforeMs }: SegmentFacts) =>
+    isNew ||
+    state === 'drained' ||
+    waitingFor.for === 'claim' ||
+    (backlog !== undefined && completeBeforeMs !== undefined);
+  return (
+    segments.some(({ isNew }) => isNew) &&
+    segments.every((one) => one.backlogFailure === undefined && isAccountedFor(one))
+  );
 }
 
 function isStalled({ stillMs = 0, waitingFor }: SegmentFacts): boolean {

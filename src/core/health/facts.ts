@@ -46,6 +46,10 @@ export interface SegmentFacts
   readonly failure?: string;
   /** Why the backlog is not known. */
   readonly backlogFailure?: string;
+  /** @internal */
+  readonly completeBeforeMs?: number;
+  /** True if a layout change has just created the segment, and its lag is not measured yet. @internal */
+  readonly isNew?: boolean;
   readonly error?: unknown;
 }
 

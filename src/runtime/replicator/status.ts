@@ -1,18 +1,29 @@
 /** Collects the status of all segments of a replicator, also of those that other processes have. */
 import type { SourceLoss } from '../../core/replication/index.js';
+import { timeOfDay } from '../../platform/index.js';
 import type { SegmentDriver, SegmentStatus } from '../segment/driver.js';
 import type { BacklogPolls } from './backlog-polls.js';
 import type { OwnershipHost } from './ownership.js';
 import { stepBacksOf } from './reports.js';
 import type { ReplicatorStatus } from './types.js';
 
+/** For this time after its creation, a segment may lack a measurement, in milliseconds. */
+const NEW_MS = 30_000;
+
 export function segmentsStatus(
-  { drivers, records, sourceLayout }: OwnershipHost,
+  { drivers, records, sourceLayout, clock }: OwnershipHost,
   unclaimed: ReadonlySet<number>,
   backlogs: BacklogPolls,
   hasDrained: (segmentId: number) => boolean | undefined,
 ): Omit<ReplicatorStatus, 'remote' | 'state' | 'counters'> {
-  const own = Array.from(drivers.values(), (driver) => backlogs.current(ownStatus(driver)));
+  const own = Array.from(drivers.values(), (driver) => {
+    const status = backlogs.current(ownStatus(driver));
+    if (status.state === 'drained' || status.completeBeforeMs !== undefined) return status;
+    const { createdAtEpoch = 0, createdAtMs = 0 } = sourceLayout()?.segments.get(status.segmentId) ?? {};
+    return createdAtEpoch > 0 && Math.abs(timeOfDay(clock) - createdAtMs) < NEW_MS
+      ? { ...status, isNew: true }
+      : status;
+  });
   const others = Array.from(unclaimed, (id) => ({
     ...unclaimedStatus(id, hasDrained(id)),
     ...backlogs.statusOfOther(id),

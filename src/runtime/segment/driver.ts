@@ -64,6 +64,8 @@ export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, 
   readonly failure?: string;
   /** The error that has ended replication of the segment. It is a defect of an adapter or of isthmus. */
   readonly error?: unknown;
+  /** True if a layout change has just created the segment, and its lag is not measured yet. @internal */
+  readonly isNew?: boolean;
 }
 
 /**
