@@ -4,8 +4,8 @@ import { IsthmusError, show } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { SEALED, tooLarge } from '../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts, StoredEntry, SupervisedTopic } from '../../ports/index.js';
+import { cursorStore } from './cursors.js';
 import type { Key, SegmentRecord } from './format.js';
-import { cursorStore } from './source.js';
 import { indexAfter, positionBefore, type TopicStore } from './topic-store.js';
 
 const PAGE = { maxEntries: 500, maxBytes: 4 * 1024 * 1024 };

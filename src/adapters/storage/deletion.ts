@@ -52,7 +52,7 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   const all = [
     ...segments,
     ...subscriptionKeys(topic, record).flatMap((key) => [key, aheadKey(key)]),
-    ...record.remotes.map((remote) => keys.cursors(remote)),
+    ...record.remotes.flatMap((remote) => [keys.cursors(remote), keys.prunedCursors(remote)]),
     ...[keys.sequences, `${keys.topic}/audits`, `${keys.topic}/failovers`],
   ];
   while (all.length > 0) {

@@ -57,6 +57,9 @@ export interface SubscriptionRecord extends OfTopic {
   readonly next: Readonly<Record<number, number>>;
 }
 
+/** Cursor records, by segment id. */
+export type StoredCursors = Readonly<Record<number, unknown>>;
+
 export interface LeaseRecord {
   readonly term: number;
   /** Counts the renewals, so that other processes see that the holder is alive. */
@@ -103,8 +106,11 @@ export class TopicKeys {
     return `${this.topic}/${kind}/${encodeName(kind === 'remotes' ? 'cluster' : 'subscription', name)}`;
   }
 
-  /** The cursor records of a replicator, by segment id. */
-  cursors(remote: string): Key<Readonly<Record<number, unknown>>> {
+  prunedCursors(remote: string): Key<StoredCursors> {
+    return `${this.topic}/pruned/${encodeName('cluster', remote)}`;
+  }
+
+  cursors(remote: string): Key<StoredCursors> {
     return `${this.topic}/cursors/${encodeName('cluster', remote)}`;
   }
 }

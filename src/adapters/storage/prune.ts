@@ -1,9 +1,9 @@
 /** Deletes the entries and the sealed segments that no subscription needs any more, one segment after the other. */
 import { pruneSegment } from '../../core/layout/index.js';
 import { canPrune, recordOf } from '../../core/replication/index.js';
+import { cursorsOf, movePrunedCursors } from './cursors.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
 import type { Values } from './records.js';
-import { cursorsOf } from './source.js';
 import { subscriptionKeys } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 import { trimLog, updateIf } from './trim.js';
@@ -31,7 +31,8 @@ export async function prune(topic: TopicStore): Promise<number[]> {
       if (outcome === 'deleted') pruned.push(segmentId);
       if (outcome !== 'kept') break;
     }
-    if (outcome === 'kept' && (await forgetPruned(topic, state, values))) return pruned;
+    if (outcome !== 'kept') continue;
+    if ((await forgetPruned(topic, state, values)) && (await movePrunedCursors(topic, state, values))) return pruned;
   }
 }
 

@@ -1,6 +1,6 @@
 /** A topic as the source of replication to one remote cluster. */
-import { entryChecksum, formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
-import type { CursorRecord, CursorStore, EntrySource } from '../../ports/index.js';
+import { entryChecksum } from '../../core/replication/index.js';
+import type { EntrySource } from '../../ports/index.js';
 import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
 import { indexAfter, positionBefore, positionOf, type TopicState, type TopicStore } from './topic-store.js';
@@ -98,28 +98,4 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
     },
     release: () => subscription.remove(),
   };
-}
-
-export function cursorStore({ keys, records }: TopicStore, remote: string): CursorStore {
-  const key = keys.cursors(remote);
-  return {
-    load: async () => cursorsOf(await records.get(key)),
-    write: (changes) =>
-      records.update([key], (transaction) => {
-        const cursors = cursorsOf(transaction.get(key));
-        const session = laterSession(cursors, changes);
-        if (session !== undefined) return { type: 'fenced', session };
-        for (const [segmentId, record] of changes) {
-          if (record === undefined) cursors.delete(segmentId);
-          else cursors.set(segmentId, record);
-        }
-        const formatted = Array.from(cursors, ([segmentId, record]) => [segmentId, formatCursor(record)] as const);
-        transaction.put(key, cursors.size === 0 ? undefined : Object.fromEntries(formatted));
-        return { type: 'written' };
-      }),
-  };
-}
-
-export function cursorsOf(stored: Readonly<Record<number, unknown>> = {}): Map<number, CursorRecord> {
-  return new Map(Object.entries(stored).map(([segmentId, record]) => [Number(segmentId), parseCursor(record)]));
 }

@@ -10,9 +10,9 @@ import type {
 } from '../../ports/index.js';
 import { pagesOf } from './audit.js';
 import { remoteTopic } from './audit-remote.js';
+import { cursorStore } from './cursors.js';
 import type { Key } from './format.js';
 import type { Values } from './records.js';
-import { cursorStore } from './source.js';
 import { countConsumers } from './switch-consumers.js';
 import { endsOf, lockSubscription, segmentsOf } from './switch-lock.js';
 import { SubscriptionProgress } from './switch-progress.js';

@@ -17,10 +17,11 @@ import { auditedTopic, auditPorts, backlogsOf, repairPorts } from './audit.js';
 import { remoteTopic } from './audit-remote.js';
 import { type Consumer, type ConsumerOptions, subscribe } from './consumer.js';
 import { copyStore } from './copies.js';
+import { cursorStore } from './cursors.js';
 import { commit, layoutHost } from './layouts.js';
 import { type Producer, type ProducerOptions, TopicProducer } from './producer.js';
 import { prune } from './prune.js';
-import { cursorStore, entrySource } from './source.js';
+import { entrySource } from './source.js';
 import { Subscription } from './subscription.js';
 import type { TopicStore } from './topic-store.js';
 
