@@ -77,7 +77,9 @@ async function askRemote({ remote, signal }: Link, source: Segment) {
     for (const { segmentId, range } of layout.segments.values()) {
       const answer = await remote.watermark(source, segmentId);
       if (answer.type !== 'known' && answer.type !== 'pruned') throw new Error(answer.reason);
-      if (answer.type === 'known' && answer.watermark) known.push({ range, watermark: answer.watermark });
+      if (answer.type === 'pruned') continue;
+      if (answer.watermark) known.push({ range, watermark: answer.watermark });
+      known.push(...(answer.floors ?? []).filter(({ incomplete }) => incomplete === undefined));
     }
     const doneOf = (position: SourcePosition): Rectangle[] =>
       known.flatMap(({ range, watermark: { part = 0xffff, ...last } }) => {

@@ -19,6 +19,13 @@ const mergeOf = (lower: DedupSnapshot, upper: DedupSnapshot) => ({
   ],
 });
 
+const floor = (range: typeof LOWER, watermark: string, ...incomplete: string[]) => ({
+  range,
+  watermark,
+  ...(incomplete.length > 0 && { incomplete }),
+});
+const withFloors = (...a: ReturnType<typeof floor>[]): DedupSnapshot => ({ producers: {}, floors: { a } });
+
 const arbSend = fc
   .record({ producer: fc.constantFrom('a', 'b'), entry: fc.integer({ min: 1, max: 3 }), kind: fc.nat({ max: 5 }) })
   .map(({ producer, entry, kind }): OfferJson => {
@@ -112,6 +119,17 @@ export const DEDUP_KEYS: Inputs = {
       { position: '7:2' },
       { position: '7:1', completeTo: '7:0', sourceRange: LOWER },
     ),
+    'the incomplete messages are remembered': sends({ position: '7:3', completeTo: '7:1', incomplete: ['7:2', '7:3'] }),
+    'incomplete messages without `completeTo` are refused': sends({ position: '7:3', incomplete: ['7:2'] }),
+    'an empty list of incomplete messages is refused': sends({ position: '7:3', completeTo: '7:1', incomplete: [] }),
+    'a floor refuses nothing, and goes when the watermark reaches it': {
+      snapshot: withFloors(floor(LOWER, '7:3'), floor(UPPER, '7:4')),
+      ...sends({ position: '7:3' }),
+    },
+    'a failed write keeps the floors': {
+      snapshot: withFloors(floor(LOWER, '7:3')),
+      ...sends({ position: '7:3', writeFails: true }),
+    },
     ...randomCases(fc.record({ offers: fc.array(arbSend, { minLength: 6, maxLength: 8 }) })),
   },
   inherit: {
@@ -150,8 +168,40 @@ export const DEDUP_KEYS: Inputs = {
     },
     'the position never goes forward to `completeTo`': splitOf({ producers: { a: '7:3' }, completeTo: { a: '7:5' } }),
     'a snapshot may name its version': splitOf({ version: 1, producers: { a: '7:3' } }),
+    'a floor lists the incomplete messages': splitOf({
+      producers: { a: '7:5' },
+      completeTo: { a: '7:1' },
+      incomplete: { a: ['7:2', '7:4'] },
+      checksums: { a: 9 },
+    }),
+    'without that list, a floor ends at `completeTo`': mergeOf(
+      { producers: { a: '7:5' }, completeTo: { a: '7:3' }, checksums: { a: 9 } },
+      { producers: {} },
+    ),
+    'a producer with only floors keeps them, and its source range': splitOf({
+      ...withFloors(floor(LOWER, '7:3')),
+      sourceRanges: { a: FULL_RANGE },
+    }),
+    'a floor outside the range of its parent is dropped': mergeOf(withFloors(floor(UPPER, '7:3')), { producers: {} }),
+    'a floor of both parents is kept once': mergeOf(
+      withFloors(floor(FULL_RANGE, '7:3', '7:2')),
+      withFloors(floor(FULL_RANGE, '7:3', '7:2')),
+    ),
+    'a floor that another one includes is dropped': splitOf(
+      withFloors(floor(LOWER, '7:3'), floor(FULL_RANGE, '7:5', '7:4')),
+    ),
+    'a floor stays if a later one lacks one of its messages': splitOf(
+      withFloors(floor(LOWER, '7:3'), floor(FULL_RANGE, '7:5', '7:3')),
+    ),
+    'parents whose ranges overlap leave no floor': {
+      parents: ['7:3', '7:9'].map((a) => ({ range: FULL_RANGE, snapshot: { producers: { a } } })),
+    },
+    'floors that are no list are refused': splitOf({ producers: {}, floors: { a: '7:3' } }),
     'a segment without parents knows no producer': { parents: [] },
-    'a merge forgets a producer that one parent does not know': mergeOf({ producers: { a: '7:3' } }, { producers: {} }),
+    'a merge keeps only a floor of a producer that one parent does not know': mergeOf(
+      { producers: { a: '7:3' } },
+      { producers: {} },
+    ),
     'a merge ignores a parent outside the source range': mergeOf(
       { producers: { a: '7:3' }, sourceRanges: { a: LOWER } },
       { producers: {} },

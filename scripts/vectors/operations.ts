@@ -1,6 +1,7 @@
 /** Computes the result of each kind of vector from its JSON input. test/vectors/README.md describes the formats. */
 import {
   comparePositions,
+  type DedupSnapshot,
   DedupWindow,
   formatSourcePosition,
   type Offer,
@@ -65,6 +66,7 @@ export interface OfferJson extends Pick<Offer, 'lowestHash' | 'sourceRange' | 'c
   readonly position: string;
   readonly previous?: string;
   readonly completeTo?: string | null;
+  readonly incomplete?: readonly string[];
   readonly writeFails?: boolean;
 }
 
@@ -85,6 +87,7 @@ function offerTo(window: DedupWindow, { producer, position, previous, completeTo
     position: parseSourcePosition(position),
     previous: previous === undefined ? undefined : parseSourcePosition(previous),
     completeTo: typeof completeTo === 'string' ? parseSourcePosition(completeTo) : completeTo,
+    incomplete: rest.incomplete?.map(parseSourcePosition),
   });
   if (answer.type !== 'accept') return answer;
   if (writeFails !== true) answer.commit();
@@ -153,8 +156,8 @@ export const OPERATIONS = {
     producerKey(input.cluster, input),
   comparePositions: ({ a, b }: { readonly a: string; readonly b: string }) =>
     comparePositions(parseSourcePosition(a), parseSourcePosition(b)),
-  offer: ({ offers }: { readonly offers: readonly OfferJson[] }) => {
-    const window = new DedupWindow();
+  offer: ({ offers, snapshot }: { readonly snapshot?: DedupSnapshot; readonly offers: readonly OfferJson[] }) => {
+    const window = snapshot ? DedupWindow.restore(snapshot) : new DedupWindow();
     return { answers: offers.map((offer) => offerTo(window, offer)), snapshot: window.snapshot() };
   },
   inherit: ({ parents }: { readonly parents: readonly { readonly range: HashRange; readonly snapshot: unknown }[] }) =>

@@ -64,6 +64,7 @@ export {
 export {
   type Acceptance,
   comparePositions,
+  type DedupFloor,
   type DedupSnapshot,
   DedupWindow,
   inheritedWindow,

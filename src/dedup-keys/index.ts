@@ -11,6 +11,7 @@
  */
 export {
   comparePositions,
+  type DedupFloor,
   type DedupSnapshot,
   DedupWindow,
   type Offer,

@@ -18,7 +18,13 @@ export function withoutReadBack(): never {
 
 export function watermarkIn(window: DedupWindow, producer: string): Extract<WatermarkResult, { type: 'known' }> {
   const [watermark, checksum] = [window.handedOn(producer), window.checksum(producer)];
-  return { type: 'known', ...(watermark && { watermark }), ...(checksum !== undefined && { checksum }) };
+  const floors = window.floors(producer);
+  return {
+    type: 'known',
+    ...(watermark && { watermark }),
+    ...(checksum !== undefined && { checksum }),
+    ...(floors.length > 0 && { floors }),
+  };
 }
 
 /** Adds the sends to the window. Returns the new entries, and the result of each send once they are stored with the window. */

@@ -1,5 +1,5 @@
 /** The topic to which a replicator writes. */
-import type { SegmentIdentity } from '../core/dedup/index.js';
+import type { DedupFloor, SegmentIdentity } from '../core/dedup/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type {
   Evidence,
@@ -51,8 +51,15 @@ export type WatermarkResult =
   /**
    * The remote segment has stored all entries sent to it up to `watermark`; none if `watermark` is absent. `checksum` came with
    * the send at that position. Without it, a source that goes back in time and grows past the watermark again may go unnoticed.
+   * `floors` are those of the segment's `DedupWindow`. Without them, a crash around a merge, or around a seal within a chunked
+   * message, can store messages twice.
    */
-  | { readonly type: 'known'; readonly watermark?: SourcePosition; readonly checksum?: number }
+  | {
+      readonly type: 'known';
+      readonly watermark?: SourcePosition;
+      readonly checksum?: number;
+      readonly floors?: readonly DedupFloor[];
+    }
   /** The segment was deleted. */
   | { readonly type: 'pruned' }
   | RemoteFailure;

@@ -76,6 +76,7 @@ export interface SendOptions {
   readonly after?: string | undefined;
   readonly lowestHash?: number;
   readonly completeTo?: string | null;
+  readonly incomplete?: readonly string[];
   readonly sourceRange?: HashRange;
   readonly checksum?: number;
   /** The payload size of the test entry in bytes. By default, the payload is the entry's source position as text. */
@@ -178,7 +179,9 @@ export class TestedProducer {
 }
 
 /** Creates a send with this position. The entry has the position in its metadata, and also as its body unless `size` is set. */
-export function sendOf(...[text, { after, lowestHash, completeTo, sourceRange, checksum, size } = {}]: Step): Send {
+export function sendOf(
+  ...[text, { after, lowestHash, completeTo, incomplete, sourceRange, checksum, size } = {}]: Step
+): Send {
   const body = size === undefined ? new TextEncoder().encode(text) : new Uint8Array(size);
   const outer = {
     producerName: 'suite',
@@ -194,6 +197,7 @@ export function sendOf(...[text, { after, lowestHash, completeTo, sourceRange, c
     sourceRange,
     checksum,
     ...(completeTo === undefined ? {} : { completeTo: completeTo === null ? null : parseSourcePosition(completeTo) }),
+    ...(incomplete && { incomplete: incomplete.map(parseSourcePosition) }),
     buffers: encodeMessage(body, { outer }),
   };
 }

@@ -2,6 +2,8 @@
  * Acceptance suite for `RemoteTopic`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
  * test. The suite checks only what the remote declares in `supports`. Each failure message names the broken rule.
  */
+
+import { testFloors } from './floor-suite.js';
 import { testReadBack } from './read-back-suite.js';
 import {
   chain,
@@ -161,5 +163,6 @@ export function testRemoteTopic(
   });
 
   testDedupWindow(setup, test);
+  testFloors(setup, test);
   testReadBack(setup, test);
 }

@@ -2,12 +2,23 @@
  * Runs the acceptance suite for remotes on remotes that detect duplicates wrongly. The suite must fail and name the broken
  * rule.
  */
-import { DedupWindow } from 'isthmus/core';
+import { type DedupFloor, DedupWindow } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import type { Send } from '../../src/ports/index.js';
 import { type Defect, inResults, inSending, renamed, verdictOn } from '../support/broken-remote.js';
 
 const offering = (change: (sent: Send) => Send): Defect => inSending((producer, sent) => producer.send(change(sent)));
+
+const inFloors =
+  (change: Partial<DedupFloor>): Defect =>
+  ({ watermark }) => ({
+    watermark: async (...call) => {
+      const known = await watermark(...call);
+      return known.type === 'known' && known.floors
+        ? { ...known, floors: known.floors.map((one) => ({ ...one, ...change })) }
+        : known;
+    },
+  });
 
 const without = <K extends keyof Send>(sent: Send, ...names: K[]): Omit<Send, K> => {
   const rest = { ...sent };
@@ -320,6 +331,8 @@ it.each<[string, Defect, RegExp]>([
     }),
     /a chunked message is not stored completely in a child segment/,
   ],
+  ['whose floors cover all keys', inFloors({ range: { start: 0, end: 0xffff } }), /the floors of a merged segment/],
+  ['whose floors list no incomplete message', inFloors({ incomplete: undefined }), /the floors after a seal/],
 ])(
   'the acceptance suite for RemoteTopic rejects a remote with a faulty detection of duplicates, one %s',
   async (_, defect, rule) => {

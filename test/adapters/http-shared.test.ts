@@ -1,5 +1,12 @@
 /** Tests the requests that the topics of one cluster share, and the limits on size between two clusters. */
-import { type CopyStore, createExchangeHandler, type RemoteTopic, type SendResult, writeEntry } from 'isthmus';
+import {
+  type CopyStore,
+  createExchangeHandler,
+  type RemoteTopic,
+  type Send,
+  type SendResult,
+  writeEntry,
+} from 'isthmus';
 import { createHttpCluster, createHttpExchangeHandler, type HttpExchangeHandlerOptions } from 'isthmus/adapters/http';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -35,13 +42,17 @@ async function connect(options: Partial<HttpExchangeHandlerOptions> = {}, maxEnt
   return { broker, fetch, follow, post };
 }
 
-async function resultsOf(remote: RemoteTopic, sizes: readonly number[]): Promise<SendResult[]> {
+async function resultsOf(
+  remote: RemoteTopic,
+  sizes: readonly number[],
+  fields: Partial<Send> = {},
+): Promise<SendResult[]> {
   const results: SendResult[] = [];
   const opened = await remote.open(SOURCE, 0, (result) => results.push(result));
   for (const [i, size] of sizes.entries()) {
     const buffers = writeEntry([{ payload: new Uint8Array(size) }], { producerName: 'p', publishTimeMs: 0 });
     if (opened.type === 'opened')
-      opened.producer.send({ position: { ledgerId: 0n, entryId: BigInt(i) }, buffers, checksum: 77 });
+      opened.producer.send({ position: { ledgerId: 0n, entryId: BigInt(i) }, buffers, checksum: 77, ...fields });
   }
   await expect.poll(() => results.length, { interval: 5 }).toBe(sizes.length);
   return results;
@@ -151,4 +162,14 @@ it('a store that never answers fails alone, and the topic that shares its reques
   for (const _ of upTo(12)) await new Promise(setImmediate).then(() => vi.advanceTimersByTimeAsync(1_000));
   const reason = { message: expect.stringContaining('has failed here: no answer within 8 s') };
   expect(await results).toMatchObject([{ reason }, { status: 'fulfilled' }]);
+});
+
+it.each([
+  ['the header of one request', {}, 60],
+  ['the room beside the largest entry', { maxCopyBytes: 20_000 }, 1],
+])('sends are stored although their lists of incomplete messages exceed %s', async (_, options, count) => {
+  const { remote } = await (await connect(options)).follow('orders');
+  const incomplete = upTo(1_000).map((i) => ({ ledgerId: 2n ** 62n, entryId: BigInt(i) }));
+  const results = await resultsOf(remote, Array(count).fill(1), { completeTo: null, incomplete });
+  expect(results).toEqual(Array(count).fill({ type: 'stored' }));
 });

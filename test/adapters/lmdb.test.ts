@@ -289,7 +289,8 @@ describe('segments of the embedded store that differ from the layout', () => {
       return counts();
     };
     // No row of the deleted segment 0 remains. The store has only one entry (in segment 1) and the metadata of segments 1 and 2.
-    await expect.poll(leftAfterOpening, { timeout: 10_000 }).toEqual([1, 2, 0, 0]);
+    // Segment 2 has inherited a floor of each of the nine producers.
+    await expect.poll(leftAfterOpening, { timeout: 10_000 }).toEqual([1, 2, 9, 0]);
   });
 });
 

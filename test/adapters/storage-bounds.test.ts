@@ -1,7 +1,7 @@
 /** Each step of a broker stays within the limits of its storage, and no record grows with history. */
 import type { BrokerStorage, MessageFields } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
-import { createLayout, DedupWindow, producerKey } from 'isthmus/core';
+import { createLayout, DedupWindow, FULL_RANGE, mergeSegments, producerKey } from 'isthmus/core';
 import { describe, expect, it, vi } from 'vitest';
 import { sendOf } from '../../src/testing/remote-lane.js';
 import { copiesOverHttp } from '../support/copies-over-http.js';
@@ -146,6 +146,28 @@ describe('a record', () => {
     const { producers, sourceRanges, checksums } = (await copies.segment(0))?.window ?? {};
     const kept = [keyOf(0, 'north'), keyOf(0), ...upTo(129).map((i) => keyOf(11 + i))];
     expect([producers, sourceRanges, checksums].map((part) => Object.keys(part ?? {}))).toEqual([kept, kept, kept]);
+  });
+
+  it('does not grow with the floors of replaced source segments', async () => {
+    const copies = (await (await brokerOn(memoryStorage())).createTopic('orders')).copyStore();
+    const keys = upTo(140).map((segmentId) => producerKey('west', { segmentId, createdAtMs: segmentId + 1 }));
+    const each = <T>(value: T) => Object.fromEntries(keys.map((key) => [key, value]));
+    const window = DedupWindow.restore({
+      producers: { [keys[139] as string]: '7:1' },
+      sourceRanges: each(FULL_RANGE),
+      floors: each([{ range: FULL_RANGE, watermark: '7:2' }]),
+    });
+    await copies.store(0, [], window.snapshot());
+    expect(Object.keys((await copies.segment(0))?.window.floors ?? {})).toEqual(keys.slice(11));
+  });
+
+  it('keeps only the newest floors if the storage could not take a merge with all of them', async () => {
+    const { topic } = await onSmallStorage(2);
+    await topic.copyStore().store(0, [], { producers: Object.fromEntries(upTo(1_000).map((i) => [`p${i}`, '7:1'])) });
+    const layout = await topic.loadLayout();
+    await topic.layoutHost().store.commit(layout.epoch, mergeSegments(layout, 0, 1, { nowMs: Date.now() }));
+    const window = DedupWindow.restore((await topic.copyStore().segment(2))?.window);
+    expect([window.floors('p0').length, window.floors('p999').length]).toEqual([0, 1]);
   });
 });
 

@@ -46,7 +46,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('window', {
     what: 'restore: a watermark before the last confirmed copy is not noticed',
     file: 'runtime/step-backs/lost-copies.ts',
-    from: 'hasReached(watermark?.position, copy.position)',
+    from: 'hasReached(window.watermark, copy.position)',
     to: 'true',
   }),
   withRestores('window', {
@@ -196,9 +196,16 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a dedup window is not asked about the producer name from before a restore of the source',
     file: 'runtime/recovery/segment-searches.ts',
-    from: 'return earliest(known.watermark, renamed?.after);',
-    to: 'return undefined;',
+    from: '...(watermark && { watermark: capped(watermark) }),',
+    to: '',
     test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: floors are not compared with the source',
+    file: CHECK,
+    from: '[window, ...(window.floors ?? [])]',
+    to: '[window]',
+    test: 'runtime/floors.test.ts',
   },
   {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',

@@ -76,6 +76,7 @@ function offering(offer: (window: Window, producer: string, offer: dedupKeys.Off
   class Wrong {
     constructor(readonly inner = new DedupWindow()) {}
     offer = (producer: string, given: dedupKeys.Offer) => offer(this.inner, producer, given);
+    floors = (producer: string) => this.inner.floors(producer);
     snapshot = () => this.inner.snapshot();
     static restore = (snapshot: unknown) => new Wrong(DedupWindow.restore(snapshot));
     static inherit = (parents: readonly { window: Wrong; range: joinLattice.HashRange }[]) =>
@@ -343,6 +344,23 @@ const WRONG: readonly (readonly [string, string, Suite])[] = [
     'ignores incomplete messages',
     'all chunks',
     offering((window, producer, offer) => window.offer(producer, { ...offer, completeTo: undefined })),
+  ],
+  [
+    'forgets its floors',
+    'cover exactly',
+    inheriting((parents) => DedupWindow.restore({ ...DedupWindow.inherit(parents).snapshot(), floors: {} })),
+  ],
+  [
+    'lists only the oldest incomplete message',
+    'cover exactly',
+    offering((window, producer, offer) =>
+      window.offer(producer, { ...offer, incomplete: offer.incomplete?.slice(0, 1) }),
+    ),
+  ],
+  [
+    'takes partitions for ranges',
+    'leave no floor',
+    inheriting((parents) => DedupWindow.inherit(parents.map((one, i) => ({ ...one, range: { start: i, end: i } })))),
   ],
 
   [

@@ -90,6 +90,7 @@ const SENDS = list(
     position,
     previous: optional(position),
     completeTo: optional(or(position, null)),
+    incomplete: optional(list(position)),
     lowestHash: upTo(0xffff),
     sourceRange: optional(plain((json, where) => parseRange(json, where))),
     checksum: upTo(2 ** 32 - 1),

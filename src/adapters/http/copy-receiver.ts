@@ -1,8 +1,8 @@
 /** Deduplicates and stores the entries that replicators of other clusters send. */
-import { type DedupSnapshot, DedupWindow, producerKey } from '../../core/dedup/index.js';
+import { type DedupSnapshot, DedupWindow, FLOORS, producerKey } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
 import { firstEntries } from '../../core/replication/index.js';
-import { admit, getOrCreate, RECREATED, SEALED, Sequence } from '../../platform/index.js';
+import { admit, getOrCreate, RECREATED, SEALED, Sequence, watermarkIn } from '../../platform/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
 import type { CopyCall, CopySend } from './copy-messages.js';
 
@@ -43,7 +43,8 @@ export class CopyReceiver {
     const window = DedupWindow.restore(snapshot);
     if (call.type === 'watermark') {
       if (snapshot === GONE.window) return { type: 'pruned' };
-      return { type: 'known', ...watermarkOf(window.handedOn(name)), checksum: window.checksum(name) };
+      const { watermark, checksum, floors } = watermarkIn(window, name);
+      return { type: 'known', ...watermarkOf(watermark), checksum, floors: floors && FLOORS.format(floors) };
     }
     // With several receiving processes, this one may have missed the `close` of an earlier producer. So a producer that any of them
     // has opened may store here; `update` keeps its entries from being stored twice.

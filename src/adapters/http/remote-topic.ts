@@ -1,7 +1,7 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
 
 import { randomUUID } from 'node:crypto';
-import type { SegmentIdentity } from '../../core/dedup/index.js';
+import { FLOORS, type SegmentIdentity } from '../../core/dedup/index.js';
 import { isRecord } from '../../core/errors.js';
 import { position } from '../../core/forms/index.js';
 import { type Layout, parseLayout } from '../../core/layout/index.js';
@@ -34,6 +34,8 @@ const CALL_BYTES = { least: 64 * 1024, most: 4 * 1024 * 1024 };
 /** Requests get smaller if they take longer than this, in milliseconds, so that a broken link is noticed soon. */
 const SLOW_CALL_MS = 3_000;
 const CALL_ENTRIES = 1_000;
+/** The most incomplete messages that the sends of one request list together, so that its header stays within the limit. */
+const CALL_LISTED = 10_000;
 const OWN_LIMIT = '`maxEntryBytes` of createHttpCluster or createHttpRemoteTopic on the source';
 
 /**
@@ -80,11 +82,17 @@ export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopic
       // Choose the sends only when the request can start, so that those that have come meanwhile share the request.
       return await link.inTurn(async () => {
         if (!isOpen()) return [];
-        sends = firstSends(waiting, { maxEntries: CALL_ENTRIES, maxBytes: Math.min(callBytes, acceptedBytes) });
+        sends = firstSends(waiting, {
+          maxEntries: entriesPerCall(waiting),
+          maxBytes: Math.min(callBytes, acceptedBytes),
+        });
         return resultsOf(await store(formatStoreCall(topic, lane, sends)), sends.length);
       });
     } catch (error) {
       if (!(error instanceof CallError && error.status === 413)) throw new Error(describe(error));
+      // An entry just below the receiver's limit leaves no room for a long list, and must not be held for that.
+      if (sends.length === 1 && sends[0]?.incomplete)
+        return sendFirst(lane, [{ ...sends[0], incomplete: undefined }], isOpen);
       if (sends.length === 1)
         return [{ type: 'tooLarge', reason: `the destination refuses the request: ${error.message}` }];
       acceptedBytes = sends.reduce((sum, send) => sum + sizeOf(send.buffers), 0) >> 1;
@@ -142,6 +150,11 @@ export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopic
 
 type OpenLane = CopyLane & { readonly producer: string };
 
+function entriesPerCall(waiting: readonly Send[]): number {
+  const longest = Math.max(1, ...waiting.slice(0, CALL_ENTRIES).map(({ incomplete }) => incomplete?.length ?? 0));
+  return Math.min(CALL_ENTRIES, Math.ceil(CALL_LISTED / longest));
+}
+
 function failureOf(error: unknown): { type: 'unauthorized' | 'unavailable'; reason: string } {
   const isRefused = error instanceof CallError && (error.status === 401 || error.status === 403);
   return { type: isRefused ? 'unauthorized' : 'unavailable', reason: describe(error) };
@@ -154,10 +167,12 @@ function resultsOf(answer: unknown, length: number): SendResult[] {
 
 function withWatermark<Result>(answer: unknown): Result {
   if (!isRecord(answer)) throw new Error('the answer is not an object');
-  const { watermark } = answer;
-  return (
-    watermark === undefined ? answer : { ...answer, watermark: position.parse(watermark, 'watermark') }
-  ) as Result;
+  const { watermark, floors } = answer;
+  return {
+    ...answer,
+    ...(watermark !== undefined && { watermark: position.parse(watermark, 'watermark') }),
+    ...(floors !== undefined && { floors: FLOORS.parse(floors, 'floors') }),
+  } as Result;
 }
 
 /** Returns only the fields that identify a segment, because the caller may pass an object with more fields. */

@@ -4,7 +4,7 @@
  */
 import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
-import { callHost, unavailable, withoutReadBack } from '../../platform/index.js';
+import { callHost, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize } from './append.js';
 import { StoreStopped, type Tables } from './environment.js';
@@ -103,8 +103,7 @@ function watermark(topic: TopicState, segmentId: number, producer: string): Prom
   return topic.environment.transact((tables): WatermarkResult => {
     const state = tables.segments.get([topic.id, segmentId])?.state;
     if (state === undefined || state === 'deleted') return { type: 'pruned' };
-    const known = producerWindow(tables, topic.id, segmentId, producer).handedOn(producer);
-    return { type: 'known', ...(known === undefined ? {} : { watermark: known }) };
+    return watermarkIn(producerWindow(tables, topic.id, segmentId, producer), producer);
   });
 }
 

@@ -12,6 +12,9 @@ export function loadWindow({ windows }: Tables, topicId: number, segmentId: numb
     producers: all((row) => row.producers),
     completeTo: all((row) => row.completeTo),
     sourceRanges: all((row) => row.sourceRanges),
+    checksums: all((row) => row.checksums),
+    incomplete: all((row) => row.incomplete),
+    floors: all((row) => row.floors),
   });
 }
 
@@ -23,7 +26,8 @@ export function producerWindow({ windows }: Tables, topicId: number, segmentId: 
 /** Stores the dedup state that a new segment inherits from the segments that it replaces. */
 export function inheritWindow(tables: Tables, topicId: number, layout: Layout, child: Segment): void {
   const window = inheritedWindow(child.parentIds, layout, (id) => loadWindow(tables, topicId, id));
-  for (const producer of Object.keys(window.snapshot().producers)) {
+  const { producers, floors } = window.snapshot();
+  for (const producer of Object.keys({ ...producers, ...floors })) {
     tables.windows.put([topicId, child.segmentId, producer], window.snapshot(producer));
   }
 }

@@ -5,6 +5,7 @@ import type { Layout, Segment } from '../../core/layout/index.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../ports/index.js';
 import type { Transaction } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';
+import { withinBytes } from './window-size.js';
 
 export function layoutHost(topic: TopicStore): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost } {
   const { keys, records } = topic;
@@ -73,7 +74,7 @@ export function replaceLayout(topic: TopicStore, transaction: Transaction, state
 
 /** Creates or seals segments. New segments inherit the dedup windows of their parents. */
 export function putSegments(
-  { keys }: TopicStore,
+  { keys, records }: TopicStore,
   transaction: Transaction,
   generation: number,
   layout: Layout,
@@ -90,6 +91,15 @@ export function putSegments(
       createdAtMs,
     };
     transaction.put(keys.segment(segmentId), { ...segment, sealed: segment.sealed || state === 'sealed' });
+  }
+  // All these segments share one transaction, of which their windows may take half.
+  const windowBytes = Math.min(
+    records.limits.windowBytes,
+    (records.storage.updateLimits?.maxBytes ?? Infinity) / 2 / segments.length,
+  );
+  for (const key of segments.map(({ segmentId }) => keys.segment(segmentId))) {
+    const segment = transaction.get(key);
+    transaction.put(key, segment && { ...segment, window: withinBytes(segment.window, windowBytes) });
   }
 }
 

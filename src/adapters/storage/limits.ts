@@ -18,6 +18,8 @@ export interface Limits {
   readonly write: ReadLimits;
   /** The most entries that one transaction deletes. */
   readonly trim: number;
+  /** The size of a dedup window above which it keeps fewer floors. */
+  readonly windowBytes: number;
 }
 
 /** Throws `invalidArgument` if the limits of the storage are too low for a broker. */
@@ -32,6 +34,8 @@ export function limitsOf({ updateLimits }: BrokerStorage): Limits {
     keysPerRead: Math.min(500, operations),
     write: { maxEntries: Math.min(1_000, entries), maxBytes: Math.min(4 * MIB, Math.floor(bytes / 2)) },
     trim: Math.min(10_000, operations - OTHER_WRITES),
+    // The largest entry leaves a quarter of a MiB for records.
+    windowBytes: updateLimits ? Math.min(MIB, bytes) / 8 : Infinity,
   };
 }
 

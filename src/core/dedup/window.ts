@@ -13,6 +13,7 @@ import {
 } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
+import { type DedupFloor, distinctFloors, FLOORS, floorsAfter, POSITIONS } from './floors.js';
 
 /** The information about an incoming entry that a remote segment needs to deduplicate it. */
 export interface Offer {
@@ -26,6 +27,11 @@ export interface Offer {
    * first chunk, or null if that chunk is the first entry of the source segment.
    */
   readonly completeTo?: SourcePosition | null | undefined;
+  /**
+   * Only with `completeTo`: the first chunk of each message that is incomplete after this entry. Without this list, the entries
+   * after `completeTo` can be stored twice if the segment is sealed now.
+   */
+  readonly incomplete?: readonly SourcePosition[] | undefined;
   /** The range of the source segment. Absent if its keys can have any hash, as in a partition of a classic topic. */
   readonly sourceRange?: HashRange | undefined;
   /** The `entryChecksum` of the source entry, 0 to 2^32-1. The window keeps it with the watermark. */
@@ -68,10 +74,17 @@ export interface DedupSnapshot {
   readonly sourceRanges?: Readonly<Record<string, HashRange>>;
   /** The checksum of the source entry at the last stored position, keyed by producer. Absent if none is known. */
   readonly checksums?: Readonly<Record<string, number>>;
+  /** The first chunk of each incomplete message, keyed by producer. Absent if none is known. */
+  readonly incomplete?: Readonly<Record<string, readonly string[]>>;
+  /** The floors of each producer that has some, also if it is not in `producers`. */
+  readonly floors?: Readonly<Record<string, unknown>>;
 }
 
 interface ProducerState {
-  readonly watermark: SourcePosition;
+  /** Undefined if the producer has only floors. */
+  readonly watermark: SourcePosition | undefined;
+  readonly floors: readonly DedupFloor[] | undefined;
+  readonly incomplete?: readonly SourcePosition[] | undefined;
   readonly completeTo?: SourcePosition | null | undefined;
   readonly sourceRange?: HashRange | undefined;
   readonly checksum?: number | undefined;
@@ -104,7 +117,7 @@ export class DedupWindow {
    */
   offer(
     producer: string,
-    { position, previous, lowestHash = 0, completeTo, sourceRange, checksum }: Offer,
+    { position, previous, lowestHash = 0, completeTo, incomplete, sourceRange, checksum }: Offer,
   ): OfferAnswer {
     if (typeof producer !== 'string') {
       throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
@@ -112,10 +125,12 @@ export class DedupWindow {
     checkPosition(position);
     if (previous !== undefined) checkPosition(previous);
     if (completeTo !== undefined && completeTo !== null) checkPosition(completeTo);
+    if (incomplete !== undefined) checkIncomplete(incomplete, completeTo);
     checkInteger('lowestHash', lowestHash, 0, RING_END);
     if (sourceRange !== undefined) checkRange(sourceRange, 'sourceRange', 'invalidArgument');
     if (checksum !== undefined) checkInteger('checksum', checksum, 0, 2 ** 32 - 1);
-    const watermark = this.watermark(producer);
+    const known = this.producers.get(producer);
+    const watermark = known?.watermark;
     if (watermark === undefined) {
       if (previous !== undefined) return GAP;
     } else {
@@ -127,7 +142,8 @@ export class DedupWindow {
         if (stored >= lowestHash) return { type: 'partial', partial: stored };
       }
     }
-    const state: ProducerState = { watermark: position, completeTo, sourceRange, checksum };
+    const floors = known?.floors && floorsAfter(known.floors, position);
+    const state: ProducerState = { watermark: position, floors, incomplete, completeTo, sourceRange, checksum };
     return { type: 'accept', commit: () => void this.producers.set(producer, state) };
   }
 
@@ -143,7 +159,7 @@ export class DedupWindow {
    */
   handedOn(producer: string): SourcePosition | undefined {
     const state = this.producers.get(producer);
-    if (state === undefined || state.completeTo === null) return undefined;
+    if (state?.watermark === undefined || state.completeTo === null) return undefined;
     const { watermark, completeTo } = state;
     return completeTo !== undefined && comparePositions(completeTo, watermark) < 0 ? completeTo : watermark;
   }
@@ -152,6 +168,14 @@ export class DedupWindow {
   checksum(producer: string): number | undefined {
     const state = this.producers.get(producer);
     return this.handedOn(producer) === state?.watermark ? state?.checksum : undefined;
+  }
+
+  /**
+   * What the segments before this one have stored of a producer after its watermark. The window does not see keys, so `offer`
+   * accepts those messages: the sender must leave them out. A floor goes when the watermark reaches it.
+   */
+  floors(producer: string): readonly DedupFloor[] {
+    return this.producers.get(producer)?.floors ?? [];
   }
 
   /** Returns the dedup state as plain JSON, for all producers or only for the given one. */
@@ -163,7 +187,7 @@ export class DedupWindow {
 
   /**
    * Restores the dedup state from a snapshot. Throws `invalidPosition`, `invalidShape` or `invalidArgument` if it is invalid, and
-   * `invalidState` if a later version of isthmus wrote it.
+   * `invalidState` for a malformed list, or if a later version of isthmus wrote it.
    */
   static restore(snapshot: unknown): DedupWindow {
     const {
@@ -172,24 +196,34 @@ export class DedupWindow {
       completeTo = {},
       sourceRanges = {},
       checksums = {},
+      incomplete = {},
+      floors = {},
     } = (snapshot ?? {}) as Partial<DedupSnapshot>;
     checkVersion('a dedup snapshot', version, SNAPSHOT_VERSION);
-    if (!isRecord(producers) || !isRecord(completeTo) || !isRecord(sourceRanges) || !isRecord(checksums)) {
+    if (!isRecord(producers) || ![completeTo, sourceRanges, checksums, incomplete, floors].every(isRecord)) {
       throw new IsthmusError(
         'invalidArgument',
         `dedup snapshot ${show(snapshot)}: expected an object with \`producers\``,
       );
     }
-    const incomplete = new Map(Object.entries(completeTo));
-    const ranges = new Map(Object.entries(sourceRanges));
-    const sums = new Map(Object.entries(checksums));
     const window = new DedupWindow();
-    for (const [producer, text] of Object.entries(producers)) {
-      const before = incomplete.get(producer);
-      const range = ranges.get(producer);
-      const sum = sums.get(producer);
+    // Only `sourceRanges` has the producers with and without a watermark in one order.
+    const ordered = Object.keys(floors).length > 0 ? Object.keys(sourceRanges) : [];
+    for (const producer of new Set([...ordered, ...Object.keys(producers), ...Object.keys(floors)])) {
+      const of = <T>(member: Readonly<Record<string, T>>) =>
+        Object.hasOwn(member, producer) ? member[producer] : undefined;
+      const hasWatermark = Object.hasOwn(producers, producer);
+      const inherited = of(floors);
+      if (!hasWatermark && inherited === undefined) continue;
+      const before = of(completeTo);
+      const firsts = of(incomplete);
+      const range = of(sourceRanges);
+      const sum = of(checksums);
       window.producers.set(producer, {
-        watermark: parseSourcePosition(text),
+        watermark: hasWatermark ? parseSourcePosition(producers[producer] as string) : undefined,
+        floors: inherited === undefined ? undefined : FLOORS.parse(inherited, `the floors of ${show(producer)}`),
+        incomplete:
+          firsts === undefined ? undefined : POSITIONS.parse(firsts, `the incomplete messages of ${show(producer)}`),
         completeTo: before === undefined || before === null ? before : parseSourcePosition(before),
         sourceRange: range === undefined ? undefined : parseRange(range, `the source range of ${show(producer)}`),
         checksum:
@@ -202,22 +236,45 @@ export class DedupWindow {
   /**
    * Creates the dedup state of a new remote segment from its parent segments. Each producer gets the lowest watermark among the
    * parents, because a higher one could reject unstored entries as duplicates. Only parents that know the producer, or overlap
-   * the hash range of its source segment, are considered. Throws `invalidArgument` for a range outside 0..0xFFFF.
+   * the hash range of its source segment, are considered. What a parent has stored after that watermark becomes a floor.
+   * Throws `invalidArgument` for a range outside 0..0xFFFF.
    */
   static inherit(parents: readonly { readonly window: DedupWindow; readonly range: HashRange }[]): DedupWindow {
     for (const { range } of parents) checkRange(range, 'the range of a parent', 'invalidArgument');
     const child = new DedupWindow();
     const producers = new Set(parents.flatMap(({ window }) => [...window.producers.keys()]));
+    // Parents overlap if they are partitions of a classic topic. Their ranges do not say which keys they have.
+    const keyed = parents.filter((one, i) => parents.every(({ range }, j) => i === j || !overlaps(one.range, range)));
     for (const producer of producers) {
-      const known = parents.flatMap(({ window }) => window.producers.get(producer) ?? []);
-      const sourceRange = commonRange(known);
+      const states = parents.flatMap(({ window }) => window.producers.get(producer) ?? []);
+      const known = states.filter(({ watermark }) => watermark !== undefined);
+      const sourceRange = commonRange(known.length > 0 ? known : states);
       const source = sourceRange ?? FULL_RANGE;
-      const touched = parents.filter(({ window, range }) => window.producers.has(producer) || overlaps(source, range));
+      const touched = parents.filter(
+        ({ window, range }) => window.watermark(producer) !== undefined || overlaps(source, range),
+      );
       const watermark = lowestPosition(touched.map(({ window }) => window.handedOn(producer)));
       const checksum = touched.find(({ window }) => window.handedOn(producer) === watermark)?.window.checksum(producer);
-      if (watermark !== undefined) child.producers.set(producer, { watermark, sourceRange, checksum });
+      const all = keyed.flatMap(({ window, range }) => window.floorsHandedOn(producer, range));
+      const floors = floorsAfter(distinctFloors(all), watermark);
+      if ((watermark ?? floors) !== undefined)
+        child.producers.set(producer, { watermark, floors, sourceRange, checksum });
     }
     return child;
+  }
+
+  /** All that this segment, which has the given range, and the segments before it have stored of a producer. */
+  private floorsHandedOn(producer: string, range: HashRange): readonly DedupFloor[] {
+    const inherited = this.floors(producer).filter((floor) => overlaps(floor.range, range));
+    const state = this.producers.get(producer);
+    const incomplete = state?.incomplete;
+    const watermark = incomplete ? state.watermark : this.handedOn(producer);
+    if (watermark === undefined) return inherited;
+    const checksum = incomplete ? state.checksum : this.checksum(producer);
+    return [
+      ...inherited,
+      { range, watermark, ...(incomplete && { incomplete }), ...(checksum !== undefined && { checksum }) },
+    ];
   }
 }
 
@@ -236,22 +293,36 @@ export function inheritedWindow(
   return DedupWindow.inherit(parents);
 }
 
+function checkIncomplete(incomplete: readonly SourcePosition[], completeTo: Offer['completeTo']): void {
+  if (!Array.isArray(incomplete) || incomplete.length === 0 || completeTo === undefined) {
+    const rule = 'must be a list of at least one position, and needs `completeTo`';
+    throw new IsthmusError('invalidArgument', `incomplete is ${show(incomplete)}: ${rule}`);
+  }
+  for (const first of incomplete) checkPosition(first);
+}
+
 function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSnapshot {
   const producers: [string, string][] = [];
-  const incomplete: [string, string | null][] = [];
+  const befores: [string, string | null][] = [];
+  const firsts: [string, string[]][] = [];
+  const inherited: [string, unknown][] = [];
   const ranges: [string, HashRange][] = [];
   const sums: [string, number][] = [];
-  for (const [producer, { watermark, completeTo, sourceRange, checksum }] of states) {
+  for (const [producer, { watermark, floors, completeTo, incomplete, sourceRange, checksum }] of states) {
     if (checksum !== undefined) sums.push([producer, checksum]);
-    producers.push([producer, formatSourcePosition(watermark)]);
-    if (completeTo !== undefined) incomplete.push([producer, completeTo && formatSourcePosition(completeTo)]);
+    if (floors !== undefined) inherited.push([producer, FLOORS.format(floors)]);
+    if (incomplete !== undefined) firsts.push([producer, incomplete.map(formatSourcePosition)]);
+    if (watermark !== undefined) producers.push([producer, formatSourcePosition(watermark)]);
+    if (completeTo !== undefined) befores.push([producer, completeTo && formatSourcePosition(completeTo)]);
     if (sourceRange !== undefined) ranges.push([producer, sourceRange]);
   }
   return {
     producers: Object.fromEntries(producers),
-    ...(incomplete.length === 0 ? {} : { completeTo: Object.fromEntries(incomplete) }),
+    ...(befores.length === 0 ? {} : { completeTo: Object.fromEntries(befores) }),
     ...(ranges.length === 0 ? {} : { sourceRanges: Object.fromEntries(ranges) }),
     ...(sums.length === 0 ? {} : { checksums: Object.fromEntries(sums) }),
+    ...(firsts.length === 0 ? {} : { incomplete: Object.fromEntries(firsts) }),
+    ...(inherited.length === 0 ? {} : { floors: Object.fromEntries(inherited) }),
   };
 }
 

@@ -1,6 +1,6 @@
 /** Finds out for one source segment what the remote segments have stored, and where they end. */
 import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
-import { earliest, hasReached, later, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type {
   FollowedSegment,
@@ -21,6 +21,7 @@ import type {
   RemoteTopic,
   RemoteTopicLayout,
   StoredEntry,
+  WatermarkResult,
 } from '../../ports/index.js';
 import type { StepBackChecker } from '../step-backs/checker.js';
 import { EarlySearches } from './early-searches.js';
@@ -50,6 +51,8 @@ export interface SearchOwner {
   readonly checker: StepBackChecker;
   dispatch(event: SegmentEvent): void;
 }
+
+type Known = Pick<Extract<WatermarkResult, { type: 'known' }>, 'watermark' | 'floors'>;
 
 export class SegmentSearches {
   /** The remote segment that is being read back, and the number of entries read so far. */
@@ -118,9 +121,12 @@ export class SegmentSearches {
     const { source, remote } = this.context;
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
-      const known = later(watermark, await this.underFirstName(segmentId));
+      const isFirst = this.context.remoteLayout()?.segments.get(segmentId)?.createdAtEpoch === 0;
+      const own = isFirst ? {} : await this.ask(this.owner.identity, segmentId);
+      const older = await this.underFirstName(segmentId);
+      const floors = [...(own.floors ?? []), ...(older.floors ?? [])];
       await this.owner.checker.checkBoth();
-      return { type: 'opened', laneId, watermark: known, lastPosition };
+      return { type: 'opened', laneId, watermark: later(watermark, older.watermark), floors, lastPosition };
     }
     const { identity, checker } = this.owner;
     // The end of the source only bounds a search.
@@ -137,13 +143,23 @@ export class SegmentSearches {
    * Returns up to where a remote segment has the entries from before a step back of the source, if they are being sent again. Its
    * dedup window knows them under another producer name, and would store them twice.
    */
-  private async underFirstName(segmentId: number): Promise<SourcePosition | undefined> {
+  private async underFirstName(segmentId: number): Promise<Known> {
     const { identity, record } = this.owner;
     const { settled, renamed, createdAtMs = 0 } = record;
-    if (hasReached(settled, renamed?.after)) return undefined;
-    const known = await this.context.remote.watermark(segmentIdentity(identity.segmentId, createdAtMs), segmentId);
-    if (known.type === 'known') return earliest(known.watermark, renamed?.after);
-    if (known.type === 'pruned' || known.type === 'unsupported') return undefined;
+    const after = renamed?.after;
+    if (after === undefined || hasReached(settled, after)) return {};
+    const { watermark, floors = [] } = await this.ask(segmentIdentity(identity.segmentId, createdAtMs), segmentId);
+    const capped = (position: SourcePosition) => (hasReached(position, after) ? after : position);
+    return {
+      ...(watermark && { watermark: capped(watermark) }),
+      floors: floors.map(({ range, watermark, incomplete }) => ({ range, watermark: capped(watermark), incomplete })),
+    };
+  }
+
+  private async ask(source: SegmentIdentity, segmentId: number): Promise<Known> {
+    const known = await this.context.remote.watermark(source, segmentId);
+    if (known.type === 'known') return known;
+    if (known.type === 'pruned' || known.type === 'unsupported') return {};
     throw new Error(`the watermark of segment ${segmentId}: ${known.reason}`);
   }
 
@@ -199,7 +215,7 @@ export class SegmentSearches {
         const known = await remote.watermark(this.owner.identity, segmentId);
         const older = await this.underFirstName(segmentId);
         await this.owner.checker.checkBoth();
-        if (known.type === 'known') return { type: 'watermark', watermark: later(known.watermark, older) };
+        if (known.type === 'known') return { type: 'watermark', watermark: later(known.watermark, older.watermark) };
         return known.type === 'pruned' ? known : { type: 'failed', reason: `${known.type}: ${known.reason}` };
       }
       // The segment was sealed before its lane could open. It has no copies, and the keeper of the pin finds its end.

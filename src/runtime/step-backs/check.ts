@@ -121,7 +121,7 @@ export class StepBackCheck {
     const copies = new Copies(this.ports, this.segment, record, this.signal);
     const lastCopies = record.lastCopies ?? [];
     const lost = new Map<number, ContinuityFacts>();
-    const all = lastCopies.map(async (copy) => [copy, await copies.factsOf(copy)] as const);
+    const all = copies.places.map(async (copy) => [copy, await copies.factsOf(copy)] as const);
     const states = await Promise.all(all);
     for (const [{ segmentId: id }, ofCopy] of states) {
       if (isLost(ofCopy)) lost.set(id, ofCopy);
@@ -135,7 +135,11 @@ export class StepBackCheck {
       return own(this.withDeletedParents(rewound) ?? rewound, ofCopy);
     }
     // If the remote has lost only the copies since the last cursor write, the stored cursor is still right.
-    if (states.some(([copy, state]) => !hasCopy(this.record(), copy) && isLost({ ...state, pin: 'keeps' })))
+    if (
+      states.some(
+        ([copy, state]) => 'position' in copy && !hasCopy(this.record(), copy) && isLost({ ...state, pin: 'keeps' }),
+      )
+    )
       return own(this.record());
     const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;
     if (stranger !== undefined) {
@@ -218,18 +222,21 @@ export class StepBackCheck {
     return ends === 'late' ? !isActive() : ends;
   }
 
-  /** Returns a watermark after the cursor whose entry the source lacks. The cursors may have gone back with the source. */
+  /** Returns a watermark or floor after the cursor whose entry the source lacks. The cursors may have gone back with the source. */
   private async strangeWatermark(copies: Copies, { settled }: CursorRecord): Promise<SourcePosition | undefined> {
     const { source, remote } = this.ports;
     if (remote.supports.dedup !== 'window') return undefined;
-    const all = copies.touched.map(async ({ segmentId }) => [segmentId, await copies.watermarkIn(segmentId)] as const);
-    for (const [segmentId, watermark] of await Promise.all(all)) {
-      if (typeof watermark !== 'object') continue;
-      const { ledgerId, entryId } = watermark.position;
-      const entry: Evidence = { position: { ledgerId, entryId }, checksum: watermark.checksum };
-      const isDoubted = !hasReached(settled, entry.position);
-      if (isDoubted && (await source.holds?.(this.segment.segmentId, entry)) === false) return entry.position;
-      this.evidence.saw(segmentId, { position: watermark.position });
+    const all = copies.touched.map(async ({ segmentId }) => [segmentId, await copies.windowIn(segmentId)] as const);
+    for (const [segmentId, window] of await Promise.all(all)) {
+      if (window === undefined) continue;
+      for (const { watermark, checksum } of [window, ...(window.floors ?? [])]) {
+        if (watermark === undefined) continue;
+        const entry: Evidence = { position: { ledgerId: watermark.ledgerId, entryId: watermark.entryId }, checksum };
+        const isDoubted = !hasReached(settled, entry.position);
+        if (isDoubted && (await source.holds?.(this.segment.segmentId, entry)) === false) return entry.position;
+      }
+      if (window.watermark !== undefined) this.evidence.saw(segmentId, { position: window.watermark });
+      else if (window.floors?.length) this.evidence.sawFloors(segmentId);
     }
     return undefined;
   }
@@ -249,7 +256,7 @@ export class StepBackCheck {
       const record = recordOf(parent, this.ports.records);
       if (record?.drained !== true) throw new Error(`the parent segment ${segmentId} is being replicated again`);
       const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
-      const all = await Promise.all((record.lastCopies ?? []).map((copy) => copies.factsOf(copy)));
+      const all = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
       if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });
       if (all.some(isLost) || all.every(({ segment }) => segment !== 'same')) {
         for (const one of await this.ancestorsWithLostCopies(segmentId, seen)) rewinds.set(...one);

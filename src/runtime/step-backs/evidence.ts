@@ -19,6 +19,8 @@ export class SegmentEvidence {
   /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
   private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
   private readonly hasWindows: boolean;
+  /** The creation times of the remote segments that had floors and no watermark, by id. */
+  private readonly floored: Record<number, number>;
 
   constructor(
     private readonly record: CursorRecord,
@@ -30,6 +32,7 @@ export class SegmentEvidence {
     this.stepBack = record.stepBack;
     this.copies = new Map(record.lastCopies?.map((copy) => [copy.segmentId, copy]));
     this.hasWindows = remote.supports.dedup === 'window';
+    this.floored = { ...record.remoteCreatedAtMs };
   }
 
   /** Call this with the result of each read. */
@@ -70,7 +73,14 @@ export class SegmentEvidence {
     this.copies.set(segmentId, { segmentId, createdAtMs: createdAtMsOf(segment), ...evidence });
   }
 
+  /** A segment has its floors from its creation on. So the remote has their copies unless it goes back to before that. */
+  sawFloors(segmentId: number): void {
+    const segment = this.layout()?.segments.get(segmentId);
+    if (segment !== undefined) this.floored[segmentId] = createdAtMsOf(segment);
+  }
+
   forget(segmentId: number): void {
+    if (!this.record.checkpoints.has(segmentId)) delete this.floored[segmentId];
     this.copies.delete(segmentId);
   }
 
@@ -93,10 +103,12 @@ export class SegmentEvidence {
     const { renamed } = this.record;
     const { earlierStepBacks } =
       stepBack && stepBack !== this.record.stepBack ? withStepBack(this.record, stepBack) : this.record;
+    const { remoteCreatedAtMs: _, ...withoutTimes } = record;
     return {
-      ...record,
+      ...(this.hasWindows ? withoutTimes : record),
       ...(lastRead?.checksum !== undefined && { lastRead }),
       ...(lastCopies.length > 0 && { lastCopies }),
+      ...(this.hasWindows && Object.keys(this.floored).length > 0 && { remoteCreatedAtMs: { ...this.floored } }),
       ...(renamed && { renamed }),
       ...(stepBack && { stepBack }),
       ...(earlierStepBacks && { earlierStepBacks }),

@@ -4,13 +4,13 @@ import { earliest, hasReached, positionBefore, type SourcePosition } from '../..
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
   type ContinuityFacts,
+  type CopyPlace,
+  copyPlacesOf,
   type Decoding,
-  type Evidence,
   type Fact,
   type FoundCopy,
   isCopyOf,
   isRemoteReplaced,
-  type LastCopy,
   readCopy,
   segmentFact,
 } from '../../core/replication/index.js';
@@ -41,6 +41,10 @@ export class Copies {
     private readonly signal: AbortSignal,
   ) {}
 
+  get places(): readonly CopyPlace[] {
+    return copyPlacesOf(this.record, this.ports.remote.supports.dedup === 'window');
+  }
+
   /** The remote segments that can have copies of the source segment. */
   get touched(): readonly Segment[] {
     const { legacy, range } = this.segment;
@@ -50,45 +54,43 @@ export class Copies {
     return all.filter((one) => legacy || isLegacy(one) || overlaps(one.range, range) || isUsed(one));
   }
 
-  /** The watermark of a remote segment, with its checksum. Rejects if the remote does not answer. */
-  async watermarkIn(
-    segmentId: number,
-    atMs = this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0,
-  ): Promise<Evidence | 'pruned' | undefined> {
+  /** The watermark and the floors of a remote segment; undefined if it was pruned. Rejects if the remote does not answer. */
+  async windowIn(segmentId: number, atMs = this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0) {
     const result = await this.ports.remote.watermark(segmentIdentity(this.segment.segmentId, atMs), segmentId);
-    if (result.type === 'pruned' || result.type === 'unsupported') return 'pruned';
+    if (result.type === 'pruned' || result.type === 'unsupported') return undefined;
     if (result.type !== 'known') throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
-    return result.watermark && { position: result.watermark, checksum: result.checksum };
+    return result;
   }
 
-  private segmentFact({ segmentId, createdAtMs }: LastCopy): Fact<'segment'> {
+  private segmentFact({ segmentId, createdAtMs }: CopyPlace): Fact<'segment'> {
     const layout = this.ports.remoteLayout() ?? { segments: new Map() };
     const { lastCopies = [] } = this.record;
     return isRemoteReplaced(layout, { lastCopies }) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
   }
 
   /** The present state of the last copy in a remote segment, and of that segment. */
-  async factsOf(copy: LastCopy): Promise<ContinuityFacts> {
+  async factsOf(copy: CopyPlace): Promise<ContinuityFacts> {
     const { remote, clock } = this.ports;
     for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
     const segment = this.segmentFact(copy);
     if (segment !== 'same') return { segment };
+    if (!('position' in copy)) return { segment, entry: 'same' };
     if (remote.stateOf !== undefined) return { segment, entry: await remote.stateOf(copy.segmentId, copy) };
     if (remote.supports.dedup === 'readBack')
       return { segment, entry: (await remote.holds?.(copy.segmentId, copy)) === false ? 'gone' : 'same' };
-    const watermark = await this.watermarkIn(copy.segmentId);
+    const window = await this.windowIn(copy.segmentId);
     // Only the next layout shows whether a segment that is gone was pruned or undone.
     return {
       segment,
-      entry: watermark === 'pruned' || hasReached(watermark?.position, copy.position) ? 'same' : 'gone',
+      entry: window === undefined || hasReached(window.watermark, copy.position) ? 'same' : 'gone',
     };
   }
 
   /** Returns the source position up to which the remote still has all copies; undefined if that is none. */
   async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
-    const isUndone = (record.lastCopies ?? []).some((copy) => this.segmentFact(copy) === 'undone');
+    const isUndone = this.places.some((copy) => this.segmentFact(copy) === 'undone');
     let upTo = record.settled;
     for (const { segmentId } of touched.filter(
       (one) => lost.has(one.segmentId) || (isUndone && one.state === 'active'),
@@ -104,11 +106,13 @@ export class Copies {
 
   private async lastInWindow(segmentId: number): Promise<SourcePosition | undefined> {
     const { renamed, createdAtMs = 0 } = this.record;
-    const wholeUpTo = (watermark: Evidence | 'pruned' | undefined) =>
-      typeof watermark !== 'object' ? undefined : lastWhole(watermark.position);
-    const last = wholeUpTo(await this.watermarkIn(segmentId));
+    const wholeUpTo = async (atMs?: number) => {
+      const watermark = (await this.windowIn(segmentId, atMs))?.watermark;
+      return watermark && lastWhole(watermark);
+    };
+    const last = await wholeUpTo();
     if (last !== undefined || renamed === undefined) return last;
-    return earliest(wholeUpTo(await this.watermarkIn(segmentId, createdAtMs)), renamed.after);
+    return earliest(await wholeUpTo(createdAtMs), renamed.after);
   }
 
   /** Searches a whole remote segment for the last copy of this source segment. Returns the position before its original. */

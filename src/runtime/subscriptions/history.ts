@@ -4,9 +4,10 @@ import { hasReached } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import {
   type ContinuityFacts,
+  type CopyPlace,
   type CursorRecord,
   continuity,
-  type LastCopy,
+  copyPlacesOf,
   segmentFact,
 } from '../../core/replication/index.js';
 import {
@@ -68,10 +69,10 @@ async function lostCopies(
   const factsOf = async (
     sourceId: number,
     { renamed, createdAtMs = 0 }: CursorRecord,
-    copy: LastCopy,
+    copy: CopyPlace,
   ): Promise<ContinuityFacts> => {
     const segment = segmentFact(layout, copy.segmentId, copy.createdAtMs);
-    if (segment !== 'same') return { segment };
+    if (segment !== 'same' || !('position' in copy)) return { segment };
     const result = await to.watermark?.(
       source,
       segmentIdentity(sourceId, renamed?.atMs ?? createdAtMs),
@@ -82,7 +83,9 @@ async function lostCopies(
     return { entry: hasReached(result.watermark, copy.position) ? 'same' : 'gone' };
   };
   const checks = Array.from(cursors, async ([segmentId, record]) => {
-    const all = await allEnded((record.lastCopies ?? []).map((copy) => factsOf(segmentId, record, copy)));
+    const all = await allEnded(
+      copyPlacesOf(record, to.watermark !== undefined).map((copy) => factsOf(segmentId, record, copy)),
+    );
     return all.some((facts) => continuity(facts).answer === 'wentBack') ? settledBy(segmentId, record) : [];
   });
   return (await allEnded(checks)).flat();

@@ -52,7 +52,7 @@ export class LinkChecks implements DirectionChecks {
     private readonly incidents: Incidents,
     private readonly isPresent: (process: ReplicatorProcess) => boolean,
   ) {
-    this.naming = new Naming(truth, link.source, link.remote, (entry) => this.mayBePassed(entry));
+    this.naming = new Naming(truth, link.source, (entry) => this.mayBePassed(entry));
     this.readBacks = new ReadBackChecks(link);
   }
 
@@ -60,7 +60,6 @@ export class LinkChecks implements DirectionChecks {
   recreated(): void {
     this.checkedTo = new Map();
     this.resetAt.clear();
-    this.naming.recreated();
     this.readBacks.recreated();
   }
 
@@ -124,10 +123,6 @@ export class LinkChecks implements DirectionChecks {
     if (link.supports.dedup !== 'window' || process.isOutdated) return;
     const complaint = this.naming.sent(process.sentOf(connection.sourceSegmentId), connection.log, send);
     if (complaint !== undefined) link.broken(`duplicates: ${process.name} sends ${complaint}`);
-  }
-
-  accepted(log: SegmentLog, send: Send): void {
-    this.naming.accepted(log, send);
   }
 
   acknowledging(segmentId: number, position: SourcePosition): void {
@@ -263,24 +258,16 @@ export class LinkChecks implements DirectionChecks {
   forbidsRepeat(repeat: Repeat): string | undefined {
     const { incidents, link } = this;
     const { before, segmentId } = repeat;
-    // Duplicates are allowed if a remote segment was sealed in the middle of a chunked message, because the replicator then
-    // resends from the first chunk.
-    const isAfterChunk = link.supports.dedup === 'window' && this.naming.allows(repeat);
-    if (!incidents.isDisturbed && !isAfterChunk) return 'no process has crashed, and every answer came';
+    if (!incidents.isDisturbed) return 'no process has crashed, and every answer came';
     const isReadBack = link.supports.dedup === 'readBack';
     // Duplicates are allowed if checkpoints or the pin were lost, because read-back can then miss existing copies.
     if (isReadBack && (incidents.hasLostCheckpoints || incidents.hasLostPin)) return undefined;
     if (before.includes(segmentId)) return 'it is in this segment already';
     if (isReadBack) return 'it could have been read back';
-    const { remote } = link;
-    const isMerged = [...remote.parents].some(
-      ([id, parents]) =>
-        parents.length > 1 &&
-        remote.descends(segmentId, id) &&
-        before.some((other) => other !== id && remote.descends(id, other)),
-    );
-    if (isMerged || this.naming.allows(repeat)) return undefined;
-    return 'there is no merge in between, and no segment that was sealed inside a chunked message';
+    // The partitions of a classic topic hand on no floors, because their ranges do not say which keys they have.
+    const { partitions } = link.remote;
+    const isMigrated = partitions.size > 1 && !partitions.has(segmentId) && before.every((id) => partitions.has(id));
+    return isMigrated ? undefined : 'the dedup window or its floors should have shown it';
   }
 
   private mayBePassed(entry: SourceEntry): boolean {

@@ -2,16 +2,15 @@
  * Checks the field `completeTo` of sends. While a chunked message is incomplete on a remote segment, this field
  * holds the source position before its first chunk. If the remote segment is sealed then, the whole message is resent to the
  * child segments. The children inherit the dedup state only up to `completeTo`, so that they do not drop the resent chunks as
- * duplicates. As an accepted side effect, other entries after `completeTo` can be stored twice.
+ * duplicates.
  */
 
-import { comparePositions, isSameEntry } from '../../core/dedup/index.js';
+import { comparePositions } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { getOrCreate } from '../../platform/index.js';
 import type { Send } from '../../ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';
-import type { Repeat, SourceEntry, Truth } from './truth.js';
+import type { SourceEntry, Truth } from './truth.js';
 
 export interface SentMessages {
   readonly segmentId: number;
@@ -22,31 +21,15 @@ export interface SentMessages {
   readonly messages: Map<string, number | 'givenUp'>;
 }
 
-/**
- * A range of source positions in which duplicates are allowed (`after` exclusive, `to` inclusive). A remote segment has stored
- * these entries, but its child segments do not inherit the dedup state for them.
- */
-interface HeldBack {
-  readonly after: SourcePosition | null;
-  readonly to: SourcePosition;
-}
-
 export class Naming {
-  private readonly heldBack = new Map<number, Map<number, HeldBack>>();
   private readonly wasSent = new WeakSet<SourceEntry>();
 
   constructor(
     private readonly truth: Truth,
     private readonly source: Topic,
-    private readonly remote: Topic,
     /** True if the replicator may have skipped this chunk of a chunked message, leaving the message incomplete on the remote. */
     private readonly mayBePassed: (entry: SourceEntry) => boolean,
   ) {}
-
-  /** Called when the source or remote topic was deleted and created again. */
-  recreated(): void {
-    this.heldBack.clear();
-  }
 
   /** Checks that a send has the field `completeTo` only while a chunked message is incomplete. Returns the violation, if any. */
   sent({ segmentId, messages }: SentMessages, log: SegmentLog, { position, completeTo }: Send): string | undefined {
@@ -92,27 +75,5 @@ export class Naming {
 
   private entryOf({ ledgerId, entryId }: SourcePosition): SourceEntry | undefined {
     return this.truth.at(this.source.cluster, { ledgerId, entryId });
-  }
-
-  accepted(log: SegmentLog, { position, completeTo }: Send): void {
-    const entry = this.entryOf(position);
-    if (entry === undefined) return;
-    const bySource = getOrCreate(this.heldBack, log.segmentId, () => new Map());
-    if (completeTo === undefined) bySource.delete(entry.segmentId);
-    else bySource.set(entry.segmentId, { after: completeTo, to: position });
-  }
-
-  /** True if a duplicate is legitimate: a remote segment was sealed in the middle of a chunked message, which forced a resend. */
-  allows({ entry, before, segmentId }: Repeat): boolean {
-    const { remote } = this;
-    return [...this.heldBack].some(([id, bySource]) => {
-      const held = bySource.get(entry.segmentId);
-      if (held === undefined || id === segmentId || !remote.descends(segmentId, id)) return false;
-      const isAfter = held.after === null || comparePositions(entry.position, held.after) > 0;
-      if (!isAfter || (comparePositions(entry.position, held.to) > 0 && !isSameEntry(entry.position, held.to))) {
-        return false;
-      }
-      return before.some((other) => remote.descends(id, other));
-    });
   }
 }

@@ -16,8 +16,6 @@ export interface ConnectionHost {
   delayMs(): number;
   /** The error result with which the server refuses a send; undefined if it accepts the send. */
   refuse(send: Send): SendResult | undefined;
-  /** Called when deduplication has accepted a send, before the send is stored. */
-  accepted(log: SegmentLog, send: Send): void;
   store(log: SegmentLog, bytes: Uint8Array): SourcePosition;
   sending(process: Process, connection: Connection, send: Send): void;
   count(what: string): void;
@@ -147,7 +145,6 @@ export class Connection implements NameHolder, RemoteProducer {
     }
     const answer = log.window.offer(this.name, send);
     if (answer.type !== 'accept') return answer;
-    host.accepted(log, send);
     const at = host.store(log, joinBuffers(send.buffers));
     answer.commit();
     return { type: 'stored', at };

@@ -53,7 +53,6 @@ export interface DirectionChecks {
   acknowledging(segmentId: number, position: SourcePosition): void;
   stopped(process: ReplicatorProcess, notice: NoticeOf<'stoppedBy'>): void;
   givenUp(process: ReplicatorProcess, notice: NoticeOf<'chunksGivenUp'>): void;
-  accepted(log: SegmentLog, send: Send): void;
   opened(log: SegmentLog, sourceSegmentId: number): void;
   written(): void;
   /** Called when a process removes the pin, after it has read the cursors at some time since `sinceMs`. */

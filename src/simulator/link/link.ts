@@ -388,10 +388,6 @@ export class SimulatedDirection implements Direction {
     return this.refusals.shift();
   }
 
-  accepted(log: SegmentLog, send: Send): void {
-    this.checks.accepted(log, send);
-  }
-
   store(log: SegmentLog, bytes: Uint8Array): SourcePosition {
     const { remote, world } = this;
     const position = log.append(bytes, world.random() < 0.05);

@@ -1,6 +1,7 @@
 /** Simulates the remote topic for a process that replicates to it. */
 import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { encodeMessage, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { watermarkIn } from '../../platform/index.js';
 import type { OpenResult, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';
 import { MOVE_ENTRY_BYTES } from '../moves/rules.js';
@@ -46,9 +47,7 @@ export function remotePort(link: Direction, process: ReplicatorProcess): RemoteT
         if (link.fails('recoverFails')) return { type: 'unavailable', reason: 'no answer' } as const;
         const log = remote.logs.get(segmentId);
         if (log === undefined) return { type: 'pruned' } as const;
-        const name = producerKey(source.cluster, from);
-        const [watermark, checksum] = [log.window.handedOn(name), log.window.checksum(name)];
-        return { type: 'known', ...(watermark && { watermark }), ...(checksum !== undefined && { checksum }) } as const;
+        return watermarkIn(log.window, producerKey(source.cluster, from));
       }),
     readBack: (segmentId, { after, through }, signal) => {
       const log = remote.logs.get(segmentId);

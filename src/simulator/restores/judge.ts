@@ -2,7 +2,6 @@
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { hasReached, parseEntry, readBatch } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
 import type { CursorRecord, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 
@@ -23,8 +22,6 @@ export class RestoreJudge {
   private deleted: readonly (StoredEntry & { readonly segmentId: number })[] = [];
   /** The messages that a remote with dedup windows may store twice, because a backup had them as not replicated. */
   private readonly repeatable = new Set<number>();
-  /** The messages that such a remote may store again after a merge, because a crash or a restore has made isthmus resend them. */
-  private readonly sentAgain = new Set<number>();
   /** The messages that the source had deleted when a loss was reported. */
   private readonly lostOnce = new Set<number>();
   /** Those of them that neither cluster had when the source was restored, and that the remote has not got since. */
@@ -50,10 +47,6 @@ export class RestoreJudge {
 
   newPayload(key: string): Uint8Array {
     return new TextEncoder().encode(String(this.keys.push(key) - 1));
-  }
-
-  crashed(): void {
-    for (const number of unacknowledgedOn(this.world.topics[0]).flatMap(numbersIn)) this.sentAgain.add(number);
   }
 
   /** A segment that is older than the cursors and has none starts as if for the first time. Its deleted entries need no report. */
@@ -113,10 +106,7 @@ export class RestoreJudge {
 
   private remoteRestored(backupMs: number): void {
     this.remoteBackupMs = backupMs;
-    for (const number of numbersOn(this.world.topics[1])) {
-      this.staysLost.delete(number);
-      this.sentAgain.add(number);
-    }
+    for (const number of numbersOn(this.world.topics[1])) this.staysLost.delete(number);
     // A cursor keeps only the first and the last producer name, so it cannot ask a dedup window about the names in between.
     const [first, ...later] = this.sourceRestores;
     for (let number = first?.next ?? 0; number < (later.at(-1)?.next ?? 0); number++) this.repeatable.add(number);
@@ -161,17 +151,16 @@ export class RestoreJudge {
   /** Returns the first copy that is out of order, or is stored twice without a known cause. */
   misplaced(): string | undefined {
     const [, remote] = this.world.topics;
-    /** For each message, the segment of its latest copy. */
-    const seen = new Map<number, number>();
+    const seen = new Set<number>();
     const last = new Map<string | undefined, number>();
-    for (const { number, segmentId } of placesOn(remote)) {
-      const before = seen.get(number);
-      seen.set(number, segmentId);
-      if (before !== undefined) {
-        if (!this.mayRepeat(number, before, segmentId)) return `duplicates: the remote has message ${number} twice`;
+    for (const number of numbersOn(remote)) {
+      if (seen.has(number)) {
+        if (this.dedup !== 'window' || !this.repeatable.has(number))
+          return `duplicates: the remote has message ${number} twice`;
         this.world.count('storedTwice');
         continue;
       }
+      seen.add(number);
       const key = this.keys[number];
       const isLate = number < (last.get(key) ?? -1);
       if (isLate && !this.returned.has(number)) return `order: message ${number} arrives after a later one of ${key}`;
@@ -179,23 +168,6 @@ export class RestoreJudge {
     }
     return undefined;
   }
-
-  /** A merge keeps the lower watermark of its parents, so the merged segment takes a copy that only one parent has. */
-  private mayRepeat(number: number, firstSegmentId: number, secondSegmentId: number): boolean {
-    if (this.dedup !== 'window') return false;
-    const { layout } = this.world.topics[1];
-    return (
-      this.repeatable.has(number) ||
-      (this.sentAgain.has(number) && isMergedBetween(layout, firstSegmentId, secondSegmentId))
-    );
-  }
-}
-
-/** True if a segment descends from an earlier one through a merge. */
-function isMergedBetween(layout: Layout, earlierId: number, segmentId: number, hasMerge = false): boolean {
-  if (segmentId === earlierId) return hasMerge;
-  const { parentIds = [] } = layout.segments.get(segmentId) ?? {};
-  return parentIds.some((id) => isMergedBetween(layout, earlierId, id, hasMerge || parentIds.length > 1));
 }
 
 function unacknowledgedOn(source: MemoryTopic): StoredEntry[] {
@@ -210,18 +182,9 @@ function hasLostSegment(records: ReadonlyMap<number, CursorRecord>): boolean {
 }
 
 /** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */
-function placesOn(topic: MemoryTopic): { readonly number: number; readonly segmentId: number }[] {
-  const ids = [...topic.layout.segments.keys()].sort((a, b) => a - b);
-  return ids.flatMap((segmentId) =>
-    topic
-      .entries(segmentId)
-      .flatMap(numbersIn)
-      .map((number) => ({ number, segmentId })),
-  );
-}
-
 function numbersOn(topic: MemoryTopic): number[] {
-  return placesOn(topic).map(({ number }) => number);
+  const ids = [...topic.layout.segments.keys()].sort((a, b) => a - b);
+  return ids.flatMap((segmentId) => topic.entries(segmentId).flatMap(numbersIn));
 }
 
 function numbersIn({ bytes }: StoredEntry): number[] {

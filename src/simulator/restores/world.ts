@@ -138,7 +138,6 @@ export class RestoreWorld implements ProcessHost {
   crash(pick?: number): void {
     this.count('crash');
     this.crashedAtMs = this.nowMs();
-    this.judge.crashed();
     const { workers } = this;
     const dying = pick === undefined ? workers.splice(0) : workers.splice(pick % workers.length, 1);
     for (const { process } of dying) process.die();

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import type { Acceptance, Offer, OfferAnswer, SegmentIdentity } from '../../core/dedup/index.js';
+import type { Acceptance, DedupFloor, Offer, OfferAnswer, SegmentIdentity } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { FULL_RANGE, type HashRange, RING_END } from '../../core/ring/index.js';
+import { contains, FULL_RANGE, type HashRange, RING_END } from '../../core/ring/index.js';
 import { arbSourcePosition } from '../positions.js';
 import { checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf } from './law.js';
@@ -11,6 +11,8 @@ export interface TestedWindow {
   offer(producer: string, offer: Offer): OfferAnswer | Promise<OfferAnswer>;
   /** The state of the window as any JSON value. */
   snapshot(): unknown;
+  /** Without this method, the law of the floors checks only that no message is lost. */
+  floors?(producer: string): readonly DedupFloor[] | Promise<readonly DedupFloor[]>;
 }
 
 /** An implementation of `isthmus/dedup-keys`. Its functions may answer with a promise. */
@@ -158,6 +160,71 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     const window = await restarted(await windowAfter(...offers));
     await expectStored(await DedupWindow.inherit([{ window, range: FULL_RANGE }]), positions, complete);
   });
+
+  const parent = fc.record({ count: fc.nat({ max: 6 }), open: fc.subarray([0, 1, 2, 3, 4, 5], { maxLength: 2 }) });
+  const histories = fc.record({ positions: entries, lower: parent, upper: parent, rounds: fc.nat({ max: 2 }) });
+  law(
+    'after merges and splits, the watermark and the floors cover exactly the stored messages',
+    histories,
+    async (input) => {
+      const { positions } = input;
+      const sides = [
+        { ...input.lower, range: LOWER },
+        { ...input.upper, range: UPPER },
+      ];
+      const parents = [];
+      for (const { count, open, range } of sides)
+        parents.push({
+          range,
+          window: await restarted(await windowAfter(...offersOf(positions.slice(0, count), open))),
+        });
+      let child = await restarted(await DedupWindow.inherit(parents));
+      for (let round = 0; round < input.rounds; round++) {
+        const half = async (range: HashRange) => ({
+          range,
+          window: await DedupWindow.inherit([{ window: child, range: FULL_RANGE }]),
+        });
+        child = await restarted(await DedupWindow.inherit([await half(LOWER), await half(UPPER)]));
+      }
+      // The new segment stores one entry after the other, which must not remove a floor too early.
+      for (const [i, position] of positions.entries()) {
+        const floors = await child.floors?.('a');
+        const answer = await child.offer('a', { position });
+        for (const { count, open, range } of sides) {
+          const isStored = i < count && !open.includes(i);
+          if (isStored && floors === undefined) continue;
+          const isCovered =
+            answer.type === 'duplicate' || (floors ?? []).some((floor) => covers(floor, range.start, position));
+          const what = `the message at ${formatSourcePosition(position)} with the hash ${range.start}`;
+          checkEqual(isCovered, isStored, `${what} would be ${isStored ? 'stored twice' : 'lost'}`);
+        }
+        if (answer.type === 'accept') await store(answer);
+      }
+      checkEqual((await child.floors?.('a'))?.length ?? 0, 0, 'floors stay after the watermark has reached them');
+    },
+  );
+
+  law('parents whose ranges overlap leave no floor', changes, async ({ positions, counts }) => {
+    const parents = [
+      await parentOf(positions.slice(0, counts[0]), FULL_RANGE),
+      await parentOf(positions.slice(0, counts[1]), FULL_RANGE),
+    ];
+    const floors = await (await DedupWindow.inherit(parents)).floors?.('a');
+    checkEqual(floors?.length ?? 0, 0, 'a floor covers the keys of another partition');
+  });
+}
+
+/** `open` has the indexes of the entries that begin a chunked message which stays incomplete, in ascending order. */
+function offersOf(positions: readonly SourcePosition[], open: readonly number[]): Offer[] {
+  const completeTo = positions[(open[0] ?? 0) - 1] ?? null;
+  return positions.map((position, i) => {
+    const incomplete = positions.filter((_, j) => j <= i && open.includes(j));
+    return incomplete.length === 0 ? { position } : { position, completeTo, incomplete };
+  });
+}
+
+function covers({ range, watermark, incomplete = [] }: DedupFloor, hash: number, position: SourcePosition): boolean {
+  return contains(range, hash) && rank(position) <= rank(watermark) && !incomplete.map(rank).includes(rank(position));
 }
 
 /** The positions of some entries of a source segment, in order. */

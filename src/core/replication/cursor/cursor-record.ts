@@ -82,8 +82,8 @@ export interface CursorRecord {
   readonly searchedTo?: ReadonlyMap<number, SourcePosition>;
   /**
    * The creation time of each remote segment that has a checkpoint; 0 for a partition of a classic topic. If the remote topic was
-   * deleted and created again, the time differs, and the checkpoint does not apply. Absent if there are no checkpoints, and in
-   * records that isthmus 0.1 has written.
+   * deleted and created again, the time differs, and the checkpoint does not apply. With dedup windows, it has the segments
+   * that show copies only by their floors. Absent if it is empty, and in records that isthmus 0.1 has written.
    */
   readonly remoteCreatedAtMs?: Readonly<Record<number, number>>;
   /**

@@ -57,6 +57,21 @@ export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position
   return lastCopies.some((one) => one.segmentId === segmentId && hasReached(one.position, position));
 }
 
+/** A remote segment that shows copies: by the last one, or only by its floors. */
+export type CopyPlace = LastCopy | Pick<LastCopy, 'segmentId' | 'createdAtMs'>;
+
+/** The remote segments on which a cursor relies. With dedup windows, `remoteCreatedAtMs` has those that have only floors. */
+export function copyPlacesOf(
+  { lastCopies = [], remoteCreatedAtMs = {} }: CursorRecord,
+  hasWindows: boolean,
+): readonly CopyPlace[] {
+  const others = Object.entries(hasWindows ? remoteCreatedAtMs : {}).map(([id, createdAtMs]) => ({
+    segmentId: Number(id),
+    createdAtMs,
+  }));
+  return [...lastCopies, ...others];
+}
+
 /** How many cursors and notes of pruned segments are kept. */
 export const KEPT_PRUNED = 100;
 

@@ -212,6 +212,9 @@ export class Lanes implements LaneControl {
     const completeTo = this.chunking.completeTo(segmentId, send.position);
     if (completeTo !== undefined) send.completeTo = completeTo;
     else if (send.completeTo !== undefined) delete send.completeTo;
+    if (completeTo !== undefined && this.copies.dropsRepeats)
+      send.incomplete = this.chunking.incomplete(segmentId, send.position);
+    else if (send.incomplete !== undefined) delete send.incomplete;
   }
 
   /** Closes the lane to a sealed remote segment. */

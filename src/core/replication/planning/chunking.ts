@@ -12,6 +12,9 @@ import type { SegmentState } from '../segment/segment-state.js';
 /** How long a message waits for chunks that may be among lost entries, in milliseconds. It holds back the cursor and the pin. */
 const AFTER_LOSS_MS = 60_000;
 
+/** A send lists at most this number of incomplete messages, because the remote stores the list with each write. */
+const MAX_LISTED = 1_000;
+
 export class Chunking {
   /** Chunked messages that the remote has not fully stored yet, keyed by uuid, oldest first. */
   private readonly messages = new Map<string, ChunkedMessage>();
@@ -85,11 +88,19 @@ export class Chunking {
    */
   completeTo(segmentId: number, position: SourcePosition): SourcePosition | null | undefined {
     for (const message of this.messages.values()) {
-      if (message.segmentId !== segmentId || comparePositions(message.first, position) > 0) continue;
-      const last = message.records[message.numChunks - 1];
-      if (last === undefined || comparePositions(last.position, position) > 0) return message.before ?? null;
+      if (isIncomplete(message, segmentId, position)) return message.before ?? null;
     }
     return undefined;
+  }
+
+  /** The first chunks of all messages that are only partly sent as of `position`; undefined if they are too many. */
+  incomplete(segmentId: number, position: SourcePosition): SourcePosition[] | undefined {
+    const firsts: SourcePosition[] = [];
+    for (const message of this.messages.values()) {
+      if (isIncomplete(message, segmentId, position)) firsts.push(message.first);
+      if (firsts.length > MAX_LISTED) return undefined;
+    }
+    return firsts;
   }
 
   /** Notes that a chunk is stored on the remote. After the last chunk, the whole message counts as replicated. */
@@ -184,4 +195,10 @@ export class Chunking {
       record.message = undefined;
     }
   }
+}
+
+function isIncomplete(message: ChunkedMessage, segmentId: number, position: SourcePosition): boolean {
+  if (message.segmentId !== segmentId || comparePositions(message.first, position) > 0) return false;
+  const last = message.records[message.numChunks - 1];
+  return last === undefined || comparePositions(last.position, position) > 0;
 }

@@ -153,7 +153,7 @@ export class Planner {
     this.chunking.track(record, entry.metadata.chunk);
     const wait = this.lanesOf(path, remote);
     if (wait !== undefined) return wait;
-    if (this.isFoundChunk(record, entry, path)) return 'done';
+    if (this.isFoundChunk(record, entry, path) || this.isInWholeMessage(record, entry, remote)) return 'done';
     const done = this.storedOf(record, entry);
     if (done === 'all') {
       state.start.counters.foundStored++;
@@ -299,6 +299,19 @@ export class Planner {
       chunking.sending(record, path.segmentId);
       chunking.stored(record, message);
     }
+    return true;
+  }
+
+  /** If the entry is a chunk of a message that a sealed remote segment has in full, marks it as stored and returns true. */
+  private isInWholeMessage(record: EntryRecord, entry: Entry, remote: RemoteTopicLayout): boolean {
+    const { found, start } = this.state;
+    const { message } = record;
+    if (message === undefined) return false;
+    const done = found.withWholeMessage(message.first, record.position);
+    if (choosePath(entry, start.source, remote, { ...this.pathOptions, done }).kind !== 'skip') return false;
+    start.counters.foundStored++;
+    record.needsPlan = false;
+    this.chunking.stored(record, message);
     return true;
   }
 

@@ -3,7 +3,7 @@
  * from copies found on the remote. Unlike a watermark, a copy does not prove that
  * earlier entries are stored too.
  */
-import { comparePositions, isSameEntry } from '../../dedup/index.js';
+import { comparePositions, type DedupFloor, hasWholeMessage, isSameEntry } from '../../dedup/index.js';
 import {
   type Entry,
   entryKey,
@@ -123,9 +123,9 @@ interface PlacedCopy extends FoundCopy {
   readonly segmentId: number;
 }
 
-interface Floor {
-  readonly range: HashRange;
-  readonly watermark: SourcePosition;
+interface Floor extends DedupFloor {
+  /** False for the watermark of a segment, which does not say which chunked messages are incomplete. */
+  readonly knowsChunks: boolean;
 }
 
 const ALL_BUCKETS: HashRange = FULL_RANGE;
@@ -138,7 +138,20 @@ export class KnownCopies {
 
   /** Records a remote segment's watermark, which applies only to keys in the given hash range. */
   addWatermark(range: HashRange, watermark: SourcePosition): void {
-    this.floors.push({ range, watermark });
+    this.floors.push({ range, watermark, knowsChunks: false });
+  }
+
+  addFloor(floor: DedupFloor): void {
+    this.floors.push({ ...floor, knowsChunks: true });
+  }
+
+  /** The keys for which an earlier remote segment has a chunk, and all other chunks of the message that begins at `first`. */
+  withWholeMessage(first: SourcePosition, chunk: SourcePosition): readonly Rectangle[] {
+    return this.floors
+      .filter(
+        (floor) => floor.knowsChunks && hasWholeMessage(floor, first) && comparePositions(chunk, floor.watermark) <= 0,
+      )
+      .map(({ range }) => ({ range, buckets: ALL_BUCKETS }));
   }
 
   addCopies(copies: readonly FoundCopy[], segmentId: number): void {

@@ -27,8 +27,8 @@ export class Watermarks implements RemoteCopies {
     return { segmentId, checkpoint: undefined };
   }
 
-  opened(lane: Lane, { watermark, lastPosition }: Opened): boolean {
-    const known = later(watermark, this.sealedUpTo);
+  opened(lane: Lane, { watermark, floors = [], lastPosition }: Opened): boolean {
+    const known = floors.reduce((last, floor) => later(last, floor.watermark), later(watermark, this.sealedUpTo));
     if (known !== undefined && (lastPosition === undefined || comparePositions(whole(known), lastPosition) > 0)) {
       const last = lastPosition === undefined ? 'nothing' : `up to ${formatSourcePosition(lastPosition)}`;
       // Stop, because the source was rebuilt and the remote would take its new entries for duplicates.
@@ -37,6 +37,7 @@ export class Watermarks implements RemoteCopies {
       return false;
     }
     this.add(lane.segmentId, watermark);
+    for (const floor of floors) this.state.found.addFloor(floor);
     return true;
   }
 

@@ -1,5 +1,6 @@
 /** What goes into and comes out of the state machine that replicates a segment: options, events, effects and reports. */
 
+import type { DedupFloor } from '../../dedup/index.js';
 import type { Codecs, DecodeLimits, SourcePosition } from '../../entry/index.js';
 import type { HashRange } from '../../ring/index.js';
 import type { MoveOptions, SourceSegment } from '../../routing/index.js';
@@ -169,6 +170,8 @@ export type SegmentEvent =
       readonly laneId: number;
       /** The remote segment's watermark. Absent if it has stored no entry of the source segment. */
       readonly watermark?: SourcePosition | undefined;
+      /** What the segments before the remote segment have stored after its watermark. */
+      readonly floors?: readonly DedupFloor[] | undefined;
       /**
        * The last position of the source segment, fetched after the remote reported its watermark. If the watermark is higher, the
        * source has lost entries that it once sent, for example because its cluster was rebuilt.

@@ -1,19 +1,45 @@
 /** Keeps a dedup window from growing with each split, merge and new topic of its sources. */
 import type { DedupSnapshot } from '../../core/dedup/index.js';
 import { overlaps } from '../../core/ring/index.js';
+import type { Limits } from './limits.js';
 
 /** A window keeps so many replaced source segments, in case a frozen process sends their entries again. */
 const MAX_REPLACED = 128;
 /** The form of `producerKey` for a segment with a creation time. */
 const SOURCE = /^(.*)\.\d+@(\d+)$/s;
 
+/** Returns the window to store in place of `before`. */
+export function keptWindow(window: DedupSnapshot, before: DedupSnapshot, { windowBytes }: Limits): DedupSnapshot {
+  return withinBytes(withoutOldSources(window, before), windowBytes);
+}
+
+/**
+ * Gives up the floors of the oldest producers, and then the lists of incomplete messages, until the window fits. A crash can then
+ * store messages twice. But a record that the storage refuses would stop all writes to its segment.
+ */
+export function withinBytes(window: DedupSnapshot, maxBytes: number): DedupSnapshot {
+  if (maxBytes === Number.POSITIVE_INFINITY || (window.floors ?? window.incomplete) === undefined) return window;
+  let excess = bytesOf(window) - maxBytes;
+  if (excess <= 0) return window;
+  const newest = <T>(member: Readonly<Record<string, T>> = {}) => {
+    const kept = Object.entries(member);
+    while (excess > 0 && kept.length > 0) excess -= bytesOf(kept.shift()) - '[]'.length;
+    return Object.fromEntries(kept);
+  };
+  return { ...window, floors: newest(window.floors), incomplete: newest(window.incomplete) };
+}
+
+const bytesOf = (json: unknown): number => Buffer.byteLength(JSON.stringify(json));
+
 /**
  * Removes the oldest source segments that are replaced. A segment is replaced if a later one of the same cluster, with keys in
  * common, has sent entries: a replicator starts that one only when the earlier one is drained.
  */
-export function withoutOldSources(window: DedupSnapshot, before: DedupSnapshot): DedupSnapshot {
-  const names = Object.keys(window.producers);
-  if (names.length <= MAX_REPLACED || names.length === Object.keys(before.producers).length) return window;
+function withoutOldSources(window: DedupSnapshot, before: DedupSnapshot): DedupSnapshot {
+  // A producer with only floors has a source range too.
+  const names = Object.keys(window.sourceRanges ?? {});
+  const hasNewProducer = Object.keys(window.producers).length !== Object.keys(before.producers).length;
+  if (names.length <= MAX_REPLACED || !hasNewProducer) return window;
   const sources = names.flatMap((name) => {
     const [[, cluster, createdAtMs] = [], range] = [SOURCE.exec(name) ?? undefined, window.sourceRanges?.[name]];
     return cluster === undefined || range === undefined
