@@ -35,8 +35,8 @@ export interface ReplicatedTopics {
   keep(topic: string, name: string, partition: Segment, after: SourcePosition | undefined): Promise<void>;
   /** Removes that subscription from all partitions. Returns false if `known` does not have it. */
   release(topic: string, name: string, known: Replication | undefined): Promise<boolean>;
-  /** The subscriptions of the audit, on the partitions that answer. Sizes and ages are read only where a quota limits them. */
-  auditBacklogs(topic: string): Promise<readonly AuditBacklog[]>;
+  /** The subscriptions of the audit or of another prefix, on the partitions that answer. Sizes and ages are read only under a quota. */
+  auditBacklogs(topic: string, otherPrefix?: string): Promise<readonly AuditBacklog[]>;
   /** Moves such a subscription to the end of its partition. */
   giveWay(backlog: AuditBacklog): Promise<void>;
 }

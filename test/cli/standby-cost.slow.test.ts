@@ -1,5 +1,6 @@
 /** What the follower of classic topics reads and asks, and which properties it stores. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { PulsarAdmin, TOO_LARGE } from '../../src/adapters/pulsar/admin/index.js';
 import { PulsarFollowedTopic } from '../../src/adapters/pulsar/subscriptions/index.js';
 import { parseStored, propertiesOf } from '../../src/adapters/pulsar/subscriptions/stored-properties.js';
 import { routeBetween } from '../world/broker/replication.js';
@@ -63,6 +64,43 @@ it('the standby of an idle topic is asked in one of five rounds', () =>
     const fetches = vi.spyOn(PulsarFollowedTopic.prototype, 'partitions');
     await wait(60);
     expect(fetches.mock.contexts.filter((one) => (one as PulsarFollowedTopic).cluster === 'west')).toHaveLength(4);
+  }));
+
+it('the partitions are asked one by one if their cursors do not fit into one answer', () =>
+  onStage({}, async ({ east, west, run }) => {
+    const { read } = PulsarAdmin.prototype;
+    vi.spyOn(PulsarAdmin.prototype, 'read').mockImplementation(async function (this: PulsarAdmin, path, ...rest) {
+      return path.endsWith('partitioned-internalStats')
+        ? { type: 'unavailable', reason: TOO_LARGE }
+        : read.call(this, path, ...rest);
+    });
+    east.publish('m', 4);
+    east.consume('m1');
+    run();
+    await wait(20);
+    expect(west.open).toEqual(['m1']);
+  }));
+
+it('near a quota, a mirror gives up what the active cluster does not have, and reports a backlog that consumers need', () =>
+  onStage({ isOneWay: true, partitions: 0 }, async ({ east, west, program: start }) => {
+    const log: string[] = [];
+    const program = start(log);
+    west.setPolicies({ backlogQuota: { policy: 'producer_request_hold', limitSize: 10_000, limitTime: -1 } });
+    east.connect();
+    await wait(20);
+    west.publish('local', 1);
+    for (let i = 0; i < 80; i++, await wait(2)) {
+      east.consume();
+      east.publish(`m${i}.`, 2);
+      expect(west.partitions[0]?.isOverQuota).toBe(false);
+    }
+    await wait(4);
+    expect(west.open).toEqual(['m79.0', 'm79.1']);
+    expect(log.join()).toContain('has given up entries that east does not have: 1');
+    east.publish('backlog', 150);
+    await wait(30);
+    expect(west.open).toContain('m79.0');
+    expect(program.status().topics[0]?.subscriptions[0]?.failure).toContain('near its backlog quota');
   }));
 
 it("the properties of an application are written back, and those of the broker's bucket tracker are not", () => {

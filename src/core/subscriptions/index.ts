@@ -48,6 +48,7 @@ export {
   prefixOf,
   rangeOfEntry,
   unionOf,
+  withoutRanges,
 } from './position-ranges.js';
 export * from './segment-progress.js';
 export * from './source-cursor.js';

@@ -42,10 +42,29 @@ export class ClassicFollowing {
           place: { topic },
           message: `the active cluster of the subscription ${name} is now ${cluster}`,
         });
+      const onGivenUp = (name: string, from: string, to: string, entries: number) => {
+        const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that ${from} does not have: ${entries}`;
+        emit({ type: 'notice', place: { topic, from, to }, message });
+      };
+      const backlogsOf = async (cluster: string, prefix: string) =>
+        (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
       const { leads } = this;
       this.followers.set(
         topic,
-        new ClassicFollower({ topic, topics, subscriptions, active, leads, turns, onBegun, onActive, clock, random }),
+        new ClassicFollower({
+          topic,
+          topics,
+          subscriptions,
+          active,
+          leads,
+          turns,
+          onBegun,
+          onActive,
+          onGivenUp,
+          backlogsOf,
+          clock,
+          random,
+        }),
       );
     }
   }

@@ -198,7 +198,7 @@ export class ClassicAdmin {
     return this.requests.change({ method: 'POST', path, body: actions, as: 'layout' });
   }
 
-  private partitionCount(topic: string): Reply<number> {
+  partitionCount(topic: string): Reply<number> {
     return this.requests.read(`${persistentPath(topic)}/partitions`, (value) => reader(PARTITIONS)(value).partitions);
   }
 

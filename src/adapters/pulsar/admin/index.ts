@@ -3,6 +3,7 @@ export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
 export { objectOf, resultOf, texts } from './answers.js';
 export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
+export { TOO_LARGE } from './exchange.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
 export {
   type BacklogQuota,

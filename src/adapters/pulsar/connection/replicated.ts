@@ -49,7 +49,7 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
     },
     auditStore: (topic, from) => cluster.state.audit(storeOf(`persistent://${topic}`, from, cluster.name)),
     keep: (topic, name, segment, after) => keep(cluster, segmentTopic(topic, segment), auditPrefix + name, after),
-    auditBacklogs: (topic) => auditBacklogs(admin, topic, auditPrefix),
+    auditBacklogs: (topic, otherPrefix) => auditBacklogs(admin, topic, otherPrefix ?? auditPrefix),
     giveWay: (backlog) => giveWay(admin, backlog),
     async release(topic, name, known) {
       if (!known?.subscriptions.has(auditPrefix + name)) return false;

@@ -4,7 +4,7 @@ import { namespaceOf } from '../../../core/selection/index.js';
 import type { Stored, Usage } from '../../../core/subscriptions/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../../ports/index.js';
-import { COMPACTION, EARLIEST, objectOf, persistentPath, subscriptionInPath } from '../admin/index.js';
+import { COMPACTION, EARLIEST, objectOf, persistentPath, subscriptionInPath, TOO_LARGE } from '../admin/index.js';
 import { CLIENT_VERSION, reasonOf } from '../protocol/index.js';
 import { RepeatedReads } from '../reading/index.js';
 import { required } from '../topic/index.js';
@@ -33,6 +33,8 @@ type Connection = Omit<PositionOptions, 'cluster' | 'topic'> & Record<'name' | '
 export class PulsarFollowedTopic implements FollowedTopic {
   readonly cluster: string;
   private isPartitioned = true;
+  /** True if the cursors of all partitions do not fit into one answer. */
+  private isLarge = false;
   private readonly readers = new Map<string, RepeatedReads>();
   /** By partition. A topic that was created again begins with another ledger. */
   private readonly created = new Map<number, { readonly ledgerId: bigint | undefined; readonly atMs: number }>();
@@ -64,12 +66,15 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   async partitions(): ReturnType<FollowedTopic['partitions']> {
     const { admin } = this.options;
+    if (this.isLarge) return this.eachPartition();
     const path = persistentPath(this.topic);
     const all = await admin.read(`${path}/partitioned-internalStats`, (value) =>
       Object.entries(objectOf(objectOf(value).partitions)).map(([name, one]) =>
         this.partitionOf(Number(name.split('-').at(-1)), one),
       ),
     );
+    this.isLarge = all.type === 'unavailable' && all.reason.includes(TOO_LARGE);
+    if (this.isLarge) return this.eachPartition();
     this.isPartitioned = all.type !== 'notFound';
     if (this.isPartitioned) return new Map(required(all, this.cluster));
     return new Map([
@@ -135,6 +140,19 @@ export class PulsarFollowedTopic implements FollowedTopic {
   async expiryMs(): Promise<number | undefined> {
     const minutes = await this.expiries.minutes(namespaceOf(this.topic.replace('persistent://', '')));
     return minutes === 'unknown' ? undefined : minutes * 60_000 || Number.POSITIVE_INFINITY;
+  }
+
+  private async eachPartition(): ReturnType<FollowedTopic['partitions']> {
+    const { admin } = this.options;
+    const count = required(await admin.classic.partitionCount(this.topic), this.cluster);
+    const found: (readonly [number, ClassicPartition])[] = [];
+    for (let id = 0; id < count; id++) {
+      const one = await admin.read(`${persistentPath(this.nameOf(id))}/internalStats`, (value) =>
+        this.partitionOf(id, value),
+      );
+      if (one.type !== 'notFound') found.push(required(one, this.cluster));
+    }
+    return new Map(found);
   }
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, ClassicPartition] {

@@ -13,6 +13,11 @@ import {
   sample,
 } from './twins.js';
 
+/** The search reads the backlog of the source, which must cost less than it saves. */
+export function isWorthSearching(source: ClassicSide, destination: ClassicSide): boolean {
+  return entriesIn(destination, allOf(destination)) > 2 * entriesIn(source, openOn(source)) + SAMPLE_ENTRIES;
+}
+
 /**
  * Returns a position of the destination up to which the source needs no message; undefined for the first entry. `lagging` has the
  * clusters whose replicators have not sent everything to the source, each with how far it is. The source's facts must be the newest.
@@ -23,8 +28,6 @@ export function* startOfMirror(
   lagging: ReadonlyMap<string, SourcePosition | undefined>,
 ): Reading<SourcePosition | undefined> {
   const backlog = entriesIn(source, openOn(source));
-  // The search reads the backlog, which must cost less than it saves.
-  if (entriesIn(destination, allOf(destination)) <= 2 * backlog + SAMPLE_ENTRIES) return undefined;
   const firstOpen = yield* firstOpenOf(source);
   if (firstOpen === undefined) return undefined;
   const limits = new Map(lagging);

@@ -51,6 +51,8 @@ export interface ClassicPlan {
   readonly skips: boolean;
   /** True if an open transaction has kept this plan from reading any new entry of the destination. */
   readonly isBlocked: boolean;
+  /** True if the destination has a backlog, and the plan leaves its first entry. */
+  readonly isStill: boolean;
   /** The marks that the destination needs, whether they are stored or not. */
   readonly marks: Marks;
 }
@@ -134,6 +136,7 @@ export class ClassicTransfer {
     // A cumulative acknowledgement would undo a rewind that an operator makes during this round.
     const upTo = isAll ? runs.findLast(([, last]) => hasReached(prefixOf(this.expected), last))?.[1] : undefined;
     const plan = new SegmentPlan(ledgers, acknowledged, unionOf(upTo ? [[undefined, upTo]] : [], runs));
+    const [first] = openRuns(acknowledged, ledgers);
     return {
       acknowledgements: () => plan.acknowledgements(),
       added: runs.length > 0 ? added : [],
@@ -145,6 +148,7 @@ export class ClassicTransfer {
       lacksPositions: this.lacksPositions,
       skips: this.skips,
       isBlocked: this.isBlocked,
+      isStill: first !== undefined && !rangeAt(added, { ledgerId: first.ledgerId, entryId: first.first }),
       marks: laterMarks(this.marks, isAll ? { lost: this.lastLost() } : { unproven: prefixOf(acknowledged) }),
     };
   }

@@ -100,7 +100,10 @@ export class ClusterView {
     });
   }
 
-  acknowledge(plans: readonly (ClassicPlan & { name: string; partition: number })[], way: 'brief' | 'stored') {
+  acknowledge(
+    plans: readonly (Pick<ClassicPlan, 'acknowledgements' | 'added'> & { name: string; partition: number })[],
+    way: 'brief' | 'stored',
+  ) {
     const send = async ({ name, partition, acknowledgements, added }: (typeof plans)[number]) => {
       const history = this.of(name).histories.get(partition);
       history?.wrote([]);

@@ -2,6 +2,7 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import {
   type Activation,
+  isWorthSearching,
   openRuns,
   prefixOf,
   type Role,
@@ -19,12 +20,14 @@ import { runReadings } from './reads.js';
  * With `searched`, a mirror begins after the messages that are only retained. Returns false if no partition has lacked it.
  */
 export async function createMissing(
-  { from, to, options }: StandbyDirection,
+  direction: StandbyDirection,
   name: string,
   { active, term, setting }: Activation,
-  { sources, earlier }: Snapshot,
+  snapshot: Snapshot,
   start: 'earliest' | 'searched',
 ): Promise<boolean> {
+  const { from, to, options } = direction;
+  const { sources, earlier } = snapshot;
   const standby = to.of(name);
   const isMirror = !standby.exists || standby.role?.mirror !== undefined;
   const isCreated = !standby.exists || standby.role?.isCreated;
@@ -32,16 +35,9 @@ export async function createMissing(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
   );
   const create = async ([id, there]: (typeof lacking)[number]) => {
-    const lagging = new Map<string, SourcePosition | undefined>();
-    for (const [origin, partitions] of earlier) {
-      const { replicated, ledgers = [] } = partitions?.get(id) ?? {};
-      const passed = replicated?.get(from.cluster);
-      if (partitions === undefined || (passed && openRuns(passed, ledgers).length > 0))
-        lagging.set(origin, prefixOf(passed ?? []));
-    }
-    const search = startOfMirror(sideOf(from.cluster, name, sources.get(id)), sideOf(to.cluster, name, there), lagging);
-    const [after] =
-      isMirror && start === 'searched' ? await runReadings([from.topic, to.topic], id, [search], options) : [];
+    const isWorthIt = isWorthSearching(sideOf(from.cluster, name, sources.get(id)), sideOf(to.cluster, name, there));
+    const after =
+      isMirror && start === 'searched' && isWorthIt ? await searchStart(direction, name, id, snapshot) : undefined;
     const mirror = isMirror ? { newestLedger: there.newestLedger, departed: 0 } : undefined;
     const properties = from.of(name).shown.get(id)?.properties;
     await to.topic.create(name, id, after, {
@@ -52,6 +48,28 @@ export async function createMissing(
   };
   await allEnded(lacking.map((one) => options.turns.run(() => create(one))));
   return lacking.length > 0;
+}
+
+/** Returns a position of the destination up to which the source needs no message. */
+export async function searchStart(
+  { from, to, options }: StandbyDirection,
+  name: string,
+  id: number,
+  { sources, earlier }: Snapshot,
+): Promise<SourcePosition | undefined> {
+  const lagging = new Map<string, SourcePosition | undefined>();
+  for (const [origin, partitions] of earlier) {
+    const { replicated, ledgers = [] } = partitions?.get(id) ?? {};
+    const passed = replicated?.get(from.cluster);
+    if (partitions === undefined || (passed && openRuns(passed, ledgers).length > 0))
+      lagging.set(origin, prefixOf(passed ?? []));
+  }
+  const search = startOfMirror(
+    sideOf(from.cluster, name, sources.get(id)),
+    sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id)),
+    lagging,
+  );
+  return (await runReadings([from.topic, to.topic], id, [search], options))[0];
 }
 
 export function storeRoles(

@@ -33,3 +33,7 @@ function doubtOf({ topic, name, from, to }: Place): string {
 export function orphanReason({ name, from, to }: Place): string {
   return `the active cluster ${from} lacks the subscription, so its backlog on ${to} grows. If no application needs ${name} any more, unsubscribe it on ${to} too`;
 }
+
+export function quotaReason({ from, to }: Place): string {
+  return `the subscription on ${to} is near its backlog quota. Let the consumers on ${from} catch up, or raise the quota on ${to}`;
+}

@@ -1,20 +1,19 @@
 /** The rounds of the follower in one direction, and the lines of the status that they yield. */
 import { messageOf } from '../../../core/errors.js';
 import { grantOf, isStillMirror } from '../../../core/subscriptions/index.js';
-import type { Clock } from '../../../ports/index.js';
 import type { FollowedSubscription } from '../follower.js';
-import { type Planned, type StandbyDirection, sumOf } from './direction.js';
+import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
-import { orphanReason, reasonOf } from './reasons.js';
+import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
+import { orphanReason, quotaReason, reasonOf } from './reasons.js';
 import { areLinked, type Roles } from './roles.js';
 
-export interface RoundsOptions {
+export interface RoundsOptions extends ReliefOptions {
   readonly topic: string;
   readonly subscriptions: readonly string[];
   readonly leads: (cluster: string) => boolean;
   /** Called when a subscription begins to follow in a direction. */
   readonly onBegun: (subscription: string, from: string, to: string) => void;
-  readonly clock: Clock;
 }
 
 export const ROUND_MS = 3_000;
@@ -38,13 +37,16 @@ export class Rounds {
   /** The running round, and those that wait for it. */
   private due = 0;
   private quiet = { rounds: 0, state: '' };
+  private readonly relief: QuotaRelief;
   private markedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     readonly direction: StandbyDirection,
     private readonly roles: Roles,
     private readonly options: RoundsOptions,
-  ) {}
+  ) {
+    this.relief = new QuotaRelief(direction, options);
+  }
 
   lines(): readonly FollowedSubscription[] {
     const { from, to } = this.direction;
@@ -134,7 +136,7 @@ export class Rounds {
     if (quiet.state !== stateOf()) this.quiet = { rounds: 0, state: stateOf() };
     const names = wanted.filter((name) => this.isDue(name));
     await direction.survey(names, snapshot);
-    await this.apply(names, atMs);
+    await this.apply(names, snapshot, atMs);
   }
 
   private keepLines(names: readonly string[], atMs: number): void {
@@ -142,7 +144,7 @@ export class Rounds {
     for (const name of names) this.known.set(name, { ...this.known.get(name), atMs });
   }
 
-  private async apply(names: readonly string[], atMs: number): Promise<void> {
+  private async apply(names: readonly string[], snapshot: Snapshot, atMs: number): Promise<void> {
     const { direction, roles } = this;
     const { from, to } = direction;
     const planAll = () => new Map(names.filter((name) => this.isDue(name)).map((name) => [name, this.plan(name)]));
@@ -163,7 +165,11 @@ export class Rounds {
     });
     for (const [name, plans] of all) {
       const repeats = sumOf(plans, 'messages') + sumOf(plans, 'doubted') + sumOf(plans, 'unproven');
-      const failure = roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, this.placeOf(name));
+      const place = this.placeOf(name);
+      const quota = await this.relief
+        .run(name, plans, snapshot)
+        .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf);
+      const failure = roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, place) ?? quota;
       const isFlowing = sumOf(plans, 'entries') > 0;
       if (isFlowing) this.quiet.rounds = 0;
       if (this.known.get(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
