@@ -161,6 +161,19 @@ describe('a mirror', () => {
     expect(east.open).toEqual([]);
   });
 
+  story('with an idle consumer is a problem only while that holds acknowledgements up', {}, async (stage) => {
+    const program = await stopWithBacklog(stage);
+    stage.west.connect();
+    await wait(20);
+    expect(lineOf(program)).toMatchObject({ from: 'east', repeats: 0, failure: undefined });
+    stage.east.consume();
+    await wait(7);
+    expect(lineOf(program)?.failure).toBe('consumers are connected on the standby west');
+    stage.west.disconnect();
+    await wait(10);
+    expect([stage.west.open, lineOf(program)?.failure]).toEqual([[], undefined]);
+  });
+
   story('is reported when the active cluster has lost the subscription', {}, async (stage) => {
     const program = await stopWithBacklog(stage);
     for (const partition of stage.east.partitions) partition.unsubscribe('billing');

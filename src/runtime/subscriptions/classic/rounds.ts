@@ -37,6 +37,8 @@ export class Rounds {
   /** The running round, and those that wait for it. */
   private due = 0;
   private quiet = { rounds: 0, state: '' };
+  /** The subscriptions whose acknowledgements wait until the consumers of the standby leave. */
+  private readonly heldUp = new Set<string>();
   private readonly relief: QuotaRelief;
   private markedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -99,7 +101,8 @@ export class Rounds {
     const { from, to } = this.direction;
     if ((from.failure ?? to.failure) !== undefined) return from.failure ?? to.failure;
     if (!from.of(name).exists) return orphanReason(this.placeOf(name));
-    if (to.of(name).hasConsumers) {
+    if (!to.of(name).hasConsumers) this.heldUp.delete(name);
+    else if (from.of(name).hasConsumers || this.heldUp.has(name)) {
       const where = from.of(name).hasConsumers ? `${from.cluster} and on` : 'the standby';
       return `consumers are connected on ${where} ${to.cluster}`;
     }
@@ -156,6 +159,10 @@ export class Rounds {
     if (isOld || (resumes && to.lookedAtMs < atMs)) {
       await to.look();
       all = planAll();
+    }
+    for (const [name, plans] of all) {
+      if (to.of(name).hasConsumers && plans.some(({ added }) => added.length > 0)) this.heldUp.add(name);
+      if (!this.isDue(name)) all.delete(name);
     }
     const isMarkDue = atMs - this.markedAtMs >= MARKS_MS;
     if (isMarkDue) this.markedAtMs = atMs;
