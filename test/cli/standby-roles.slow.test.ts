@@ -273,6 +273,17 @@ describe('a subscription that is no mirror', () => {
   );
 });
 
+story('a failback needs no confirmation if isthmus has watched the consumers', {}, async (stage) => {
+  const { east, west, command } = stage;
+  await stopWithBacklog(stage);
+  west.connect();
+  west.consume('m2', 'm3');
+  while (east.open.length === 4) await wait(0.1);
+  west.consume('m3');
+  west.disconnect();
+  expect([(await command(SETTLE)).code, east.open]).toEqual([0, ['m3']]);
+});
+
 story('the log has one line for each change of the active cluster', {}, async ({ east, west, program }) => {
   const log: string[] = [];
   program(log);

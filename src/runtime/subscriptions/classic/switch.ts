@@ -9,6 +9,7 @@ import { ClusterView, sideOf } from './cluster-view.js';
 import { StandbyDirection, sumOf } from './direction.js';
 import { createMissing, storeRoles } from './mirrors.js';
 import { runReadings } from './reads.js';
+import { ROUND_MS } from './rounds.js';
 
 export interface ClassicSwitchOptions {
   readonly from: FollowedTopic;
@@ -38,6 +39,8 @@ export interface ClassicSwitchResult extends SwitchResult {
 
 const POLL_MS = 200;
 const QUIET_MS = 2_000;
+/** A round of the follower, and the time that it takes. */
+const FOLLOWER_MS = ROUND_MS + 1_500;
 const PARTITIONS_AT_ONCE = 16;
 
 /** Carries the acknowledgements, makes `to` the active cluster, and `from` its mirror. */
@@ -84,7 +87,9 @@ class Attempt {
   async switch(): Promise<ClassicSwitchResult> {
     const { from, to, name } = this;
     const { isDryRun, isForced, storedRanges, confirm } = this.options;
-    const differences = await this.compare(await this.refuseRunning());
+    const partitions = await this.refuseRunning();
+    if (!isDryRun) await this.letFollowerFinish();
+    const differences = await this.compare(partitions);
     const missing = sumOf(differences, 'missing');
     const skipped = sumOf(differences, 'skipped');
     const direction = new StandbyDirection(from, to, this.reading);
@@ -130,6 +135,14 @@ class Attempt {
     await from.acknowledge(plans, 'stored');
     await this.changeRoles('declared');
     return sumOf(plans, 'messages');
+  }
+
+  /** A running follower has evidence for the last acknowledgements, and this command has none. Waiting saves the question. */
+  private async letFollowerFinish(): Promise<void> {
+    await this.to.look();
+    const { role } = this.to.of(this.name);
+    if (role?.active === this.from.cluster && role.mirror === undefined)
+      await this.options.clock.sleep(FOLLOWER_MS, this.options.signal);
   }
 
   private get latest() {
