@@ -41,6 +41,14 @@ export class IsthmusError extends Error {
   ) {
     super(message, options);
   }
+
+  /** @internal Lets `instanceof` accept the errors of another copy of this class, such as that of the CommonJS build. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: subclasses inherit this method, and must not accept each IsthmusError.
+    const { prototype } = this;
+    if (prototype === IsthmusError.prototype && isError(value) && value.name === 'IsthmusError') return 'code' in value;
+    return Object.prototype.isPrototypeOf.call(prototype, value as object);
+  }
 }
 
 /** Thrown for data that a later version of isthmus has written, in a format that this version cannot read. */
@@ -90,9 +98,14 @@ export function checkInteger(
   throw new IsthmusError(code, `${name} is ${show(value)}: must be ${rule}`);
 }
 
+/** Also true for an error of another realm. In Jest, all errors of Node's own modules are such. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+}
+
 /** The message of a caught value. The value need not be an `Error`. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 /** True for a JSON object. */

@@ -276,7 +276,8 @@ function textOf(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(textOf).join(', ')}]`;
-  const members: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value);
+  // In Jest, a map from `structuredClone` is no instance of `Map`.
+  const members = Symbol.iterator in value ? [...(value as Map<unknown, unknown>)] : Object.entries(value);
   const texts = members.flatMap(([key, member]) => (member === undefined ? [] : `${textOf(key)}: ${textOf(member)}`));
   return `{${texts.sort().join(', ')}}`;
 }

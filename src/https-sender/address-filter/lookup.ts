@@ -2,7 +2,9 @@
  * Applies the address guard inside a connection, as the `lookup` function of a socket or agent. The socket connects to the
  * checked addresses without a second name resolution, which an attacker could answer differently (DNS rebinding).
  */
+
 import { isIP, type LookupFunction } from 'node:net';
+import { isError } from '../../core/errors.js';
 import { canonicalHost } from './canonical.js';
 import type { Guard, RefusalReason } from './guard.js';
 
@@ -49,7 +51,7 @@ export function guardTarget(
         else if (all) callback(null, wanted);
         else callback(null, first.address, first.family);
       },
-      (error: unknown) => callback(error instanceof Error ? error : new Error(String(error)), '', 0),
+      (error: unknown) => callback(isError(error) ? error : new Error(String(error)), '', 0),
     );
   };
   return { host, port: target.port, lookup };
