@@ -7,6 +7,14 @@ const MAX_DEPTH = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
+/** The error for a request whose body the host's server has read, and has not passed on. */
+export function consumedBody(): IsthmusError {
+  return new IsthmusError(
+    'invalidOperation',
+    'a body parser has read the request before the handler: mount the handler before that parser; in Fastify, use `removeAllContentTypeParsers`',
+  );
+}
+
 /**
  * Returns the bytes of a body. If the content-length header or the received bytes exceed `maxBytes`, stops reading and returns
  * undefined. Rejects when the stream breaks.

@@ -10,11 +10,11 @@ import {
   type RefusedTopic,
   readExchangeRequests,
 } from '../../core/convergence/index.js';
-import { checkInteger, isRecord, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { callHost } from '../../platform/index.js';
 import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
 import { bearerIdentity } from './bearer.js';
-import { parseJson, readLimited } from './body.js';
+import { consumedBody, parseJson, readLimited } from './body.js';
 import { CopyHandler } from './copy-handler.js';
 import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';
 import { CALL_ERRORS, CONTENT_TYPE } from './messages.js';
@@ -48,7 +48,7 @@ export interface HttpExchangeHandlerOptions {
   readonly leaderUrl?: (topic: string) => string | undefined;
   /**
    * Called with the error if `handler` or a store of `copies` fails. The caller gets status 500, and for a store also the first line
-   * of the message, so that the status of the sending cluster names the cause.
+   * of the message, so that the status of the sending cluster names the cause. Also called if a body parser has consumed a request.
    */
   readonly onError?: (error: unknown) => void;
 }
@@ -82,6 +82,18 @@ export function createHttpExchangeHandler(
   const identify = bearerIdentity(options.credentials);
   const report = (error: unknown) => callHost('onError', () => onError?.(error));
   const copyHandler = copies && new CopyHandler(copies, maxCopyBytes, report);
+
+  async function readBody(request: Request, maxBytes: number, option: string): Promise<Uint8Array> {
+    const reading = request.bodyUsed ? Promise.reject(consumedBody()) : readLimited(request, maxBytes);
+    const bytes = await reading.catch((error: unknown) => {
+      if (!(error instanceof IsthmusError)) throw new Refusal('invalidRequest', 'the body was cut off');
+      report(error);
+      throw new Refusal('internal', error.message);
+    });
+    if (bytes === undefined)
+      throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes (\`${option}\` of this handler)`);
+    return bytes;
+  }
 
   async function answerCopy(from: string, request: Request): Promise<Response> {
     if (copyHandler === undefined)
@@ -154,15 +166,6 @@ function checkContent({ headers }: Request): void {
 }
 
 const trimmed = (text: string): string => text.trim();
-
-async function readBody(request: Request, maxBytes: number, option: string): Promise<Uint8Array> {
-  const bytes = await readLimited(request, maxBytes).catch(() => {
-    throw new Refusal('invalidRequest', 'the body was cut off');
-  });
-  if (bytes === undefined)
-    throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes (\`${option}\` of this handler)`);
-  return bytes;
-}
 
 /** Parses a layout exchange request. Refuses it if it has no topics or too many, or if the caller impersonates a cluster. */
 function readCall(bytes: Uint8Array, from: string, maxTopics: number): (ExchangeRequest | RefusedTopic)[] {

@@ -5,6 +5,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parseUrl } from '../../platform/index.js';
+import { consumedBody } from './body.js';
 
 /**
  * How long the server keeps reading and discarding a request body after an early response, in milliseconds. Then it closes the
@@ -12,7 +13,10 @@ import { parseUrl } from '../../platform/index.js';
  */
 const DISCARD_MS = 5_000;
 
-/** Adapts a fetch-style handler to node:http. A client disconnect aborts the request's signal; a rejection gives status 500. */
+/**
+ * Adapts a fetch-style handler to node:http, Express or Fastify. If a parser has read the request, the handler gets the bytes or
+ * the JSON in `req.body`. A client disconnect aborts the request's signal; a rejection gives status 500.
+ */
 export function nodeListener(
   handler: (request: Request) => Promise<Response>,
 ): (req: IncomingMessage, res: ServerResponse) => void {
@@ -65,6 +69,7 @@ function requestOf(req: IncomingMessage, res: ServerResponse, signal: AbortSigna
  * answer can still be sent. Once the answer was sent, reading fails.
  */
 function bodyOf(req: IncomingMessage, res: ServerResponse): ReadableStream<Uint8Array> {
+  if (req.readableEnded) return parsedBodyOf(req);
   let isOpen = true;
   return new ReadableStream<Uint8Array>(
     {
@@ -90,6 +95,22 @@ function bodyOf(req: IncomingMessage, res: ServerResponse): ReadableStream<Uint8
       cancel() {
         isOpen = false;
         req.pause();
+      },
+    },
+    { highWaterMark: 0 },
+  );
+}
+
+/** The body that a parser has left in `req.body`. Only JSON is encoded again, because binary data does not survive decoding. */
+function parsedBodyOf({ body, headers }: IncomingMessage & { readonly body?: unknown }): ReadableStream<Uint8Array> {
+  const isJson = body !== undefined && /^application\/json\s*(;|$)/i.test(headers['content-type'] ?? '');
+  return new ReadableStream<Uint8Array>(
+    {
+      pull(controller) {
+        if (body instanceof Uint8Array) controller.enqueue(body);
+        else if (isJson) controller.enqueue(Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)));
+        else throw consumedBody();
+        controller.close();
       },
     },
     { highWaterMark: 0 },

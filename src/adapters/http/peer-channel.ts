@@ -10,7 +10,7 @@ import {
   type RefusedTopic,
   readExchangeResults,
 } from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isError, isRecord, show } from '../../core/errors.js';
 import { parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
@@ -77,13 +77,30 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
     return `more than ${MAX_REDIRECTS} redirects`;
   }
 
-  async function call(peer: Peer, requests: readonly ExchangeRequest[], body: string, signal: AbortSignal) {
-    const response = await post(peer, body, signal);
+  async function call(peer: Peer, requests: readonly ExchangeRequest[], signal: AbortSignal): Promise<ExchangeReply> {
+    const response = await post(peer, JSON.stringify({ cluster, requests }), signal);
     if (typeof response === 'string') return failed(response);
     const bytes = await readLimited(response, maxResponseBytes);
+    if (response.status === 413 && requests.length > 1) return callInHalves(peer, requests, signal);
     if (response.status !== 200) return readRefusal(peer, requests, response.status, bytes);
     if (bytes === undefined) return failed(`the answer is longer than ${maxResponseBytes} bytes`);
     return readAnswer(peer, requests, parseJson(bytes));
+  }
+
+  /** For a peer that limits the size of requests, as the JSON parser of Express does at 100 kB. */
+  async function callInHalves(
+    peer: Peer,
+    requests: readonly ExchangeRequest[],
+    signal: AbortSignal,
+  ): Promise<ExchangeReply> {
+    const middle = requests.length >> 1;
+    const halves = [requests.slice(0, middle), requests.slice(middle)].map(async (half) => {
+      const reply = await call(peer, half, signal);
+      if (reply.type === 'answered') return reply.results;
+      const message = safeText(reply.reason, peer);
+      return half.map(({ topic }): ExchangeResult => ({ topic, error: { code: 'failed', message } }));
+    });
+    return { type: 'answered', results: (await Promise.all(halves)).flat() };
   }
 
   return {
@@ -92,10 +109,9 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
       const peer = peers.get(name);
       if (peer === undefined) return failed(`no address of ${show(name)} is configured`);
       if (requests.length === 0) return { type: 'answered', results: [] };
-      const body = JSON.stringify({ cluster, requests });
       const deadline = AbortSignal.timeout(timeoutMs);
       try {
-        const reply = await withSignals([signal, deadline], (either) => call(peer, requests, body, either));
+        const reply = await withSignals([signal, deadline], (either) => call(peer, requests, either));
         return reply.type === 'failed' ? failed(safeText(reply.reason, peer)) : reply;
       } catch (error) {
         signal.throwIfAborted();
@@ -144,7 +160,7 @@ function readRefusal(
   }
   if (isTopicError || isCallErrorCode(code)) return failed(`answer ${status} ${code}: ${message}`);
   if (status === 404) return { type: 'unsupported', reason: 'answer 404: there is no exchange at this address' };
-  return failed(`answer ${status}`);
+  return failed(describeRefusal(status, bytes));
 }
 
 function errorBody(bytes: Uint8Array | undefined): Members {
@@ -156,9 +172,13 @@ function errorBody(bytes: Uint8Array | undefined): Members {
 }
 
 /** Describes an error response by its HTTP status. Adds the error code and message if the response comes from isthmus. */
-export function describeRefusal(status: number, bytes: Uint8Array): string {
+export function describeRefusal(status: number, bytes: Uint8Array | undefined): string {
   const { code, message } = membersOf(errorBody(bytes).error);
-  return isCallErrorCode(code) ? `answer ${status} ${code}: ${message}` : `answer ${status}`;
+  if (isCallErrorCode(code)) return `answer ${status} ${code}: ${message}`;
+  if (status === 413) return 'answer 413: raise the size limit of the proxy or body parser before the handler';
+  if (status === 415)
+    return 'answer 415: the server must pass each content type on to the handler; in Fastify, use `addContentTypeParser`';
+  return `answer ${status}`;
 }
 
 /** Validates a peer's result for one topic. A result that is malformed or names the wrong cluster becomes the error `failed`. */
@@ -194,7 +214,7 @@ function safeText(text: string, { token }: Peer): string {
 
 /** Returns the reason of a fetch error from its `cause`, because the message of the error itself is generic. */
 export function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   const { message, cause } = error;
   const own = message || String((error as { readonly code?: unknown }).code ?? error.name);
   return cause === undefined ? own : `${own}: ${describe(cause)}`;
