@@ -1,7 +1,7 @@
 /** Shares the connections of a pool, so that neither a locked key nor a long queue holds up other calls or the leases. */
-import type { Pool, PoolClient } from 'pg';
 import { IsthmusError, show } from '../../core/errors.js';
 import { after, Backoff, ConcurrencyLimit, systemClock } from '../../platform/index.js';
+import type { Pool, Session } from './pool.js';
 
 /** The delays between the attempts of a transaction that waits for a lock without a connection. */
 const RETRY = { initialMs: 2, maxMs: 250 };
@@ -32,7 +32,7 @@ export class Connections {
   }
 
   /** Pass `keys` for a read of records. */
-  use<Result>(work: (client: PoolClient) => Promise<Result>, keys: readonly string[] = []): Promise<Result> {
+  use<Result>(work: (client: Session) => Promise<Result>, keys: readonly string[] = []): Promise<Result> {
     return this.track(() => (areLeases(keys) ? this.connected(work) : this.inTurn(work, keys.length === 0)));
   }
 
@@ -42,7 +42,7 @@ export class Connections {
    */
   lock<Result>(
     keys: readonly string[],
-    attempt: (client: PoolClient, waits: boolean) => Promise<Result | undefined>,
+    attempt: (client: Session, waits: boolean) => Promise<Result | undefined>,
   ): Promise<Result> {
     const isLease = areLeases(keys);
     return this.track(async () => {
@@ -50,7 +50,7 @@ export class Connections {
       // The time in the queue before the first attempt does not count as waiting for the lock.
       for (let endMs: number | undefined; ; ) {
         const waits = endMs !== undefined && !isLease && this.waitingPlaces > 0;
-        const work = (client: PoolClient) => attempt(client, waits);
+        const work = (client: Session) => attempt(client, waits);
         if (waits) this.waitingPlaces--;
         const result = await (isLease ? this.connected(work) : this.inTurn(work, true)).finally(() => {
           if (waits) this.waitingPlaces++;
@@ -67,7 +67,7 @@ export class Connections {
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled(this.calls);
-    await this.pool.end();
+    await this.pool.close();
   }
 
   private async track<Result>(start: () => Promise<Result>): Promise<Result> {
@@ -77,7 +77,7 @@ export class Connections {
     return call.finally(() => this.calls.delete(call));
   }
 
-  private async inTurn<Result>(work: (client: PoolClient) => Promise<Result>, isLong: boolean): Promise<Result> {
+  private async inTurn<Result>(work: (client: Session) => Promise<Result>, isLong: boolean): Promise<Result> {
     const timeout = new AbortController();
     // A long queue is no failure while it moves, as when thousands of topics start.
     const check = () => {
@@ -97,17 +97,13 @@ export class Connections {
     return isLong ? this.long.run(queue, timeout.signal) : queue();
   }
 
-  private async connected<Result>(work: (client: PoolClient) => Promise<Result>): Promise<Result> {
+  private async connected<Result>(work: (client: Session) => Promise<Result>): Promise<Result> {
     const client = await this.pool.connect();
-    // Without a listener, a connection that breaks between two statements would end the process. The next statement fails anyway.
-    const ignore = () => undefined;
-    client.on('error', ignore);
     try {
       const result = await work(client);
-      client.off('error', ignore).release();
+      client.release(false);
       return result;
     } catch (error) {
-      // Closing the connection also rolls its transaction back.
       client.release(true);
       throw error;
     }

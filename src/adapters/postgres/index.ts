@@ -3,4 +3,9 @@
  *
  * @packageDocumentation
  */
-export { openPostgresStorage, type PostgresStorage, type PostgresStorageOptions } from './storage.js';
+export {
+  openPostgresStorage,
+  type PostgresPoolOptions,
+  type PostgresStorage,
+  type PostgresStorageOptions,
+} from './storage.js';

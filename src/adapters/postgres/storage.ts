@@ -1,16 +1,19 @@
 /** `BrokerStorage` in two tables. Advisory locks order the transactions that use the same keys. */
-import type { PoolClient, QueryResult } from 'pg';
+import type { Pool as PgPool, QueryResult } from 'pg';
 import { checkInteger, IsthmusError, show } from '../../core/errors.js';
 import { callHost } from '../../platform/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
+import { hostPool, ownPool, type Session } from './pool.js';
 import { Statements } from './statements.js';
 
 /** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {
   /** The primary server, for example `postgres://user:password@host/database`. The URL takes the TLS options of `pg`. */
   readonly url: string;
+  /** Returns the password for each new connection, such as a short-lived token. It replaces the password of the URL. */
+  readonly password?: () => string | Promise<string>;
   /** The schema of the two tables; default `isthmus`. It is created if it is missing. Each cluster needs its own. */
   readonly schema?: string;
   /** The most connections for reads and transactions; default 10, of which one is kept for leases. One more listens for notifications. */
@@ -30,21 +33,26 @@ export interface PostgresStorageOptions {
   readonly onError?: (error: unknown) => void;
 }
 
+/** The options of `openPostgresStorage` for a pool of your own. */
+export interface PostgresPoolOptions extends Omit<PostgresStorageOptions, 'url' | 'password'> {
+  /** A `Pool` of `pg`. The storage takes at most `maxConnections` of it, and never ends it. Listen to its event `error` yourself. */
+  readonly pool: { readonly totalCount: number; connect(): Promise<unknown> };
+}
+
 /** A `BrokerStorage` in two tables of PostgreSQL. */
 export interface PostgresStorage extends BrokerStorage {
   watch(wake: (key: string) => void): void;
-  /** Waits for calls in progress, and closes all connections. */
+  /** Waits for calls in progress, and closes the connections that the storage has opened. */
   close(): Promise<void>;
 }
 
 /** Connects, and creates the tables if they are missing. Rejects with `invalidArgument` for an invalid option. */
-export async function openPostgresStorage(options: PostgresStorageOptions): Promise<PostgresStorage> {
-  const { url, schema = 'isthmus', listen } = options;
+export async function openPostgresStorage(
+  options: PostgresStorageOptions | PostgresPoolOptions,
+): Promise<PostgresStorage> {
+  const { schema = 'isthmus', listen } = options;
   const onError = (error: unknown) => callHost('onError', () => options.onError?.(error));
-  // The message does not show the value, because a URL can contain a password.
-  if (typeof url !== 'string' || !/^postgres(ql)?:\/\/./.test(url)) {
-    throw new IsthmusError('invalidArgument', 'url must start with postgres:// or postgresql://');
-  }
+  const server = checkedServer(options);
   if (typeof schema !== 'string' || !/^[a-z_][a-z0-9_]{0,62}$/.test(schema)) {
     const rule = 'must be 1..63 lower-case letters, digits and underscores, and not start with a digit';
     throw new IsthmusError('invalidArgument', `schema is ${show(schema)}: ${rule}`);
@@ -52,19 +60,15 @@ export async function openPostgresStorage(options: PostgresStorageOptions): Prom
   if (listen !== undefined && typeof listen !== 'boolean') {
     throw new IsthmusError('invalidArgument', `listen is ${show(listen)}: must be true or false`);
   }
-  const max = checkInteger('maxConnections', options.maxConnections ?? 10, 1);
+  const poolSize = 'pool' in server ? server.pool.options.max : undefined;
+  const max = checkInteger('maxConnections', options.maxConnections ?? Math.min(10, poolSize ?? 10), 1, poolSize);
   const timeoutMs = checkInteger('timeoutMs', options.timeoutMs ?? 30_000, 3, 2 ** 31 - 1);
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     throw new IsthmusError('invalidOperation', 'the package pg cannot be loaded: run `npm install pg`', { cause });
   });
-  const config = {
-    connectionString: url,
-    connectionTimeoutMillis: timeoutMs,
-    // The server cancels a statement first. This limit is for a server that does not answer at all.
-    query_timeout: Math.min(2 ** 31 - 1, timeoutMs + 1_000),
-    keepAlive: true,
-  };
-  const connections = new Connections(new pg.Pool({ ...config, max }).on('error', onError), max, timeoutMs);
+  const pool =
+    'pool' in server ? hostPool(pg, server.pool, timeoutMs) : ownPool(pg, { ...server, max, timeoutMs, onError });
+  const connections = new Connections(pool, max, timeoutMs);
   const sql = new Statements(schema, timeoutMs, pg.escapeLiteral);
   const listens = await connections
     .use(async (client) => {
@@ -75,7 +79,7 @@ export async function openPostgresStorage(options: PostgresStorageOptions): Prom
       await connections.close();
       throw error;
     });
-  const notifications = listens ? new Notifications(() => new pg.Client(config), schema, onError) : undefined;
+  const notifications = listens ? new Notifications(pool.newClient, schema, onError) : undefined;
   const query = (text: string, keys?: readonly string[]) =>
     connections.use(async (client) => (await resultsOf(client, text)).at(-1), keys);
   let closed: Promise<unknown> | undefined;
@@ -99,21 +103,41 @@ export async function openPostgresStorage(options: PostgresStorageOptions): Prom
   };
 }
 
-async function createTables(client: PoolClient, sql: Statements): Promise<void> {
+type Server =
+  | { readonly pool: PgPool }
+  | { readonly url: string; readonly password: PostgresStorageOptions['password'] };
+
+/** The messages do not show the values, because each can contain a password. */
+function checkedServer({ url, password, pool }: Partial<PostgresStorageOptions & PostgresPoolOptions>): Server {
+  const invalid = (rule: string) => new IsthmusError('invalidArgument', rule);
+  if (typeof pool?.connect === 'function' && 'options' in pool) {
+    if (url !== undefined || password !== undefined)
+      throw invalid('pool excludes url and password: set them in the pool');
+    return { pool: pool as PgPool };
+  }
+  if (pool !== undefined && url === undefined) throw invalid('pool must be a Pool of the package pg');
+  if (typeof url !== 'string' || !/^postgres(ql)?:\/\/./.test(url))
+    throw invalid('url must start with postgres:// or postgresql://');
+  if (password !== undefined && typeof password !== 'function')
+    throw invalid('password must be a function: put a fixed one into url');
+  return { url, password };
+}
+
+async function createTables(client: Session, sql: Statements): Promise<void> {
   const [found] = (await client.query<{ schema: boolean; tables: boolean }>(sql.find)).rows;
   // Look first, because `IF NOT EXISTS` also needs the right to create.
   if (!found?.tables) await client.query(sql.create(!found?.schema));
 }
 
 /** False if a pooler answers, because a pooler gives its clients process ids of its own. */
-async function isDirect(client: PoolClient): Promise<boolean> {
+async function isDirect(client: Session): Promise<boolean> {
   const { rows } = await client.query<{ id: number }>('SELECT pg_backend_pid() AS id');
-  return !('processID' in client) || client.processID === rows[0]?.id;
+  return client.processId === undefined || client.processId === rows[0]?.id;
 }
 
 /** Returns undefined if a key is locked by another transaction, and this one must not wait. */
 async function update(
-  client: PoolClient,
+  client: Session,
   sql: Statements,
   keys: readonly string[],
   waits: boolean,
@@ -131,7 +155,7 @@ async function update(
 }
 
 /** For a text of several statements, `pg` returns a list, although its types do not say so. */
-async function resultsOf(client: PoolClient, text: string): Promise<readonly QueryResult[]> {
+async function resultsOf(client: Session, text: string): Promise<readonly QueryResult[]> {
   return (await client.query(text)) as unknown as readonly QueryResult[];
 }
 
