@@ -64,7 +64,7 @@ const FOLDERS = {
   ports: ['core'],
   platform: ['core', 'ports'],
   runtime: ['core', 'ports', 'platform'],
-  'lmdb-folder': [],
+  'lmdb-folder': ['platform'],
   adapters: ['core', 'ports', 'platform', 'lmdb-folder'],
   testing: ['core', 'ports', 'runtime'],
   simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],

@@ -13,7 +13,7 @@
  */
 export const THREAD_SOURCE = `
 const { parentPort: port, workerData, receiveMessageOnPort } = require('node:worker_threads');
-const { lmdbFile, path, options, tables, bell, opened } = workerData;
+const { lmdbFile, path, options, tables, bell, opened, inbox } = workerData;
 let root, stores;
 
 // lmdb-js prints each failed commit, which the caller gets as an error anyway.
@@ -28,8 +28,8 @@ port.once('message', () => {
     Atomics.notify(opened, 0);
   }
   let last = Promise.resolve();
-  port.on('message', (request) => {
-    last = last.then(() => (request === 'close' ? root.close().then(() => port.close()) : write(request)));
+  inbox.on('message', (request) => {
+    last = last.then(() => (request === 'close' ? root.close().then(() => inbox.close()) : write(request)));
   });
   port.postMessage({ type: 'ready' });
 });
@@ -63,7 +63,7 @@ async function write(request) {
 function nextRequest(waitMs) {
   for (;;) {
     const rings = Atomics.load(bell, 0);
-    const received = receiveMessageOnPort(port);
+    const received = receiveMessageOnPort(inbox);
     if (received !== undefined) return received.message;
     if (Atomics.wait(bell, 0, rings, waitMs) === 'timed-out') return undefined;
   }

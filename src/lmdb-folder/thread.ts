@@ -1,8 +1,8 @@
 /** Starts the thread that commits the changes of a folder, and exchanges messages with it. */
-import { createRequire } from 'node:module';
-import { Worker } from 'node:worker_threads';
+import { MessageChannel } from 'node:worker_threads';
 import type { RootDatabaseOptions } from 'lmdb';
 import { messageOf } from '../core/errors.js';
+import { resolveModule, startWorker } from '../platform/index.js';
 import type { AnyTable, Draft } from './table.js';
 import { THREAD_SOURCE } from './thread-source.js';
 
@@ -33,16 +33,15 @@ export async function startThread(
   options: RootDatabaseOptions,
   all: readonly AnyTable[],
 ): Promise<Writer> {
-  // A CommonJS bundle has no `import.meta`.
-  const lmdbFile = createRequire(import.meta.url ?? __filename).resolve('lmdb');
+  const lmdbFile = resolveModule('lmdb');
+  // Requests have a channel of their own, because Deno cannot read the port of a thread synchronously.
+  const { port1: requests, port2: inbox } = new MessageChannel();
   const [bell, opened] = [sharedNumber(), sharedNumber()];
   const tables = all.map((table) => ({ name: table.name, options: table.options }));
-  const worker = new Worker(THREAD_SOURCE, {
+  const worker = startWorker(THREAD_SOURCE, {
     eval: true,
-    workerData: { lmdbFile, path, options, tables, bell, opened },
-    // The modules that the host preloads must not run a second time.
-    execArgv: [],
-    env: { ...process.env, NODE_OPTIONS: '' },
+    workerData: { lmdbFile, path, options, tables, bell, opened, inbox },
+    transferList: [inbox],
   });
   let answer = (_: Reply): void => undefined;
   let end: Reply | undefined;
@@ -74,7 +73,7 @@ export async function startThread(
     async write({ id, holdMs, draft }) {
       const { changes, bytes } = pack(id === undefined ? undefined : draft(), all);
       try {
-        worker.postMessage({ id, holdMs, changes, bytes }, [bytes.buffer]);
+        requests.postMessage({ id, holdMs, changes, bytes }, [bytes.buffer]);
       } catch (error) {
         return { type: 'refused', message: messageOf(error) };
       }
@@ -83,7 +82,7 @@ export async function startThread(
       return nextReply();
     },
     async close() {
-      worker.postMessage('close');
+      requests.postMessage('close');
       await nextReply();
     },
   };

@@ -3,8 +3,8 @@
  * that ends with a sync flush, a zstd frame, a raw snappy block. An application may replace each of them.
  */
 import zlib from 'node:zlib';
-import { crc32c } from '@node-rs/crc32';
 import { type Codec, type Codecs, refuse, useNativeCrc32c } from '../core/entry/index.js';
+import { loadPackage } from './modules.js';
 import { asBuffer, orUndefined } from './or-undefined.js';
 import { zstdCodec } from './zstd.js';
 
@@ -13,9 +13,7 @@ let loading: Promise<readonly (Codec | undefined)[]> | undefined;
 
 /** The codecs of this process. zstd comes from Node (22.15 and newer), from zstd-napi, or from the wasm package. */
 export async function defaultCodecs(): Promise<Codecs> {
-  // Use native code for checksums in the whole process. For large entries, this is several times faster.
-  useNativeCrc32c((bytes, previous) => crc32c(asBuffer(bytes), previous));
-  loading ??= Promise.all([lz4Codec(), snappyCodec(), zstdCodec()]);
+  loading ??= orUndefined(speedUpChecksums).then(() => Promise.all([lz4Codec(), snappyCodec(), zstdCodec()]));
   const [lz4, snappy, zstd] = await loading;
   return {
     ...(lz4 === undefined ? {} : { lz4 }),
@@ -25,13 +23,19 @@ export async function defaultCodecs(): Promise<Codecs> {
   };
 }
 
+/** Uses native code for checksums in the whole process. For large entries, this is several times faster. */
+async function speedUpChecksums(): Promise<void> {
+  const { crc32c } = loadPackage<typeof import('@node-rs/crc32')>('@node-rs/crc32');
+  useNativeCrc32c((bytes, previous) => crc32c(asBuffer(bytes), previous));
+}
+
 /** Blocks up to this size get their prefix in one reused buffer, which spares the garbage collector work. */
 const LZ4_SCRATCH_BYTES = 256 * 1024;
 
 /** lz4-napi writes a 4-byte little-endian size before the raw block; Pulsar writes only the block. */
 function lz4Codec(): Promise<Codec | undefined> {
   return orUndefined(async () => {
-    const { compressSync, uncompressSync } = await import('lz4-napi');
+    const { compressSync, uncompressSync } = loadPackage<typeof import('lz4-napi')>('lz4-napi');
     const scratch = Buffer.allocUnsafeSlow(LZ4_SCRATCH_BYTES);
     return {
       provider: 'lz4-napi',
@@ -86,7 +90,7 @@ function isWholeStream(input: Uint8Array, limit: number): boolean {
 /** `copyOutputData` makes snappy return its output in JavaScript's own memory, which is faster than native memory. */
 function snappyCodec(): Promise<Codec | undefined> {
   return orUndefined(async () => {
-    const { compressSync, uncompressSync } = await import('snappy');
+    const { compressSync, uncompressSync } = loadPackage<typeof import('snappy')>('snappy');
     return {
       provider: 'snappy',
       compress: (input) => compressSync(asBuffer(input), { copyOutputData: true }),

@@ -4,6 +4,7 @@
  */
 import zlib from 'node:zlib';
 import { type Codec, refuse } from '../core/entry/index.js';
+import { loadPackage } from './modules.js';
 import { asBuffer, orUndefined } from './or-undefined.js';
 
 const ZSTD_LEVEL = 3;
@@ -111,15 +112,10 @@ interface ZstdNapiBinding {
   compressBound(size: number): number;
 }
 
-/**
- * zstd-napi is optional. Its name is in a variable, so that the compiler does not require the package. Contexts are reused,
- * because creating one costs more than compressing a small input.
- */
+/** zstd-napi is optional. Contexts are reused, because creating one costs more than compressing a small input. */
 function zstdNapi(): Promise<ZstdEngine | undefined> {
   return orUndefined(async () => {
-    const name = 'zstd-napi/binding.js';
-    const loaded = (await import(name)) as ZstdNapiBinding & { default?: ZstdNapiBinding };
-    const binding = loaded.default ?? loaded;
+    const binding = loadPackage<ZstdNapiBinding>('zstd-napi/binding.js');
     const compressor = new binding.CCtx();
     const decompressor = new binding.DCtx();
     return {
@@ -138,7 +134,7 @@ function zstdNapi(): Promise<ZstdEngine | undefined> {
 
 function wasmZstd(): Promise<ZstdEngine | undefined> {
   return orUndefined(async () => {
-    const { default: zstd } = await import('@foxglove/wasm-zstd');
+    const zstd = loadPackage<typeof import('@foxglove/wasm-zstd')>('@foxglove/wasm-zstd');
     await zstd.isLoaded;
     return {
       provider: '@foxglove/wasm-zstd',

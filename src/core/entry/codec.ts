@@ -55,7 +55,8 @@ export function codecFor(compression: Exclude<CompressionType, 'none'>, codecs: 
       throw new IsthmusError('codecUnavailable', `compression ${show(compression)} is unknown: ${names}`);
     }
     const advice = `pass it in \`codecs\`, for example from \`defaultCodecs()\`, which needs the package ${PACKAGES[compression]}`;
-    throw new IsthmusError('codecUnavailable', `no codec for ${compression}: ${advice}`);
+    const inBundle = compression === 'zlib' ? '' : '. If your program is a bundle, install that package beside it';
+    throw new IsthmusError('codecUnavailable', `no codec for ${compression}: ${advice}${inBundle}`);
   }
   return codec;
 }

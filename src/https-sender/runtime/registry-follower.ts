@@ -59,7 +59,7 @@ export class RegistryFollower {
     if (remote === undefined || this.unusable.has(name)) return { state: 'remote_missing' };
     if (this.login(name) === undefined) return { state: 'credential_unreadable' };
     const { credentialVersion, limits } = remote;
-    const compression = this.canCompress() ? limits.compression : 'none';
+    const compression = limits.compression !== 'none' && this.canCompress() ? limits.compression : 'none';
     return { state: 'ready', remoteId: remote.binding.id, credentialVersion, limits: { ...limits, compression } };
   }
 

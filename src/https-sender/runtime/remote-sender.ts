@@ -15,7 +15,7 @@ import {
 } from '../../platform/index.js';
 import type { Clock, Random } from '../../ports/index.js';
 import { Guard, type GuardOptions, type ResolveHost } from '../address-filter/index.js';
-import { CredentialKeys, type CredentialStore, type Reencrypted, reencrypt } from '../credentials/index.js';
+import { type CredentialKeys, type CredentialStore, type Reencrypted, reencrypt } from '../credentials/index.js';
 import type { Compress, PartitionName, RefusedRecord } from '../machine/index.js';
 import type {
   ClusterMembers,
@@ -37,6 +37,9 @@ import { type RemoteSenderStatus, statusOf } from './status.js';
 import { HttpsTransport, systemResolver } from './transport.js';
 import { type Backlogs, type UnshippedAnswer, UnshippedCheck, type UnshippedRequest } from './unshipped-check.js';
 import { type RemoteChange, WriteRules } from './write-rules.js';
+
+const NO_ZSTD =
+  'isthmus: requests are sent uncompressed, because there is no codec for zstd. Install @foxglove/wasm-zstd beside your program, or pass `compress`';
 
 /** How often the registry of remotes and replication links is polled for changes, in milliseconds. */
 const FOLLOW_MS = 100;
@@ -133,7 +136,8 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
   const { registry, parents, cursors } = ports;
   const { clock = systemClock, random = systemRandom, resolve = systemResolver } = ports;
   const { keys, guard = {}, node = 'local', maxHeldBytes, stopTimeoutMs, security = () => SECURE } = options;
-  if (!(keys instanceof CredentialKeys)) throw new IsthmusError('invalidArgument', 'keys must be CredentialKeys');
+  // Not `instanceof`, because the keys may come from the other build of this package.
+  if (typeof keys?.open !== 'function') throw new IsthmusError('invalidArgument', 'keys must be CredentialKeys');
   if (stopTimeoutMs !== undefined) checkInteger('stopTimeoutMs', stopTimeoutMs);
   const stopping = sharedAbortController();
   const { signal } = stopping;
@@ -147,17 +151,19 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
   let { compress: compressor } = options;
   // Send the request body uncompressed if no compressor is available or compression throws.
   const compress = (body: Uint8Array) => callHost('compress', () => compressor?.(body)) ?? body;
+  let warning: string | undefined;
+  const canCompress = () => {
+    if (warning !== undefined) process.emitWarning(warning);
+    warning = undefined;
+    return compressor !== undefined;
+  };
   const machine: MachineRun = new MachineRun(
     parts,
     { random, compress, ...(maxHeldBytes !== undefined && { maxHeldBytes }) },
     (sender) => places.detached(sender),
     options.onRefused,
   );
-  const follower = new RegistryFollower(
-    parts,
-    (input) => machine.tell(input),
-    () => compressor !== undefined,
-  );
+  const follower = new RegistryFollower(parts, (input) => machine.tell(input), canCompress);
   const places: PartitionSenders = new PartitionSenders(parts, follower.links, machine);
   const partitions = () => machine.report().partitions;
   const follow = async () => {
@@ -189,6 +195,7 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
 
   async function run(): Promise<void> {
     compressor ??= (await defaultCodecs()).zstd?.compress;
+    if (compressor === undefined) warning = NO_ZSTD;
     const { groups, isPostQuantum } = transport.keyExchange;
     log.tell({ type: 'keyExchange', level: isPostQuantum ? 'info' : 'warn', groups });
     let lagDueMs = 0;

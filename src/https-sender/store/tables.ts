@@ -39,17 +39,23 @@ const FORMAT = 1;
 /** The folders that this process has open. A second sender on one of them would fence the first. */
 const OPEN_FOLDERS = new Set<string>();
 
+async function loadLmdb() {
+  // Bundlers accept a missing package only within `try`.
+  try {
+    return await import('lmdb');
+  } catch (cause) {
+    const remedy = 'npm install lmdb, and keep it outside a bundle';
+    throw new IsthmusError('invalidArgument', `a sender with a folder needs the package lmdb: ${remedy}`, { cause });
+  }
+}
+
 /**
  * Opens a folder, and creates it if there is none. Rejects, and changes no data, if this process has it open already, or if it
  * contains data that this version cannot read. Needs the package `lmdb`. Each write is synced to disk. Once another process has
  * written to the folder, all writes of this one are refused.
  */
 export async function lmdbTables(folder: string): Promise<Tables> {
-  const lmdb = await import('lmdb').catch((cause: unknown) => {
-    throw new IsthmusError('invalidArgument', 'a sender with a folder needs the package lmdb: npm install lmdb', {
-      cause,
-    });
-  });
+  const lmdb = await loadLmdb();
   const path = preparedFolder(folder);
   if (OPEN_FOLDERS.has(path)) throw unusable(folder, 'another sender of this process uses it');
   OPEN_FOLDERS.add(path);

@@ -1,8 +1,9 @@
 /** Divides batches on other threads, with the default codecs. A thread starts when all others are busy, and ends when it is unused. */
-import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { Worker } from 'node:worker_threads';
+import { pathToFileURL } from 'node:url';
+import type { Worker } from 'node:worker_threads';
 import type { Plan, PlanInput } from '../../core/replication/index.js';
+import { resolveModule, startWorker } from '../../platform/index.js';
 import { type JobResult, jobOf } from './jobs.js';
 
 /** Less work than this is done sooner than it is handed over. */
@@ -32,9 +33,11 @@ export class DivisionThreads {
 
   /** Undefined if a bundler has omitted the file of the threads. */
   static open(onFailure: (error: unknown) => void): DivisionThreads | undefined {
-    const [name, base] = ['./division-worker.js', import.meta.url];
-    const file = URL.canParse(name, base) ? new URL(name, base) : undefined;
-    return file && existsSync(file) ? new DivisionThreads(file, onFailure) : undefined;
+    try {
+      return new DivisionThreads(pathToFileURL(resolveModule('./division-worker.js')), onFailure);
+    } catch {
+      return undefined;
+    }
   }
 
   /** Calls `onPlan` for the batches of one permit. Never rejects. Returns undefined if the caller should divide them itself. */
@@ -68,7 +71,7 @@ export class DivisionThreads {
   }
 
   private start(): Thread {
-    const worker = new Worker(this.file, { execArgv: [] });
+    const worker = startWorker(this.file);
     const unused = setTimeout(() => thread.waiting.length === 0 && this.end(thread), UNUSED_MS);
     const thread: Thread = { worker, waiting: [], unused };
     worker.on('message', ({ plans }: JobResult) => {

@@ -3,8 +3,10 @@ import { parentPort } from 'node:worker_threads';
 import { defaultCodecs } from '../../platform/index.js';
 import { divide, type Job } from './jobs.js';
 
-const codecs = await defaultCodecs();
-parentPort?.on('message', (job: Job) => {
-  const result = divide(job, codecs);
-  parentPort?.postMessage(result, [result.bytes.buffer]);
+// CommonJS has no `await` at the top level.
+void defaultCodecs().then((codecs) => {
+  parentPort?.on('message', (job: Job) => {
+    const result = divide(job, codecs);
+    parentPort?.postMessage(result, [result.bytes.buffer]);
+  });
 });

@@ -1,0 +1,20 @@
+import { expect, it, vi } from 'vitest';
+import { until } from '../../support/until.js';
+import { Stage } from './stage.js';
+
+vi.mock('../../../src/platform/zstd.js', () => ({ zstdCodec: async () => undefined }));
+
+it.each([
+  ['zstd', [[expect.stringContaining('Install @foxglove/wasm-zstd')]]],
+  ['none', []],
+] as const)(
+  'a sender without zstd sends to a remote with the compression %s, and warns only if it needs the codec',
+  async (compression, warnings) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockClear().mockReturnValue();
+    const stage = await Stage.start({ draft: { limits: { compression } } });
+    stage.parents.append(0, 'a=1');
+    stage.link();
+    await until(() => stage.stored().length === 1);
+    expect(warn.mock.calls).toEqual(warnings);
+  },
+);
