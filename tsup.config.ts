@@ -1,5 +1,6 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'tsup';
+import { buildCommonJs } from './scripts/build-commonjs.js';
 
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   bin: Record<string, string>;
@@ -7,6 +8,7 @@ const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {
 };
 const files = [...Object.values(exports).map((entry) => entry.default ?? ''), ...Object.values(bin)];
 const names = files.flatMap((file) => /^(?:\.\/)?dist\/(.*)\.js$/.exec(file)?.[1] ?? []);
+const isLibrary = (path: string) => !/\bcli[\\/]/.test(path);
 
 /**
  * Builds the JavaScript of the program and of each entry point in package.json. The declarations come from tsc
@@ -23,5 +25,12 @@ export default defineConfig({
   // Entry points share their code in chunks, so that `instanceof IsthmusError` holds across them.
   splitting: true,
   clean: true,
+  plugins: [
+    {
+      name: 'commonjs',
+      buildEnd: ({ writtenFiles }) =>
+        buildCommonJs(writtenFiles.map(({ name }) => name).filter(isLibrary), names.filter(isLibrary)),
+    },
+  ],
   onSuccess: async () => cpSync('src/cli/status/page', 'dist/cli/page', { recursive: true }),
 });

@@ -37,7 +37,8 @@ try {
   const offered = await valuesAtRunTime();
   typeCheck(offered);
   checkSame(offered);
-  checkRequire();
+  checkRequire(offered);
+  runOnProject('check-tools.mjs');
   checkPureTypes();
   checkInternal();
   checkLinks();
@@ -57,7 +58,7 @@ function lintTarball() {
   const tarball = join(project, 'isthmus.tgz');
   const how = { cwd: root, encoding: 'utf8', shell: process.platform === 'win32' };
   execFileSync('npx', ['publint', 'run', tarball, '--strict'], how);
-  execFileSync('npx', ['attw', tarball, '--profile', 'esm-only'], how);
+  execFileSync('npx', ['attw', tarball], how);
 }
 
 /** Runs the subcommands of the installed `isthmus` CLI with npx, without any cluster, and checks their output. */
@@ -117,8 +118,9 @@ function typeCheck(offered) {
     `import type * as m${i} from '${nameOf(entryPoint)}';`,
     `export const values${i}: Record<keyof typeof m${i}, 1> = {${Object.keys(offered[i]).map((key) => ` ${key}: 1`)} };`,
   ]);
-  writeFileSync(join(project, 'consumer.ts'), lines.join('\n'));
-  compile('consumer.ts', { types: ['node'] });
+  const files = ['consumer.ts', 'consumer.cts'];
+  for (const file of files) writeFileSync(join(project, file), lines.join('\n'));
+  compile(files, { types: ['node'], module: 'Node16' });
 }
 
 /** Checks that a project for a browser can use isthmus/core without @types/node. */
@@ -127,10 +129,10 @@ function checkPureTypes() {
     join(project, 'pure.ts'),
     `import { joinShapes } from '${name}/core';\nexport const join = joinShapes;`,
   );
-  compile('pure.ts', { types: [], lib: ['ES2022'] });
+  compile(['pure.ts'], { types: [], lib: ['ES2022'] });
 }
 
-function compile(file, options) {
+function compile(files, options) {
   const compilerOptions = {
     strict: true,
     target: 'ES2022',
@@ -140,7 +142,7 @@ function compile(file, options) {
     noEmit: true,
     ...options,
   };
-  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: [file] }));
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   execFileSync(process.execPath, [tsc, '-p', project], { encoding: 'utf8' });
 }
 
@@ -157,10 +159,13 @@ function checkSame(offered) {
   }
 }
 
-function checkRequire() {
-  const script = join(project, 'require.cjs');
-  writeFileSync(script, `for (const name of ${JSON.stringify(entryPoints.map(nameOf))}) require(name);`);
-  execFileSync(process.execPath, [script], { encoding: 'utf8' });
+/** Node must give `require` the same values as `import`, so that a program has one copy of them. */
+function checkRequire(offered) {
+  const require = createRequire(join(project, 'main.cjs'));
+  for (const [i, entryPoint] of entryPoints.map(nameOf).entries()) {
+    const differing = Object.keys(offered[i]).filter((key) => require(entryPoint)[key] !== offered[i][key]);
+    if (differing.length > 0) throw new Error(`require('${entryPoint}') has other values than import: ${differing}`);
+  }
 }
 
 function checkLinks() {

@@ -8,15 +8,25 @@ import { expect, it } from 'vitest';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { exports } = createRequire(import.meta.url)('../../package.json') as { exports: Record<string, unknown> };
 
+/** A text, because the order of conditions matters. */
+const conditionsOf = (module: string) =>
+  JSON.stringify({
+    types: { require: `./dist/commonjs/${module}.d.ts`, default: `./dist/${module}.d.ts` },
+    'module-sync': `./dist/${module}.js`,
+    module: `./dist/${module}.js`,
+    require: `./dist/commonjs/${module}.js`,
+    default: `./dist/${module}.js`,
+  });
+
 it('package.json exports each entry point from the folder of the same name', () => {
   const { '.': main, './package.json': own, ...others } = exports;
-  expect(main).toEqual({ types: './dist/index.d.ts', default: './dist/index.js' });
+  expect(JSON.stringify(main)).toEqual(conditionsOf('index'));
   expect(own).toBe('./package.json');
   for (const [name, files] of Object.entries(others)) {
     const folder = name.slice(2);
     // These two have deprecated names from folders that are above them in the layers.
     const module = ['testing', 'drivers'].includes(folder) ? `compat/${folder}` : `${folder}/index`;
-    expect(files).toEqual({ types: `./dist/${module}.d.ts`, default: `./dist/${module}.js` });
+    expect(JSON.stringify(files)).toEqual(conditionsOf(module));
     if (folder === 'drivers') continue;
     expect(readFileSync(`${root}src/${folder}/index.ts`, 'utf8'), name).toContain('@packageDocumentation');
   }
