@@ -1,13 +1,13 @@
-import type { Pool } from 'pg';
 import { afterEach, expect, it, vi } from 'vitest';
 import { Connections } from '../../src/adapters/postgres/connections.js';
+import type { Pool } from '../../src/adapters/postgres/pool.js';
 
 afterEach(() => void vi.useRealTimers());
 
 /** One ordinary connection, and a time limit of a second. The server is not part of these tests. */
 function connections(): Connections {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] });
-  const client = { on: () => client, off: () => client, release: () => undefined };
+  const client = { release: () => undefined };
   return new Connections({ connect: async () => client } as unknown as Pool, 2, 1_000);
 }
 
