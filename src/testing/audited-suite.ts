@@ -12,7 +12,7 @@ import {
   type WithOptionalSplit,
 } from './suite/index.js';
 
-/** A fresh topic with at least two active segments and no entries. It deletes no entry by itself. */
+/** A fresh topic without entries, which deletes no entry by itself. Give it two active segments if your host can. */
 export interface AuditedTopicSetup extends SuiteSetup {
   readonly topic: AuditedTopic;
   /** Stores entries at the end of a segment, in this order. */
@@ -28,7 +28,20 @@ type Range = Parameters<AuditedTopic['read']>[1];
 /** More entries than a page of most adapters has. */
 const MANY = 1_200;
 
-/** Registers the tests of `AuditedTopic`. `setup` creates a fresh topic for each of them. */
+/**
+ * Registers the tests of `AuditedTopic`. `setup` creates a fresh topic for each of them.
+ *
+ * @example
+ * ```ts
+ * testAuditedTopic(() => {
+ *   const topic = newTopic();
+ *   return {
+ *     topic: topic.audited(),
+ *     append: ({ segmentId }, entries) => entries.forEach((entry) => topic.append(segmentId, entry)),
+ *   };
+ * }, it);
+ * ```
+ */
 export function testAuditedTopic(
   setup: () => Promise<WithOptionalSplit<AuditedTopicSetup>> | WithOptionalSplit<AuditedTopicSetup>,
   test: RegisterTest,
@@ -36,9 +49,9 @@ export function testAuditedTopic(
   const it = testsOf('AuditedTopic', setup, test);
 
   it('a read yields all entries of its segment once and in order, and a second read yields the same', async (made) => {
-    const [segment, other] = await twoSegments(made.topic);
+    const [segment, other] = await activeSegments(made.topic);
     await made.append(segment, entriesOf(0, MANY));
-    await made.append(other, entriesOf(MANY, 1));
+    if (other !== undefined) await made.append(other, entriesOf(MANY, 1));
     const entries = await readToEnd(made.topic, segment);
     const wrong = range(0, MANY + 1).find((i) => (entries[i] && numberOf(entries[i])) !== (i < MANY ? i : undefined));
     checkEqual(wrong, undefined, `a read of ${MANY} entries differs from the stored ones at this index`);
@@ -48,7 +61,7 @@ export function testAuditedTopic(
   });
 
   it('a read begins after the position `after`, and ends with the position `through`', async ({ topic, append }) => {
-    const [segment] = await twoSegments(topic);
+    const [segment] = await activeSegments(topic);
     await append(segment, entriesOf(0, 5));
     const all = await readToEnd(topic, segment);
     const [after, through] = [all[1]?.position, all[3]?.position];
@@ -58,7 +71,7 @@ export function testAuditedTopic(
   });
 
   it('the end of a segment is after all its entries, and before each later one', async ({ topic, append }) => {
-    const [segment] = await twoSegments(topic);
+    const [segment] = await activeSegments(topic);
     let after = await topic.end(segment);
     for (const first of [0, 2]) {
       await append(segment, entriesOf(first, 2));
@@ -72,7 +85,7 @@ export function testAuditedTopic(
 
   it('the layout shows a split at once, and a sealed segment is read to its last entry', async (made) => {
     const { topic } = made;
-    const [segment] = await twoSegments(topic);
+    const [segment] = await activeSegments(topic);
     await made.append(segment, entriesOf(0, 3));
     await needed(made.split, 'split')(segment.segmentId);
     const sealed = (await topic.layout()).segments.get(segment.segmentId);
@@ -83,7 +96,7 @@ export function testAuditedTopic(
 
   it('a read keeps no entry from being deleted, and `deletedUpTo` covers the deleted ones', async (made) => {
     const { topic } = made;
-    const [segment] = await twoSegments(topic);
+    const [segment] = await activeSegments(topic);
     await made.append(segment, entriesOf(0, 4));
     const deleted = (await readToEnd(topic, segment))[1]?.position;
     check(deleted !== undefined, 'a read leaves out entries');
@@ -95,9 +108,9 @@ export function testAuditedTopic(
   });
 }
 
-async function twoSegments(topic: AuditedTopic): Promise<readonly [Segment, Segment]> {
+async function activeSegments(topic: AuditedTopic): Promise<readonly [Segment, Segment | undefined]> {
   const [segment, other] = (await topic.layout()).active;
-  check(segment !== undefined && other !== undefined, 'the topic of the setup needs two active segments');
+  check(segment !== undefined, 'the setup of this suite must have an active segment');
   return [segment, other];
 }
 

@@ -36,7 +36,18 @@ export type CopyStoreFactory = () => Promise<CopyStoreSetup> | CopyStoreSetup;
 const entryOf = (position: string) => joinBuffers(sendOf(position).buffers);
 const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
 
-/** Registers the tests of `CopyStore`. */
+/**
+ * Registers the tests of `CopyStore`.
+ *
+ * @example
+ * ```ts
+ * testCopyStore(() => {
+ *   const topic = newTopic();
+ *   const stored = (segmentId: number) => topic.entries(segmentId).map(({ bytes }) => bytes);
+ *   return { copies: topic.copyStore(), reopen: () => topic.copyStore(), stored };
+ * }, it);
+ * ```
+ */
 export function testCopyStore(
   setup: () => Promise<WithOptionalSplit<CopyStoreSetup>> | WithOptionalSplit<CopyStoreSetup>,
   test: RegisterTest,

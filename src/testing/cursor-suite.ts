@@ -32,7 +32,17 @@ export type CursorStoreFactory = () => Promise<CursorStoreSetup> | CursorStoreSe
 
 type Changes = Readonly<Record<number, CursorRecord | undefined>>;
 
-/** Registers the tests of `CursorStore`. */
+/**
+ * Registers the tests of `CursorStore`.
+ *
+ * @example
+ * ```ts
+ * testCursorStore(() => {
+ *   const topic = newTopic();
+ *   return { store: topic.cursors('west'), reopen: () => topic.cursors('west') };
+ * }, it);
+ * ```
+ */
 export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): void {
   const it = testsOf('CursorStore', setup, test);
 

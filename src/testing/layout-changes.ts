@@ -10,7 +10,14 @@ import { check, pause } from './suite/index.js';
 const CAPS = { maxSegments: 1_000, maxEntryBucketsPerSegment: 1_000 };
 const PATIENCE_MS = 2_000;
 
-/** Returns the hooks `split`, `merge` and `prune` for the setup of a suite. */
+/**
+ * Returns the hooks `split`, `merge` and `prune` for the setup of a suite.
+ *
+ * @example
+ * ```ts
+ * const { split, merge, prune } = layoutChanges(newTopic().layoutHost());
+ * ```
+ */
 export function layoutChanges(host: LayoutHost) {
   const operate = async (sealedId: number, operation: Parameters<ReturnType<typeof controllerOf>['operate']>[0]) => {
     const controller = controllerOf(host);

@@ -39,7 +39,17 @@ export type LayoutHostFactory = () => Promise<LayoutHostSetup> | LayoutHostSetup
 
 const NOT_ATOMIC = 'this host performs operations, and isthmus does not write its layout';
 
-/** Registers the tests of `LayoutStore`: loading, watching, and committing if isthmus writes the layout. */
+/**
+ * Registers the tests of `LayoutStore`: loading, watching, and committing if isthmus writes the layout.
+ *
+ * @example
+ * ```ts
+ * testLayoutStore(() => {
+ *   const topic = newTopic();
+ *   return { host: topic.layoutHost(), reopen: () => topic.layoutHost() };
+ * }, it);
+ * ```
+ */
 export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): void {
   const it = testsOf('LayoutStore', setup, test);
 
@@ -144,7 +154,14 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
   );
 }
 
-/** Registers the tests of `SegmentHost`, whether it creates and seals single segments or performs whole layout operations. */
+/**
+ * Registers the tests of `SegmentHost`, whether it creates and seals single segments or performs whole layout operations.
+ *
+ * @example
+ * ```ts
+ * testSegmentHost(() => ({ host: newTopic().layoutHost() }), it);
+ * ```
+ */
 export function testSegmentHost(setup: LayoutHostFactory, test: RegisterTest): void {
   const it = testsOf('SegmentHost', setup, test);
 

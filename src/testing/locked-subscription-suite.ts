@@ -14,9 +14,9 @@ import {
   type WithOptionalSplit,
 } from './suite/index.js';
 
-/** A fresh topic with at least two active segments and a subscription, but without entries. */
+/** A fresh topic with a subscription, but without entries. */
 export interface LockedSubscriptionSetup extends SuiteSetup {
-  /** The ids of two active segments of the topic. */
+  /** The ids of two active segments of the topic. The suite also takes one, from a host with one log for each topic. */
   readonly segmentIds: readonly [number, number];
   /** Returns a new `LockedSubscription` handle on each call. All handles refer to the same subscription. */
   lock(): Promise<LockedSubscription> | LockedSubscription;
@@ -29,11 +29,13 @@ export interface LockedSubscriptionSetup extends SuiteSetup {
 /** Creates a fresh topic for one test. */
 export type LockedSubscriptionFactory = () => Promise<LockedSubscriptionSetup> | LockedSubscriptionSetup;
 
+/** @inline */
+type Setup = Omit<WithOptionalSplit<LockedSubscriptionSetup>, 'segmentIds'> & {
+  readonly segmentIds: readonly [number, number?];
+};
+
 /** Registers the tests of `LockedSubscription`. */
-export function testLockedSubscription(
-  setup: () => Promise<WithOptionalSplit<LockedSubscriptionSetup>> | WithOptionalSplit<LockedSubscriptionSetup>,
-  test: RegisterTest,
-): void {
+export function testLockedSubscription(setup: () => Promise<Setup> | Setup, test: RegisterTest): void {
   const it = testsOf('LockedSubscription', setup, test);
 
   it('a subscription is locked from the first call on a handle until that handle is closed, and other handles are refused', async ({
@@ -59,7 +61,7 @@ export function testLockedSubscription(
     split,
   }) => {
     for (const messages of [1, 3, 2]) await append(segmentId, messages);
-    await append(otherId, 4);
+    if (otherId !== undefined) await append(otherId, 4);
     await split?.(segmentId);
     const locked = await lock();
     const ends = await locked.ends();
@@ -72,6 +74,7 @@ export function testLockedSubscription(
       [segmentId, [1, 3, 2]],
       [otherId, [4]],
     ] as const) {
+      if (id === undefined) continue;
       const entries = found.get(id) ?? [];
       const rule = 'a read does not return the entries of a new subscription';
       checkEqual(
@@ -86,7 +89,7 @@ export function testLockedSubscription(
   it('an acknowledgement covers exactly the entries that it names, and is kept after the subscription was closed', async (topic) => {
     const [segmentId, otherId] = topic.segmentIds;
     for (let i = 0; i < 6; i++) await topic.append(segmentId, 1);
-    await topic.append(otherId, 1);
+    if (otherId !== undefined) await topic.append(otherId, 1);
     const all = (await remaining(topic)).get(segmentId) ?? [];
     const at = (index: number) => ({ position: all[index]?.position as SourcePosition });
     const steps: readonly (readonly [Acknowledgement, readonly number[]])[] = [
@@ -101,6 +104,7 @@ export function testLockedSubscription(
       const found = await remaining(topic);
       const [positions, expected] = [found.get(segmentId) ?? [], left.map(at)].map((entries) => entries.map(placeOf));
       checkEqual(positions, expected, 'after an acknowledgement, a read returns the wrong entries');
+      if (otherId === undefined) continue;
       checkEqual(found.get(otherId)?.length, 1, 'an acknowledgement on one segment counts on another');
     }
     const last = at(5).position;
@@ -138,18 +142,14 @@ async function readAll(locked: LockedSubscription): Promise<ReadonlyMap<number, 
   return found;
 }
 
-async function remaining({ lock }: WithOptionalSplit<LockedSubscriptionSetup>) {
+async function remaining({ lock }: Setup) {
   const locked = await lock();
   const found = await readAll(locked);
   await locked.close();
   return found;
 }
 
-async function acknowledge(
-  { lock }: WithOptionalSplit<LockedSubscriptionSetup>,
-  segmentId: number,
-  acknowledgement: Acknowledgement,
-) {
+async function acknowledge({ lock }: Setup, segmentId: number, acknowledgement: Acknowledgement) {
   const locked = await lock();
   await locked.ends();
   try {

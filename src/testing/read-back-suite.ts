@@ -15,7 +15,7 @@ import {
   sendOf,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, pause, type RegisterTest, rejects, skip } from './suite/index.js';
+import { check, checkEqual, needed, pause, type RegisterTest, rejects, secondSegment, skip } from './suite/index.js';
 
 type Range = Parameters<RemoteTopic['readBack']>[1];
 
@@ -45,9 +45,9 @@ export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): voi
   it('a read-back returns the stored entries of a range unchanged and in order', async (made) => {
     const { remote, another, stored, segmentId, otherId, open } = made;
     const lane = await open(segmentId);
-    const other = await open(otherId);
+    const other = otherId === undefined ? undefined : await open(otherId);
     await lane.store(...chain(1, 4));
-    await other.store(['8:1']);
+    await other?.store(['8:1']);
     const through = await lane.producer.barrier();
     await lane.store(['7:5', { after: '7:4' }]);
     const all = await read(await another(), segmentId, { after: undefined, through });
@@ -89,13 +89,13 @@ export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): voi
     const split = needed(made.split, 'split');
     const lane = await open(segmentId);
     await lane.store(...chain(1, 3));
-    for (const id of [segmentId, otherId]) await split(id);
+    for (const id of [segmentId, otherId]) if (id !== undefined) await split(id);
     await lane.close();
     const all = await read(remote, segmentId, { after: undefined, through: 'end' });
     checkEqual(bodiesOf(bytesOf(all)), '7:1 7:2 7:3', 'a sealed segment is not read back to its end');
     const following = await read(remote, segmentId, { after: all.at(-1)?.position, through: 'end' });
     checkEqual(following.length, 0, 'a read-back returns entries after the end of a sealed segment');
-    const none = await read(remote, otherId, { after: undefined, through: 'end' });
+    const none = await read(remote, secondSegment(otherId), { after: undefined, through: 'end' });
     checkEqual(bodiesOf(bytesOf(none)), '', 'a read-back returns entries of an empty sealed segment');
   });
 
@@ -132,7 +132,8 @@ export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): voi
     const standsAt = async (of: RemoteTopic) => textOf(await of.pin?.position(segmentId)) === textOf(second);
     check(await standsAt(remote), 'a pin is not at the position that it was moved to');
     check(await standsAt(await another()), 'another process finds the pin at another position');
-    checkEqual(await pin.position(otherId), undefined, 'a move of the pin on one segment changes another segment');
+    if (otherId !== undefined)
+      checkEqual(await pin.position(otherId), undefined, 'a move of the pin on one segment changes another segment');
     await pin.move(segmentId, first);
     check(await standsAt(remote), 'a pin went back');
     await needed(trim, 'trim')(segmentId, through);

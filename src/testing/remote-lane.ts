@@ -22,7 +22,7 @@ import {
   type WithOptionalSplit,
 } from './suite/index.js';
 
-/** A fresh remote topic with at least two active segments and no entries. */
+/** A fresh remote topic without entries. Give it two active segments if your host can. */
 export interface RemoteTopicSetup extends SuiteSetup {
   readonly remote: RemoteTopic;
   /** Opens the same remote topic again, as a second process of the same source cluster would. */
@@ -59,11 +59,11 @@ export type RemoteSuiteFactory = () =>
 export const SOURCE_SEGMENT: SegmentIdentity = segmentIdentity(5, 1);
 export const OTHER_SEGMENT: SegmentIdentity = segmentIdentity(6, 1);
 
-/** The context of a `RemoteTopic` test: the setup, two active segments, and a function that opens producers. */
+/** The context of a `RemoteTopic` test: the setup, one or two active segments, and a function that opens producers. */
 export interface RemoteTest extends WithOptionalSplit<RemoteTopicSetup> {
   readonly eventually: Eventually;
   readonly segmentId: number;
-  readonly otherId: number;
+  readonly otherId: number | undefined;
   /** Opens a producer, which is closed after the test. While an earlier producer still uses the name, it tries again. */
   open(
     segmentId: number,
@@ -106,7 +106,7 @@ export function remoteTestsOf(
       const { remote, eventually } = made;
       if (dedup !== undefined && remote.supports.dedup !== dedup) skip(SKIPS[dedup]);
       const [first, second] = (await presentLayout(remote)).active;
-      check(first !== undefined && second !== undefined, 'the setup of this suite must have two active segments');
+      check(first !== undefined, 'the setup of this suite must have an active segment');
       const lanes: TestedProducer[] = [];
       const open: RemoteTest['open'] = async (segmentId, { from = remote, source = SOURCE_SEGMENT } = {}) => {
         const results: SendResult[] = [];
@@ -121,7 +121,7 @@ export function remoteTestsOf(
         checkEqual(results.length, 0, 'a result arrives before the first send');
         return lanes[0] as TestedProducer;
       };
-      await work({ ...made, open, segmentId: first.segmentId, otherId: second.segmentId });
+      await work({ ...made, open, segmentId: first.segmentId, otherId: second?.segmentId });
       for (const lane of lanes) await lane.close();
     });
 }

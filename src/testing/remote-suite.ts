@@ -29,7 +29,18 @@ import { testDedupWindow } from './window-suite.js';
 /** How long a test waits to show that a result does not arrive, in milliseconds. */
 const A_WHILE = 40;
 
-/** Registers the acceptance tests of a `RemoteTopic`. They check only what the remote declares in `supports`. */
+/**
+ * Registers the acceptance tests of a `RemoteTopic`. They check only what the remote declares in `supports`.
+ *
+ * @example
+ * ```ts
+ * testRemoteTopic(() => {
+ *   const topic = newTopic();
+ *   const stored = (segmentId: number) => topic.entries(segmentId).map(({ bytes }) => bytes);
+ *   return { remote: topic.remote('east'), another: () => topic.remote('east'), stored };
+ * }, it);
+ * ```
+ */
 export function testRemoteTopic(
   setup: () => Promise<WithOptionalSplit<RemoteTopicSetup>> | WithOptionalSplit<RemoteTopicSetup>,
   test: RegisterTest,
@@ -57,7 +68,7 @@ export function testRemoteTopic(
       check(second.type === 'fenced', `opening a second producer with the same name returns ${second.type}`);
     }
     await open(segmentId, { source: OTHER_SEGMENT });
-    await open(otherId);
+    if (otherId !== undefined) await open(otherId);
     await lane.store(['7:1']);
     await lane.close();
     await open(segmentId, { from: await another() });
@@ -80,7 +91,7 @@ export function testRemoteTopic(
     const lane = await open(segmentId);
     await lane.store(...chain(1, 5));
     await checkConsumed(made, segmentId, '7:1 7:2 7:3 7:4 7:5', 'the stored entries differ from the sent ones');
-    await checkConsumed(made, otherId, '', 'a send is also stored in another segment');
+    if (otherId !== undefined) await checkConsumed(made, otherId, '', 'a send is also stored in another segment');
     await pause(A_WHILE);
     checkEqual(lane.results.length, 5, 'a send gets more than one result');
     const entryIds = lane.results.flatMap((result) => {

@@ -17,6 +17,7 @@ import {
   type RegisterTest,
   rejects,
   type SuiteSetup,
+  secondSegment,
   skip,
   testsOf,
   type Watched,
@@ -25,7 +26,7 @@ import {
   watched,
 } from './suite/index.js';
 
-/** The source of a fresh topic with at least two active segments, but without entries and acknowledgements. */
+/** The source of a fresh topic without entries and acknowledgements. Give it two active segments if your host can. */
 export interface EntrySourceSetup extends SuiteSetup, StepSetup {
   readonly source: EntrySource;
   /** Stores `count` entries of a few bytes each, one after the other. With `backUp`, each must differ from all earlier ones. */
@@ -49,7 +50,21 @@ export type EntrySourceFactory = () => Promise<EntrySourceSetup> | EntrySourceSe
 const A_WHILE = 40;
 const PLENTY: ReadLimits = { maxEntries: 1_000, maxBytes: 1_000_000 };
 
-/** Registers the acceptance tests of an `EntrySource`. */
+/**
+ * Registers the acceptance tests of an `EntrySource`.
+ *
+ * @example
+ * ```ts
+ * testEntrySource(() => {
+ *   const topic = newTopic();
+ *   const entry = writeEntry([{ payload }], { producerName: 'test', publishTimeMs: Date.now() });
+ *   const append = (segmentId: number, count: number) => {
+ *     for (let i = 0; i < count; i++) topic.append(segmentId, entry);
+ *   };
+ *   return { source: topic.source('west'), append };
+ * }, it);
+ * ```
+ */
 export function testEntrySource(
   setup: () => Promise<WithOptionalSplit<EntrySourceSetup>> | WithOptionalSplit<EntrySourceSetup>,
   test: RegisterTest,
@@ -67,7 +82,7 @@ export function testEntrySource(
   it('a read returns all entries after a position in order, and can be repeated', async (made) => {
     const { reader, append, segmentId, otherId } = made;
     await append(segmentId, 5);
-    await append(otherId, 1);
+    if (otherId !== undefined) await append(otherId, 1);
     const all = await reader.upTo(5, segmentId);
     checkOrder(all);
     checkSame(await reader.upTo(5, segmentId), all, 'a second read from the start returns other entries');
@@ -128,8 +143,9 @@ export function testEntrySource(
       const again = await reader.toEnd(segmentId, { ...PLENTY, maxEntries });
       checkSame(again, all, 'a sealed segment does not return the same entries as before');
     }
-    await split(otherId);
-    const none = await reader.toEnd(otherId);
+    const emptyId = secondSegment(otherId);
+    await split(emptyId);
+    const none = await reader.toEnd(emptyId);
     checkEqual(none.length, 0, 'an empty sealed segment has entries');
   });
 
@@ -150,7 +166,7 @@ export function testEntrySource(
   it('an acknowledgement covers all entries up to its position, but only in its segment', async (made) => {
     const { source, reader, append, eventually, segmentId, otherId } = made;
     await append(segmentId, 4);
-    await append(otherId, 1);
+    if (otherId !== undefined) await append(otherId, 1);
     const all = await reader.upTo(4, segmentId);
     const none = await source.acknowledged(segmentId);
     checkEqual(none, undefined, 'a segment has an acknowledged position before the first acknowledgement');
@@ -160,13 +176,13 @@ export function testEntrySource(
     }
     const { entries } = await reader.read(segmentId, all[1]?.position);
     checkSame(entries.slice(0, 1), all.slice(2, 3), 'entries after the acknowledged position cannot be read');
-    const other = await source.acknowledged(otherId);
+    const other = await source.acknowledged(secondSegment(otherId));
     checkEqual(other, undefined, 'an acknowledgement on one segment counts on another');
   });
 
   it('after release() has removed the source subscription, no segment reports an acknowledged position', async (made) => {
     const { source, reader, append } = made;
-    const segments = [made.segmentId, made.otherId];
+    const segments = [made.segmentId, made.otherId].filter((id) => id !== undefined);
     for (const segmentId of segments) {
       await append(segmentId, 1);
       const [entry] = await reader.upTo(1, segmentId);
@@ -312,12 +328,12 @@ export function testEntrySource(
   });
 }
 
-/** The context of a test: the setup, a reader, and two active segments. */
+/** The context of a test: the setup, a reader, and one or two active segments. */
 interface SourceTest extends WithOptionalSplit<EntrySourceSetup> {
   readonly eventually: Eventually;
   readonly reader: Reader;
   readonly segmentId: number;
-  readonly otherId: number;
+  readonly otherId: number | undefined;
 }
 
 function sourceTestsOf(setup: Parameters<typeof testEntrySource>[0], test: RegisterTest) {
@@ -325,12 +341,9 @@ function sourceTestsOf(setup: Parameters<typeof testEntrySource>[0], test: Regis
   return (title: string, work: Work<SourceTest>) =>
     it(title, async (made, round) => {
       const [first, second] = (await currentLayout((signal) => made.source.layouts(signal))).active;
-      check(
-        first !== undefined && second !== undefined,
-        'the setup of this suite must have at least two active segments',
-      );
+      check(first !== undefined, 'the setup of this suite must have an active segment');
       const reader = new Reader(made.source, made.eventually);
-      const next = await work({ ...made, reader, segmentId: first.segmentId, otherId: second.segmentId }, round);
+      const next = await work({ ...made, reader, segmentId: first.segmentId, otherId: second?.segmentId }, round);
       return next ?? undefined;
     });
 }

@@ -12,7 +12,7 @@ import {
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, type RegisterTest, skip } from './suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, secondSegment, skip } from './suite/index.js';
 
 export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
@@ -62,7 +62,8 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
     await lane.store(...chain(1, 3), ['9007199254740993:9007199254740993', { after: '7:3' }]);
     const last = '9007199254740993:9007199254740993';
     check((await watermarkOf(await another(), segmentId)) === last, 'the watermark is not the last stored position');
-    checkEqual(await watermarkOf(remote, otherId), undefined, 'a watermark also counts in another segment');
+    if (otherId !== undefined)
+      checkEqual(await watermarkOf(remote, otherId), undefined, 'a watermark also counts in another segment');
     const other = await watermarkOf(remote, segmentId, OTHER_SEGMENT);
     checkEqual(other, undefined, 'a watermark also counts for another source segment');
     await needed(split, 'split')(segmentId);
@@ -91,7 +92,8 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
   it('a merged segment deduplicates the entries of its parents, even if the producer wrote to only one parent', async (made) => {
     const { remote, prune, open } = made;
     const merge = needed(made.merge, 'merge');
-    const { segmentId: leftId, otherId: rightId } = made;
+    const leftId = made.segmentId;
+    const rightId = secondSegment(made.otherId);
     const sourceRange = (await presentLayout(remote)).segments.get(leftId)?.range ?? FULL_RANGE;
     const inLeft = await open(leftId);
     await inLeft.store(['7:1', { sourceRange }], ['7:2', { after: '7:1', sourceRange }]);
@@ -131,7 +133,7 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
   it('if a segment is sealed before a chunked message is complete, the segments that replace it accept the whole message', async (made) => {
     const { remote, open } = made;
     const split = needed(made.split, 'split');
-    for (const [i, segmentId] of [made.segmentId, made.otherId].entries()) {
+    for (const [i, segmentId] of [made.segmentId, secondSegment(made.otherId)].entries()) {
       const completeTo = i === 0 ? '7:1' : null;
       const lane = await open(segmentId);
       if (completeTo !== null) await lane.store([completeTo]);

@@ -46,6 +46,11 @@ export function needed<Hook>(hook: Hook | undefined, name: string): Hook {
   return hook ?? skip(`the setup has no \`${name}\`, so the rest of this rule is not tested`);
 }
 
+/** Returns the id of a second active segment. On a host with one log for each topic, skips the rest of the test. */
+export function secondSegment(segmentId: number | undefined): number {
+  return segmentId ?? skip('the topic has only one active segment, so the rest of this rule is not tested');
+}
+
 /** The body of a test. If it resolves with `again`, it runs once more with a fresh adapter and the next round number. */
 export type Work<Made> = (made: Made, round: number) => Promise<void> | Promise<'again' | undefined>;
 
