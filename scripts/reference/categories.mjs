@@ -5,14 +5,15 @@ const words = (text) => text.split(' ');
 /** The names with which a reader of each entry point begins, in the order in which the reference shows them. */
 export const MAIN = {
   'isthmus/join-lattice': words('joinShapes isAtLeastAsFine Shape'),
-  'isthmus/fit-checks': words('choosePath Path restamp'),
-  'isthmus/re-batcher': words('rebatch Part'),
+  'isthmus/fit-checks': words('checkFit choosePath Path restamp'),
+  'isthmus/re-batcher': words('planParts rebatch Part'),
   'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
   'isthmus/merge-rule': words('nextShape ColdMarks'),
   isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
   'isthmus/core': words('createLayout writeEntry readEntry hashKey SegmentReplicator'),
   'isthmus/adapters/storage': words('openBroker Broker BrokerTopic Producer Consumer'),
   'isthmus/adapters/http': words('createHttpCluster createHttpExchangeHandler nodeListener'),
+  'isthmus/adapters/lmdb': words('lmdbStorage'),
   'isthmus/adapters/memory': words('memoryStorage MemoryTopic'),
   'isthmus/adapters/postgres': words('openPostgresStorage'),
   'isthmus/adapters/pulsar': words('pulsarCluster PulsarClusterOptions oauth2Token'),

@@ -11,7 +11,14 @@ import { zstdCodec } from './zstd.js';
 /** The packages are loaded once, so later calls wait for no file. */
 let loading: Promise<readonly (Codec | undefined)[]> | undefined;
 
-/** The codecs of this process. zstd comes from Node (22.15 and newer), from zstd-napi, or from the wasm package. */
+/**
+ * The codecs of this process. zstd comes from Node (22.15 and newer), from zstd-napi, or from the wasm package.
+ *
+ * @example
+ * ```ts
+ * const messages = readEntry(bytes, await defaultCodecs());
+ * ```
+ */
 export async function defaultCodecs(): Promise<Codecs> {
   loading ??= orUndefined(speedUpChecksums).then(() => Promise.all([lz4Codec(), snappyCodec(), zstdCodec()]));
   const [lz4, snappy, zstd] = await loading;

@@ -4,7 +4,15 @@ import { after, callHost, orAborted, systemClock } from '../platform/index.js';
 import type { Clock, ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
 import type { LayoutController } from './layout-controller.js';
 
-/** Handles layout exchange requests from other clusters by calling each topic's controller. Topics fail independently. */
+/**
+ * Handles layout exchange requests from other clusters by calling each topic's controller. Topics fail independently.
+ *
+ * @example
+ * ```ts
+ * const controllers = new Map<string, LayoutController>();
+ * const handler = createExchangeHandler((topic) => controllers.get(topic));
+ * ```
+ */
 export function createExchangeHandler(find: (topic: string) => LayoutController | undefined): ExchangeHandler {
   return {
     exchange: (from, requests) =>

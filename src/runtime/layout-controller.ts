@@ -38,7 +38,8 @@ import type {
 export type * from './layout-controller/types.js';
 
 /**
- * Creates the layout controller of one topic. It does nothing until it is started. Throws `invalidArgument`.
+ * Creates the layout controller of one topic, which splits and merges its segments until all clusters have the same. It does
+ * nothing until it is started. Throws `invalidArgument`.
  *
  * @example
  * ```ts

@@ -122,7 +122,14 @@ const METRICS = {
 type MetricName = keyof typeof METRICS;
 type Observe = (name: MetricName, value: number, attributes: Record<string, string | number>) => void;
 
-/** Registers the metrics with a meter. Returns a function that removes them. */
+/**
+ * Registers the metrics with a meter. Returns a function that removes them.
+ *
+ * @example
+ * ```ts
+ * const stopObserving = observeReplication(meter, supervisor);
+ * ```
+ */
 export function observeReplication(meter: MetricMeter, observed: ObservedReplication): () => void {
   return observeMetrics(meter, METRICS, (observe) => collect(observed, observe));
 }

@@ -10,7 +10,8 @@ export { acceptLosses } from './replicator/reports.js';
 export type * from './replicator/types.js';
 
 /**
- * Creates a replicator, which can be started once. Throws `invalidArgument` if source and remote are one cluster, except for a move.
+ * Creates a replicator, which copies one topic to one other cluster, in the order of each key. It can be started once. Throws
+ * `invalidArgument` if source and remote are one cluster, except for a move.
  *
  * @example
  * ```ts

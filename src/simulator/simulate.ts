@@ -55,6 +55,12 @@ export interface SimulationReport {
 /**
  * Runs simulations until one breaks an invariant, or all have ended. The same seed and options always give the same simulation.
  * Rejects with `invalidArgument` if an option is out of range. A broken invariant does not reject: it is returned as `failure`.
+ *
+ * @example
+ * ```ts
+ * const { failure } = await simulate({ seeds: 100 });
+ * if (failure !== undefined) throw new Error(describeFailure(failure));
+ * ```
  */
 export async function simulate(options: SimulateOptions = {}): Promise<SimulationReport> {
   const seeds = seedsOf(options);

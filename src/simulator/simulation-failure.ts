@@ -82,7 +82,15 @@ function plainer(schedule: SimulationSchedule): Partial<SimulationSchedule>[] {
     .map(([name, value]) => ({ [name]: value }));
 }
 
-/** Describes a failure: the broken invariant, the settings, the events that break it, and how to run it again. */
+/**
+ * Describes a failure: the broken invariant, the settings, the events that break it, and how to run it again.
+ *
+ * @example
+ * ```ts
+ * const { failure } = await simulate();
+ * if (failure !== undefined) console.error(describeFailure(failure));
+ * ```
+ */
 export function describeFailure({ seed, invariant, schedule, shortest }: SimulationFailure): string {
   const { happenings, ...world } = shortest.schedule;
   const lines = happenings.map(({ type, at, pick, afterMs }) => {

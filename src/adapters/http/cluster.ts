@@ -13,6 +13,12 @@ export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOption
 /**
  * Another cluster, for `createSupervisor`. It must serve `createHttpExchangeHandler` with the option `copies`. Throws
  * `invalidArgument` for an invalid URL or token.
+ *
+ * @example
+ * ```ts
+ * const west = createHttpCluster({ name: 'west', url: 'https://west.example/isthmus', token });
+ * const supervisor = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
+ * ```
  */
 export function createHttpCluster(options: HttpClusterOptions): SupervisedCluster {
   const { name } = options;

@@ -70,6 +70,16 @@ const RETRY_AFTER_SECONDS = '1';
  * Creates the HTTP handler for requests from other clusters. Throws `invalidArgument` for invalid options. A multi-topic layout
  * exchange returns status 200 with per-topic results. A single-topic exchange can return 307 (redirect to the leader), 400
  * (invalid layout state), 403 (caller does not replicate the topic), 404 (unknown topic) or 503 (no known leader).
+ *
+ * @example
+ * ```ts
+ * const answer = createHttpExchangeHandler({
+ *   cluster: 'west',
+ *   credentials: { east: token },
+ *   handler: supervisor.exchangeHandler('west'),
+ *   copies: (topic) => (topic === 'orders' ? westTopic.copyStore() : undefined),
+ * });
+ * ```
  */
 export function createHttpExchangeHandler(
   options: HttpExchangeHandlerOptions,

@@ -54,6 +54,11 @@ const MAX_MESSAGE_LENGTH = 1000;
 /**
  * Creates an HTTP client for exchanging layouts with peer clusters. If a peer's result for one topic is invalid or names the
  * wrong cluster, only that topic fails. Throws `invalidArgument` for an invalid URL, token or limit.
+ *
+ * @example
+ * ```ts
+ * const channel = createHttpPeerChannel({ cluster: 'east', peers: { west: { url: 'https://west.example/isthmus', token } } });
+ * ```
  */
 export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChannel {
   const { cluster, timeoutMs = 10_000, maxResponseBytes = 4 * 1024 * 1024 } = options;

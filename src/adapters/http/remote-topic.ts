@@ -41,6 +41,12 @@ const OWN_LIMIT = '`maxEntryBytes` of createHttpCluster or createHttpRemoteTopic
 /**
  * Writes to a topic of another cluster, which must use `createHttpExchangeHandler` with the option `copies`. Throws
  * `invalidArgument` for an invalid URL, token or rate. For many topics, use `createHttpCluster`, whose topics share requests.
+ *
+ * @example
+ * ```ts
+ * const peer = { url: 'https://west.example/isthmus', token };
+ * const remote = createHttpRemoteTopic({ cluster: 'west', topic: 'orders', peer });
+ * ```
  */
 export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTopic {
   return remoteTopicOn(new SharedCalls(new Link(options)), options);

@@ -1,7 +1,14 @@
 import { getOrCreate } from '../../platform/index.js';
 import type { BrokerStorage, LogEntry } from '../../ports/index.js';
 
-/** A storage for `openBroker` in the memory of this process. Brokers that share it behave like processes on one database. */
+/**
+ * A storage for `openBroker` in the memory of this process. Brokers that share it behave like processes on one database.
+ *
+ * @example
+ * ```ts
+ * const broker = await openBroker(memoryStorage(), { cluster: 'east', remotes: ['west'] });
+ * ```
+ */
 export function memoryStorage(): BrokerStorage {
   const records = new Map<string, string>();
   const logs = new Map<string, LogEntry[]>();

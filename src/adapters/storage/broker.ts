@@ -73,7 +73,9 @@ export interface Broker {
 const MANY_TOPICS = 40;
 
 /**
- * Rejects with `invalidState` if the storage belongs to another cluster, or was written by a newer isthmus.
+ * Opens a message broker that keeps its topics in `storage`. It has producers and consumers, and is a cluster that
+ * `createSupervisor` can replicate. Rejects with `invalidState` if the storage belongs to another cluster, or was written by a
+ * newer isthmus.
  *
  * @example
  * ```ts

@@ -23,6 +23,11 @@ interface Evaluation {
 /**
  * A policy that compares loads with thresholds (PIP-483, PIP-486). Missing settings are taken from `DEFAULT_THRESHOLDS`. The
  * policy never lowers a bucket count, and does nothing on layouts with legacy segments. Throws `invalidArgument`.
+ *
+ * @example
+ * ```ts
+ * const topic: SupervisedTopic = { layoutHost: () => eastTopic.layoutHost(), autoScale: { policy: thresholdPolicy(), loads } };
+ * ```
  */
 export function thresholdPolicy(settings: Partial<ThresholdSettings> = {}): LocalPolicy {
   const resolved = resolveThresholds(settings);

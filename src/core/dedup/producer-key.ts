@@ -27,6 +27,11 @@ export function segmentIdentity(segmentId: number, createdAtMs: number): Segment
 /**
  * The producer name that identifies a source segment in the dedup state of a remote segment. A number is the id of a segment
  * without a creation time. Throws `invalidArgument` if the id or the time is missing, because segments would then share a key.
+ *
+ * @example
+ * ```ts
+ * const lastStored = dedup.watermark(producerKey('east', { segmentId: 5, createdAtMs: 1_000 }));
+ * ```
  */
 export function producerKey(sourceCluster: string, source: SegmentIdentity | number): string {
   const { segmentId, createdAtMs } =

@@ -281,6 +281,11 @@ export class DedupWindow {
 /**
  * Returns the initial dedup state of a segment created by a layout change. `windowOf` looks up the dedup state of a parent
  * segment. If a parent's state is missing, the new segment may store duplicates, but loses no message.
+ *
+ * @example
+ * ```ts
+ * const snapshot = inheritedWindow(segment.parentIds, layout, (parentId) => windows.get(parentId)).snapshot();
+ * ```
  */
 export function inheritedWindow(
   parentIds: readonly number[],

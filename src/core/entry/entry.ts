@@ -60,7 +60,14 @@ export class Entry {
   }
 }
 
-/** Parses a stored entry. Throws `malformedEntry` if a header, the metadata or a required field is missing or damaged. */
+/**
+ * Parses a stored entry. Throws `malformedEntry` if a header, the metadata or a required field is missing or damaged.
+ *
+ * @example
+ * ```ts
+ * const isCopy = parseEntry(bytes).metadata.replicatedFrom !== undefined;
+ * ```
+ */
 export function parseEntry(bytes: Uint8Array): Entry {
   let at = 0;
   let brokerStart = -1;

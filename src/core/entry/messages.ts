@@ -37,6 +37,11 @@ export interface Message extends MessageFields {
 /**
  * Writes messages as one entry: a single message, or a batch. All keys of a batch must belong to the segment that stores it; if
  * they also share a bucket, replicators copy the entry without opening it. Throws `invalidArgument` and `codecUnavailable`.
+ *
+ * @example
+ * ```ts
+ * const buffers = writeEntry([{ partitionKey: 'anna', payload }], { producerName: 'shop', publishTimeMs: Date.now() });
+ * ```
  */
 export function writeEntry(messages: readonly MessageFields[], options: WriteEntryOptions): EntryBuffers {
   const { producerName, publishTimeMs, compression = 'none', codecs = {}, replicatedFrom } = options;
@@ -61,6 +66,11 @@ export function writeEntry(messages: readonly MessageFields[], options: WriteEnt
  * Reads those messages of a stored entry that a consumer gets: no markers, and no messages that compaction removed. Throws
  * `malformedEntry`, `checksumMismatch`, `encryptedBatch`, `undecodableBatch` or `codecUnavailable`, and `invalidArgument` for a
  * chunk of a larger message.
+ *
+ * @example
+ * ```ts
+ * for (const { partitionKey, payload } of readEntry(bytes, await defaultCodecs())) console.log(partitionKey, payload);
+ * ```
  */
 export function readEntry(bytes: Uint8Array, codecs: Codecs, limits?: DecodeLimits): Message[] {
   const entry = parseEntry(bytes);

@@ -11,7 +11,14 @@ export type SegmentPlace = SourcePosition | 'end' | undefined;
 /** No entry is before this position. A reader that starts here gets the whole segment. */
 export const FIRST_POSITION: SourcePosition = { ledgerId: 0n, entryId: 0n };
 
-/** -1 if `a` comes before `b`, 0 if they are equal, 1 if `a` comes after `b`. Throws `invalidPosition` if an id is no bigint. */
+/**
+ * -1 if `a` comes before `b`, 0 if they are equal, 1 if `a` comes after `b`. Throws `invalidPosition` if an id is no bigint.
+ *
+ * @example
+ * ```ts
+ * comparePositions({ ledgerId: 7n, entryId: 9n }, { ledgerId: 7n, entryId: 10n }); // -1
+ * ```
+ */
 export function comparePositions(a: SourcePosition, b: SourcePosition): -1 | 0 | 1 {
   if (typeof a.ledgerId !== 'bigint' || typeof a.entryId !== 'bigint') checkPosition(a);
   if (typeof b.ledgerId !== 'bigint' || typeof b.entryId !== 'bigint') checkPosition(b);

@@ -15,7 +15,14 @@ export interface SourcePosition {
 export const LAST_ID = (1n << 63n) - 1n;
 const FORM = /^(\d{1,19}):(\d{1,19})(?::(\d{1,5}))?$/;
 
-/** Formats a position as `ledger:entry` or `ledger:entry:part`. Throws `invalidPosition` if a number is out of range. */
+/**
+ * Formats a position as `ledger:entry` or `ledger:entry:part`. Throws `invalidPosition` if a number is out of range.
+ *
+ * @example
+ * ```ts
+ * formatSourcePosition({ ledgerId: 7n, entryId: 3n }); // '7:3'
+ * ```
+ */
 export function formatSourcePosition(position: SourcePosition): string {
   const { ledgerId, entryId, part } = position;
   checkPosition(position);
@@ -27,7 +34,14 @@ export function entryKey({ ledgerId, entryId }: SourcePosition): string {
   return `${ledgerId}:${entryId}`;
 }
 
-/** Parses a source position, `ledger:entry` or `ledger:entry:part` in decimal. Throws `invalidPosition` for any other text. */
+/**
+ * Parses a source position, `ledger:entry` or `ledger:entry:part` in decimal. Throws `invalidPosition` for any other text.
+ *
+ * @example
+ * ```ts
+ * const { ledgerId, entryId } = parseSourcePosition('7:3'); // 7n and 3n
+ * ```
+ */
 export function parseSourcePosition(text: string): SourcePosition {
   const match = FORM.exec(text);
   if (match === null) {

@@ -55,7 +55,14 @@ export function frameEntry(metadata: Uint8Array, payload: Uint8Array, hasChecksu
   return { head, payload };
 }
 
-/** Concatenates an entry's head and payload, for transports that need a single buffer. */
+/**
+ * Concatenates an entry's head and payload, for transports that need a single buffer.
+ *
+ * @example
+ * ```ts
+ * const bytes = joinBuffers(writeEntry([{ payload }], { producerName: 'shop', publishTimeMs: Date.now() }));
+ * ```
+ */
 export function joinBuffers(buffers: EntryBuffers): Uint8Array {
   const joined = new Uint8Array(buffers.head.length + buffers.payload.length);
   joined.set(buffers.head);

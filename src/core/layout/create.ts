@@ -20,7 +20,14 @@ export interface CreateLayoutOptions {
 /** The default number of buckets of a topic, the total of all its segments. */
 const BUCKET_BUDGET = 4;
 
-/** The first layout of a topic, at epoch 0. Throws `invalidArgument`. */
+/**
+ * Creates the first layout of a new topic, at epoch 0. Throws `invalidArgument`.
+ *
+ * @example
+ * ```ts
+ * const layout = createLayout({ segments: 4, nowMs: Date.now() });
+ * ```
+ */
 export function createLayout(options: CreateLayoutOptions): Layout {
   checkInteger('nowMs', options.nowMs);
   const ranges = cutRange(FULL_RANGE, firstBoundaries(options));

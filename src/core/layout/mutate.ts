@@ -148,6 +148,11 @@ export function rolloverSegments(
 /**
  * Prunes a sealed segment. The caller must make sure that it is fully consumed and replicated. The record of the topic's initial
  * boundaries is preserved. Throws `invalidOperation` if the segment is active or does not exist.
+ *
+ * @example
+ * ```ts
+ * const next = pruneSegment(layout, segment.segmentId); // commit it to your layout store
+ * ```
  */
 export function pruneSegment(layout: Layout, segmentId: number): Layout {
   const pruned = layout.segments.get(segmentId);

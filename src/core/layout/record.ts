@@ -22,6 +22,11 @@ function refuse(what: string, rule: string): never {
 /**
  * Reads a stored record after `JSON.parse`. As in Pulsar, lists and properties that are null or absent count as empty. Throws
  * `invalidLayout` naming the invalid value and the violated rule.
+ *
+ * @example
+ * ```ts
+ * const layout = parseLayout(JSON.parse(json));
+ * ```
  */
 export function parseLayout(record: unknown): Layout {
   if (!isRecord(record)) refuse(`record is ${show(record)}`, 'must be a JSON object');
@@ -43,7 +48,14 @@ export function parseLayout(record: unknown): Layout {
   });
 }
 
-/** Formats a layout for storage. The initial boundaries (`base`) are written only if the segments do not imply them. */
+/**
+ * Formats a layout for storage. The initial boundaries (`base`) are written only if the segments do not imply them.
+ *
+ * @example
+ * ```ts
+ * const json = JSON.stringify(formatLayout(layout));
+ * ```
+ */
 export function formatLayout(layout: Layout): object {
   const segments = [...layout.segments.values()].map((segment) => [segment.segmentId, formatSegment(segment)] as const);
   const provenBase = deriveBase(layout.segments.values()) ?? [];

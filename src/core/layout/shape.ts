@@ -30,13 +30,27 @@ export interface Shape {
   readonly cells: readonly Cell[];
 }
 
-/** The shape of the active segments. Throws `invalidOperation` if several legacy segments are active. */
+/**
+ * The shape of the active segments. Throws `invalidOperation` if several legacy segments are active.
+ *
+ * @example
+ * ```ts
+ * const json = JSON.stringify(shapeOf(layout)); // for the other clusters
+ * ```
+ */
 export function shapeOf(layout: Layout): Shape {
   requireShape(layout);
   return { cells: layout.active.map(({ range, entryBucketSplits }) => ({ range, entryBucketSplits })) };
 }
 
-/** Formats a shape as `start hash/bucket count` per segment, e.g. `0/4 8000/2`. For unequal buckets, lists their boundaries. */
+/**
+ * Formats a shape as `start hash/bucket count` per segment, e.g. `0/4 8000/2`. For unequal buckets, lists their boundaries.
+ *
+ * @example
+ * ```ts
+ * console.log(`east has the segments ${formatShape(eastShape)}`);
+ * ```
+ */
 export function formatShape(shape: Shape): string {
   const cells = shape.cells.map(({ range, entryBucketSplits: list }) => {
     const buckets = isEqualWidth(list) ? list.length + 1 : `(${list.map((hash) => hash.toString(16)).join(' ')})`;
@@ -55,6 +69,11 @@ export function boundariesOf(shape: Shape): number[] {
 /**
  * Validates a shape from external input, and returns a copy without unknown fields. Throws `invalidShape`, naming the invalid
  * field. The argument `place` is a prefix for the error message.
+ *
+ * @example
+ * ```ts
+ * const westShape = parseShape(JSON.parse(json));
+ * ```
  */
 export function parseShape(value: unknown, place = ''): Shape {
   const given = isRecord(value) ? value.cells : undefined;
@@ -101,6 +120,11 @@ function isShape(shape: Shape): boolean {
 /**
  * Returns the union of the boundaries of two or more shapes. If the union equals one of the arguments, returns that same object.
  * Throws `invalidShape` unless each shape covers the hashes 0..0xFFFF exactly once.
+ *
+ * @example
+ * ```ts
+ * const target = joinShapes(eastShape, westShape); // both clusters compute the same
+ * ```
  */
 export function joinShapes(a: Shape, b: Shape, ...more: readonly Shape[]): Shape {
   for (const shape of [a, b, ...more]) checkShape(shape);
@@ -142,7 +166,14 @@ function rememberingUnion(): (a: readonly number[], b: readonly number[]) => rea
   };
 }
 
-/** True if both shapes have the same segment and bucket boundaries. */
+/**
+ * True if both shapes have the same segment and bucket boundaries.
+ *
+ * @example
+ * ```ts
+ * const hasConverged = equalShapes(eastShape, westShape);
+ * ```
+ */
 export function equalShapes(a: Shape, b: Shape): boolean {
   return a === b || (a.cells.length === b.cells.length && a.cells.every((cell, i) => equalCells(cell, b.cells[i])));
 }
@@ -152,7 +183,14 @@ export function equalCells(a: Cell, b: Cell | undefined): boolean {
   return equalRanges(a.range, b.range) && equalBoundaries(a.entryBucketSplits, b.entryBucketSplits);
 }
 
-/** The order of the join lattice: true if `a` has every segment boundary and every bucket boundary of `b`. */
+/**
+ * The order of the join lattice: true if `a` has every segment boundary and every bucket boundary of `b`.
+ *
+ * @example
+ * ```ts
+ * if (!isAtLeastAsFine(eastShape, westShape)) console.log('east lacks a boundary of west');
+ * ```
+ */
 export function isAtLeastAsFine(a: Shape, b: Shape): boolean {
   return equalShapes(joinShapes(a, b), a);
 }

@@ -44,6 +44,11 @@ export function splitTree(boundaries: readonly number[], base: readonly number[]
 /**
  * Returns the segment boundaries that may get cold marks, in ascending order. These are the boundaries between siblings, except
  * the topic's initial boundaries (`base`). `shape` must be the union of all clusters' shapes. Throws `invalidShape`.
+ *
+ * @example
+ * ```ts
+ * const marks: ColdMarks = { segments: siblingBoundaries(shape), buckets: [] }; // offers every possible merge
+ * ```
  */
 export function siblingBoundaries(shape: Shape, base?: readonly number[]): number[] {
   checkShape(shape);

@@ -52,6 +52,12 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number): number
 /**
  * The raw 32-bit hash of a key, unsigned. Bytes are hashed unchanged, also those of base64 text. A string is hashed as
  * UTF-8, with `?` for a lone surrogate, as in the Java client.
+ *
+ * @example
+ * ```ts
+ * const hash = hashKey('anna') >>> 16; // the high half selects the segment
+ * const segment = layout.active.find(({ range }) => range.start <= hash && hash <= range.end);
+ * ```
  */
 export function hashKey(key: Uint8Array | string): number {
   if (typeof key !== 'string') return hashBytes(key, 0, key.length);

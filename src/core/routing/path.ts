@@ -103,6 +103,13 @@ const HELD: Path = { kind: 'hold', reason: 'encryptedBatch' };
 /**
  * Opens a batch for which `choosePath` has returned `inspect`. A batch with keys must be re-batched; one without keys goes to a
  * single remote segment. Rate-limit these calls, because decompression is expensive. Throws the same errors as `readBatch`.
+ *
+ * @example
+ * ```ts
+ * const entry = parseEntry(bytes);
+ * const chosen = choosePath(entry, source, remote);
+ * const path = chosen.kind === 'inspect' ? inspectBatch(entry, source, remote, { codecs }) : chosen;
+ * ```
  */
 export function inspectBatch(
   entry: Entry,

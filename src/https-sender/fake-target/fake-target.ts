@@ -54,7 +54,16 @@ export type Responder = (
 
 const PASSWORD = 'a password of the fake target';
 
-/** Starts a target server for tests on a loopback port. */
+/**
+ * Starts a target server for tests on a loopback port.
+ *
+ * @example
+ * ```ts
+ * const target = await startFakeTarget();
+ * console.log(`give the sender the URL ${target.url}`);
+ * await target.down();
+ * ```
+ */
 export async function startFakeTarget(options: FakeTargetOptions = {}): Promise<FakeTarget> {
   const { zstd } = await defaultCodecs();
   const broker = new TargetBroker((body, maxBytes) => {

@@ -50,7 +50,17 @@ const WARNINGS: Readonly<Record<CheckWarning, string>> = {
   small_batches: 'the target accepts only 100 records per request',
 };
 
-/** Creates and starts a sender. Throws `invalidArgument` for invalid options. If the folder cannot be opened, `send` rejects. */
+/**
+ * Creates and starts a sender, which keeps records in a folder and delivers each to Narad at least once. Throws `invalidArgument`
+ * for invalid options. If the folder cannot be opened, `send` rejects.
+ *
+ * @example
+ * ```ts
+ * const remote = { url: 'https://narad.example', topic: 'orders', username: 'shop', password: secret };
+ * const sender = createHttpsSender({ folder: './outbox', remote });
+ * await sender.send({ key: 'anna', payload });
+ * ```
+ */
 export function createHttpsSender(options: HttpsSenderOptions): HttpsSender {
   const { queues = 4, logger = CONSOLE, onRefused = 'wait' } = options;
   return new FolderSender({ ...options, queues, logger, onRefused });

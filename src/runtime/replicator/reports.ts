@@ -23,6 +23,11 @@ export function hasOpenReports(records: ReadonlyMap<number, CursorRecord>): bool
 /**
  * Accepts the losses and the steps back in time that the cursors of a direction report now, so that they are no problems any more.
  * Later ones are reported again. Works whether or not a replicator runs. Returns the reports that were not accepted before.
+ *
+ * @example
+ * ```ts
+ * const { losses } = await acceptLosses(eastTopic.cursors('west'));
+ * ```
  */
 export async function acceptLosses(cursors: CursorStore): Promise<{
   readonly losses: readonly (SourceLoss & { readonly segmentId: number })[];

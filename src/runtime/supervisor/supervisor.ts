@@ -43,7 +43,8 @@ import type {
 import { untilTopicReplicated } from './until-replicated.js';
 
 /**
- * Creates a supervisor, which does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings.
+ * Creates a supervisor, which replicates many topics between clusters: it runs their replicators and layout controllers, and
+ * reports problems. It does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings.
  *
  * @example
  * ```ts

@@ -33,6 +33,11 @@ export interface PulsarClusterOptions extends PulsarConnectionOptions {
 /**
  * Returns a cluster for `createSupervisor`, which closes it when it stops. Does not connect yet. Throws `invalidArgument` for
  * invalid options.
+ *
+ * @example
+ * ```ts
+ * const east = pulsarCluster({ name: 'east', serviceUrls: ['pulsar://east:6650'], adminUrls: ['http://east:8080'] });
+ * ```
  */
 export function pulsarCluster(options: PulsarClusterOptions): SupervisedCluster {
   return supervisedCluster(new PulsarConnection(options), options.caps);

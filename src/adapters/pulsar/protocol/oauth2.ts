@@ -34,6 +34,11 @@ const MIN_INTERVAL_MS = 5_000;
 /**
  * Returns a function that provides tokens, for the option `token` of a client. It gets a new token in the background before the
  * last one expires, and after a cluster has refused it. It waits for the OAuth2 server only if it has no valid token.
+ *
+ * @example
+ * ```ts
+ * const token = oauth2Token({ issuerUrl: 'https://login.example', credentials: () => ({ clientId: 'isthmus', clientSecret: secret }) });
+ * ```
  */
 export function oauth2Token(options: OAuth2Options): TokenProvider & (() => Promise<string>) {
   const { clock = systemClock } = options;

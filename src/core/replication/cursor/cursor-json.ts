@@ -68,12 +68,26 @@ const CURSOR = versioned(
   }),
 );
 
-/** Returns a snapshot of a cursor record as a JSON-serializable object. */
+/**
+ * Returns a snapshot of a cursor record as a JSON-serializable object.
+ *
+ * @example
+ * ```ts
+ * const json = JSON.stringify(formatCursor(cursor));
+ * ```
+ */
 export function formatCursor(record: CursorRecord): { readonly session: number } {
   return CURSOR.format(record) as { readonly session: number };
 }
 
-/** Reads a cursor record from its JSON form. Throws `invalidPosition` if a position is malformed, otherwise `invalidState`. */
+/**
+ * Reads a cursor record from its JSON form. Throws `invalidPosition` if a position is malformed, otherwise `invalidState`.
+ *
+ * @example
+ * ```ts
+ * const cursor = parseCursor(JSON.parse(json));
+ * ```
+ */
 export function parseCursor(value: unknown): CursorRecord {
   return CURSOR.parse(value);
 }

@@ -135,6 +135,12 @@ export function hasOmissions(record: CursorRecord | undefined): boolean {
 /**
  * The fencing check for `CursorStore.write`. If a record in `written` would overwrite one from a higher session, returns the
  * highest such session, and the store must refuse the write. Otherwise returns undefined.
+ *
+ * @example
+ * ```ts
+ * const session = laterSession(storedCursors, new Map([[segment.segmentId, cursor]]));
+ * if (session !== undefined) return { type: 'fenced', session };
+ * ```
  */
 export function laterSession(
   stored: ReadonlyMap<number, CursorRecord>,

@@ -19,7 +19,14 @@ export function deletedAt(position: SourcePosition): Evidence {
 /** The checksum covers this many bytes at each end of the payload, because it is computed for every entry. */
 const SAMPLE_BYTES = 32;
 
-/** A number of 32 bits that distinguishes a stored entry from another one at the same position. Accepts damaged entries. */
+/**
+ * A number of 32 bits that distinguishes a stored entry from another one at the same position. Accepts damaged entries.
+ *
+ * @example
+ * ```ts
+ * const holds = evidence.checksum === undefined || evidence.checksum === entryChecksum(bytes);
+ * ```
+ */
 export function entryChecksum(bytes: Uint8Array): number {
   try {
     return checksumOf(parseEntry(bytes));
