@@ -15,7 +15,7 @@ exitOnSignals();
 const steps = new Steps();
 await steps.run({ name: 'npm test', command: 'npm test', hasTests: true });
 await steps.runInPairs([
-  [provide('pulsar', 'postgres')],
+  [provide('pulsar', 'postgres', 'nats'), script('demo:nats')],
   [build(steps.scratch), script('packages'), script('old-programs')],
   ...ALONE.map((name) => [script(name)]),
 ]);

@@ -38,6 +38,13 @@ const TOOLS = {
     { what: 'a PostgreSQL server', isThere: () => findPostgres() !== undefined, debianPackage: 'postgresql' },
     program('pgbouncer', 'pgbouncer'),
   ],
+  nats: [
+    {
+      what: 'nats-server',
+      isThere: () => runs('nats-server', '-v') || runs('/usr/sbin/nats-server', '-v'),
+      debianPackage: 'nats-server',
+    },
+  ],
   prometheus: [program('prometheus', 'prometheus'), program('promtool', 'prometheus')],
   haproxy: [
     {
