@@ -1,0 +1,57 @@
+/** What an `@example` of a comment may use without declaring it, beside the published names. This file is only compiled. */
+import type { Meter } from '@opentelemetry/api';
+import type * as isthmus from 'isthmus';
+import type { HttpExchangeHandlerOptions } from 'isthmus/adapters/http';
+import type { MemoryTopic } from 'isthmus/adapters/memory';
+import type { Broker } from 'isthmus/adapters/storage';
+import type { Shape } from 'isthmus/join-lattice';
+import type { MessageHashes, RemoteLayout, SourceSegment } from 'isthmus/re-batcher';
+
+export { createServer } from 'node:http';
+export { it } from 'node:test';
+export { DedupWindow as MyWindow, producerKey as myProducerKey } from 'isthmus/dedup-keys';
+export { choosePath as myChoosePath } from 'isthmus/fit-checks';
+export { joinShapes as myJoin } from 'isthmus/join-lattice';
+export { nextShape as myNextShape } from 'isthmus/merge-rule';
+export { rebatch as myRebatch } from 'isthmus/re-batcher';
+
+export declare const bytes: Uint8Array;
+export declare const channel: isthmus.PeerChannel;
+export declare const codecs: isthmus.Codecs;
+export declare const cursor: isthmus.CursorRecord;
+export declare const dedup: isthmus.DedupWindow;
+export declare const east: Broker;
+export declare const eastShape: Shape;
+export declare const eastTopic: MemoryTopic;
+export declare const evidence: isthmus.Evidence;
+export declare const handlerOptions: HttpExchangeHandlerOptions;
+export declare const json: string;
+export declare const layout: isthmus.Layout;
+export declare const loads: isthmus.LoadSource;
+export declare const meter: Meter;
+export declare const payload: Uint8Array;
+export declare const position: isthmus.SourcePosition;
+export declare const previous: isthmus.SourcePosition | undefined;
+export declare const records: readonly { readonly key: string }[];
+export declare const remote: RemoteLayout;
+export declare const replicator: isthmus.Replicator;
+export declare const secret: string;
+export declare const segment: isthmus.Segment;
+export declare const shape: Shape;
+export declare const source: SourceSegment;
+export declare const storage: isthmus.BrokerStorage;
+export declare const storedCursors: ReadonlyMap<number, isthmus.CursorRecord>;
+export declare const subscriptionTopic: isthmus.SwitchOptions['topic'];
+export declare const supervisor: isthmus.Supervisor;
+export declare const token: string;
+export declare const west: Broker;
+export declare const westShape: Shape;
+export declare const westTopic: MemoryTopic;
+export declare const windows: ReadonlyMap<number, isthmus.DedupWindow>;
+
+export declare function hasConsumed(segment: isthmus.Segment): boolean;
+export declare function hashesOf(key: string): MessageHashes;
+export declare function myStorage(file: string): isthmus.BrokerStorage;
+export declare function newFile(): string;
+export declare function newTopic(): MemoryTopic;
+export declare function storeEntry(): Promise<void>;
