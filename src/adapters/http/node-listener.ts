@@ -16,6 +16,11 @@ const DISCARD_MS = 5_000;
 /**
  * Adapts a fetch-style handler to node:http, Express or Fastify. If a parser has read the request, the handler gets the bytes or
  * the JSON in `req.body`. A client disconnect aborts the request's signal; a rejection gives status 500.
+ *
+ * @example
+ * ```ts
+ * createServer(nodeListener(createHttpExchangeHandler(handlerOptions))).listen(8080);
+ * ```
  */
 export function nodeListener(
   handler: (request: Request) => Promise<Response>,

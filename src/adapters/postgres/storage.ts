@@ -46,7 +46,16 @@ export interface PostgresStorage extends BrokerStorage {
   close(): Promise<void>;
 }
 
-/** Connects, and creates the tables if they are missing. Rejects with `invalidArgument` for an invalid option. */
+/**
+ * Opens a PostgreSQL database as the storage of `openBroker`. Connects, and creates the tables if they are missing. Rejects with
+ * `invalidArgument` for an invalid option.
+ *
+ * @example
+ * ```ts
+ * const storage = await openPostgresStorage({ url: 'postgres://shop@db.example/shop' });
+ * const broker = await openBroker(storage, { cluster: 'east', remotes: ['west'] });
+ * ```
+ */
 export async function openPostgresStorage(
   options: PostgresStorageOptions | PostgresPoolOptions,
 ): Promise<PostgresStorage> {
