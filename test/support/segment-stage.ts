@@ -452,7 +452,9 @@ export class Process {
     if (stage.remote.supports.dedup === 'window') {
       const { watermark } = opened;
       this.say(`${label}: opened${watermark === undefined ? '' : `, has ${position(watermark)}`}`);
-      return this.later({ type: 'opened', laneId, watermark, lastPosition });
+      const known = await stage.remote.watermark(stage.identity, segmentId);
+      const floors = known.type === 'known' ? known.floors : undefined;
+      return this.later({ type: 'opened', laneId, watermark, floors, lastPosition });
     }
     const found = (await this.readBack(segmentId, checkpoint, opened.producer)) ?? { copies: [], lastPosition };
     if ('failure' in found) {
