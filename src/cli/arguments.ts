@@ -14,7 +14,7 @@ import {
   type Option,
   optionsOf,
 } from './command-table.js';
-import { seconds } from './config/index.js';
+import { BYTES, seconds } from './config/index.js';
 import { suggester } from './suggest.js';
 
 export type Call = ReturnType<typeof parseCall>;
@@ -60,7 +60,8 @@ export function parseCall(args: readonly string[], variables: Variables = proces
     command,
     config,
     log: command === 'run' && values.json ? 'json' : values.log,
-    lastSeconds: values.last === undefined ? undefined : secondsOf('--last', values.last, command),
+    lastSeconds: values.last === undefined ? undefined : numberOf('--last', values.last, seconds(1), command),
+    bytesPerSecond: numberOf('--rate', values.rate, BYTES, command),
     trace: values.trace === undefined ? undefined : topicNamed(values.trace, command),
     // The commands in the log and on the page of `run` are pasted in other folders, so they need an absolute path.
     suggest: suggester(command === 'run' ? resolve(config) : file),
@@ -139,8 +140,7 @@ function argumentsOf(command: CommandName, words: readonly string[], { all = fal
   };
 }
 
-function secondsOf(flag: string, text: string, command: CommandName): number {
-  const { read, rule } = seconds(1);
+function numberOf(flag: string, text: string, { read, rule }: typeof BYTES, command: CommandName): number {
   const value = read(text);
   if (typeof value === 'number') return value;
   throw new UsageError(`isthmus ${command}: ${flag} ${text}: ${rule} is needed`, command);

@@ -64,6 +64,7 @@ export const OPTIONS = {
     help: 'text, or json for one object on each line',
   },
   lost: { type: 'string', value: 'NAME', help: 'this cluster is lost, and is not contacted' },
+  rate: { type: 'string', default: '20MB', value: 'SIZE', help: 'read at most this much in a second' },
   repair: { type: 'boolean', default: false, help: 'send missing messages again' },
   schema: { type: 'boolean', default: false, help: 'print the JSON Schema of the configuration, and write no file' },
   redirect: {
@@ -142,7 +143,7 @@ const TABLE = {
   verify: {
     group: 'Set up and observe',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'repair', 'log'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'log'],
     summary: 'find messages that are missing, changed, stored twice or out of order',
     details:
       'For classic topics that Pulsar replicates itself, the configuration needs only the clusters, and nothing is changed.',
@@ -213,7 +214,8 @@ const TABLE = {
     options: ['cluster', 'from', 'to', 'lost', 'dry-run', 'yes'],
     meanings: { lost: { help: 'this cluster is lost for good: also remove what keeps messages for it' } },
     summary: 'clean up after a topic that is no longer configured',
-    details: 'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again.',
+    details:
+      'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again. Of a classic topic, it also removes the unused mirrors that isthmus has created.',
     examples: ['end shop/eu/orders', 'end --all --dry-run'],
   },
   switch: {

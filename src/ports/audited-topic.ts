@@ -23,6 +23,15 @@ export interface AuditedTopic {
   /** About how many bytes the entries of the topic have. With it, a long comparison reports the time that remains. */
   storedBytes?(): Promise<number>;
   /**
+   * Returns a position up to which the entries were stored before `sinceMs`; undefined if it knows none. A topic that does not know
+   * when it stored them asks `isOld` about samples of consecutive entries. @internal
+   */
+  placeBefore?(
+    segment: Segment,
+    search: { readonly sinceMs: number; isOld(sample: readonly StoredEntry[]): boolean },
+    signal: AbortSignal,
+  ): Promise<SourcePosition | undefined>;
+  /**
    * Yields the entries after the position `after`, up to `through` or to the end of a sealed segment. Leaves out deleted entries, and
    * may leave out markers.
    */

@@ -1,4 +1,4 @@
-import type { AuditBacklog } from '../core/comparison/index.js';
+import type { AuditBacklog, TopicLimits } from '../core/comparison/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout, Segment } from '../core/layout/index.js';
 import type { Creation, TopicShape } from '../core/topic-creation/index.js';
@@ -50,5 +50,7 @@ export interface ClassicTopics extends ReplicatedTopics {
   shapes(namespace: string, selects: (topic: string) => boolean): Promise<ReadonlyMap<string, TopicShape> | undefined>;
   /** Returns the clusters to which the policies replicate a topic. */
   destinations(topic: string): Promise<readonly string[]>;
+  /** Undefined if the cluster lacks the topic. */
+  limits(topic: string): Promise<TopicLimits | undefined>;
   create(topic: string, creation: Creation): Promise<void>;
 }

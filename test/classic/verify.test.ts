@@ -259,3 +259,13 @@ it('verify --repair of a classic topic is refused as a wrong call, and not with 
     };
     await expect(stage.call(`verify ${TOPIC} --repair`)).rejects.toMatchObject(refusal);
   }));
+
+it('a chunked message of which only the first chunk is replicated is pending, and not missing', () =>
+  onStage({}, async (stage) => {
+    const chunkOf = (chunkId: number) => ({ chunk: { uuid: 'large', count: 2, id: chunkId, bytes: 18 } });
+    await stage.write('a', 1, 0, chunkOf(0));
+    stage.block();
+    await stage.write('a', 1, 0, chunkOf(1));
+    const [code, ...lines] = await verified(stage);
+    expect([code, lines.at(-1)]).toEqual([3, expect.stringMatching(/no difference.*2 messages .*not replicated yet/)]);
+  }));

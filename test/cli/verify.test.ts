@@ -85,6 +85,25 @@ it('verify expects a message that lists the name which the brokers of the destin
   ]);
 });
 
+it('verify --last searches the ledgers and entries of a segment for its start', async () => {
+  const [a, b] = [brokers.get('a'), brokers.get('b')] as [ModelBroker, ModelBroker];
+  for (const broker of [a, b]) broker.retain(SEGMENT);
+  for (let i = 0; i < 3_000; i++) {
+    if (i === 200 || i === 700) for (const broker of [a, b]) broker.topic(SEGMENT).roll();
+    const options = { producerName: 'app', publishTimeMs: Date.now() - 3_600_000 };
+    const bytes = joinBuffers(writeEntry([{ payload: Buffer.from(`${i}`) }], options));
+    b.append(
+      SEGMENT,
+      joinBuffers(restamp(parseEntry(bytes), { replicatedFrom: 'a', sourcePosition: a.append(SEGMENT, bytes) })),
+    );
+  }
+  await replicated([3, 2, 1], [3, 1]);
+  const reads = [a, b].map((broker) => vi.spyOn(broker.topic(SEGMENT), 'dispatch'));
+  const { said } = await called(topics, `verify ${TOPIC} --last 30m`);
+  expect(said.at(-2)).toBe(`${DIRECTION}: different: 3 messages compared: 1 message missing`);
+  expect(reads.flatMap(({ mock }) => mock.calls).length).toBeLessThan(600);
+});
+
 it('verify --last compares only the recent messages', async () => {
   await replicated([3_000, 0], [0]);
   expect(await called(topics, `verify ${TOPIC} --last 30m`)).toEqual({

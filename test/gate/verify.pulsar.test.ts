@@ -208,6 +208,38 @@ it.concurrent('verify goes on when the source prunes its sealed segments meanwhi
   expect(compared).toBeGreaterThan(200);
 });
 
+it.concurrent('a comparison of recent messages finds its start in sealed and active segments, and reads few older entries', async ({
+  onTestFinished,
+}) => {
+  const { a, b } = stage;
+  const topic = await stage.topic('recent', 1);
+  const replicator = await stage.replicate(topic, FORTH);
+  const send = async (count: number) => {
+    const producer = await a.java.producer(`topic://${topic}`, { batching: false });
+    await producer.generate({ count, seed: count });
+    await producer.close();
+    await settle(stage, topic, replicator);
+  };
+  await send(1_500);
+  const sinceMs = Date.now();
+  await send(200);
+  expectOk(await a.admin.split(topic, 0));
+  const stateNamespace = `public/state-${topic.split('/').at(-1)}`;
+  const [from, to] = [a, b].map(
+    ({ broker: { name, serviceUrl, adminUrl } }) =>
+      new PulsarConnection({ name, serviceUrls: [serviceUrl], adminUrls: [adminUrl], stateNamespace }),
+  ) as [PulsarConnection, PulsarConnection];
+  onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
+  const read: StoredEntry[] = [];
+  const result = await verifyDirection(await auditPorts(from, to, { topic, name: 'verify' }), {
+    ...{ clock: systemClock, signal: sharedAbortController().signal, codecs: await defaultCodecs() },
+    ...{ ttlMs: 0, senders: ['a'], patienceMs: 60_000, onEvent: () => undefined, sinceMs },
+    pace: async (page) => void read.push(...page),
+  });
+  expect(result).toMatchObject({ result: 'equal', compared: 200, notCompared: [] });
+  expect(read.length).toBeLessThan(1_000);
+});
+
 /** Copies source entries to the destination, bypassing the replicator. `order` lists the indexes of the entries to send, and the entry `changed` gets another payload. */
 async function copyByHand(topic: string, order: readonly number[], changed = -1): Promise<void> {
   const open = async ({ admin, broker }: Side) => {

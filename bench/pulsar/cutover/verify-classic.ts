@@ -30,8 +30,8 @@ export async function measureClassicVerify(closers: Closers): Promise<void> {
     { serviceUrls: serviceUrl, adminUrls: adminUrl },
   ]);
   writeFileSync(file, JSON.stringify({ clusters: Object.fromEntries(clusters) }));
-  say(`RESULT one direction: ${await stage.command({ file }, ['verify', TOPIC, '--to', 'west'])}`);
-  say(`RESULT both directions: ${await stage.command({ file }, ['verify', TOPIC])}`);
+  say(`RESULT one direction: ${await stage.command({ file }, ['verify', TOPIC, '--rate', '10GB', '--to', 'west'])}`);
+  say(`RESULT both directions: ${await stage.command({ file }, ['verify', TOPIC, '--rate', '10GB'])}`);
 }
 
 async function fill(broker: Broker): Promise<void> {

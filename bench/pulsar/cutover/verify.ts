@@ -21,7 +21,7 @@ export async function measureVerify(closers: Closers): Promise<void> {
   await isthmus.until('all is replicated', isCaughtUp, 240_000);
   for (let round = 0; round < ROUNDS; round++) {
     const before = await stage.network.carriedBytes();
-    const cost = await stage.command(isthmus, ['verify', TOPIC]);
+    const cost = await stage.command(isthmus, ['verify', TOPIC, '--rate', '10GB']);
     say(
       `RESULT verify: ${cost}; ${(((await stage.network.carriedBytes()) - before) / 1e6).toFixed(0)} MB crossed the link`,
     );

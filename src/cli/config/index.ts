@@ -22,4 +22,4 @@ export { type Config, loadConfig, parseConfig } from './parse.js';
 export type { ClusterConfig } from './schema.js';
 export type { OAuth2Config, SecretSource, TokenSource } from './secret-sources.js';
 export { readTextFile } from './text-file.js';
-export { seconds } from './units.js';
+export { BYTES, seconds } from './units.js';

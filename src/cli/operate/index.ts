@@ -14,6 +14,7 @@ import { acceptLoss } from './accept-loss.js';
 import { DROPPED } from './backlog.js';
 import { cutover } from './cutover.js';
 import { end } from './end.js';
+import { classicEndJobs } from './end-classic.js';
 import { merge } from './merge.js';
 import { Operator } from './operator.js';
 import { setPause } from './pause.js';
@@ -79,16 +80,18 @@ export async function operate(
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
   const { run, ...action } = actionOf(invocation);
-  const jobs = [...new Set([...found, ...more])].sort().map(
-    (topic): Job => ({
-      topic,
-      async run(report) {
-        const operator = new Operator(session, topic, report);
-        await operator.checkSegments(directionsOf(topic));
-        return run(operator, directionsOf(topic));
-      },
-    }),
-  );
+  const jobs = [...new Set([...found, ...more.filter((topic) => classic.every((job) => job.topic !== topic))])]
+    .sort()
+    .map(
+      (topic): Job => ({
+        topic,
+        async run(report) {
+          const operator = new Operator(session, topic, report);
+          await operator.checkSegments(directionsOf(topic));
+          return run(operator, directionsOf(topic));
+        },
+      }),
+    );
   jobs.push(...classic);
   // A topic is unknown only if all clusters have answered.
   if (jobs.length === 0 && leftOut.length === 0) leftOut.push(whyNone(session, isPattern));
@@ -103,7 +106,7 @@ export async function operate(
     },
     invocation,
   );
-  const advice = auditAdvice(session, classic);
+  const advice = call.command === 'verify' ? auditAdvice(session, classic) : undefined;
   if (advice !== undefined && !call.json && !call.repair) invocation.print.log(advice);
   await session.announced();
   return code;
@@ -114,17 +117,19 @@ function hasOwnTopics({ topics, moves }: Config): boolean {
 }
 
 /**
- * Finds the directions of isthmus, and returns the jobs of `verify` for those of Pulsar's own replicator. Reading a state topic
+ * Finds the directions of isthmus, and returns the jobs of `verify` or `end` for those of Pulsar's own replicator. Reading a state topic
  * needs more rights and writes to it, so a configuration without topics and moves does that last.
  */
 async function survey(session: Session): Promise<readonly Job[]> {
   const { call, config, leftOut } = session;
   const hasOwn = hasOwnTopics(config);
   if (hasOwn || call.command !== 'verify') await session.survey();
-  if (call.command !== 'verify') return [];
+  if (call.command !== 'verify' && call.command !== 'end') return [];
   const hasFound = namedAmong(call, session.topics.keys()).length > 0;
-  const classic = await classicJobs(session, hasFound || leftOut.length > 0);
-  if (!hasOwn && classic.jobs.length + classic.leftOut.length === 0) {
+  const classic = await (call.command === 'end'
+    ? classicEndJobs(session)
+    : classicJobs(session, hasFound || leftOut.length > 0));
+  if (call.command === 'verify' && !hasOwn && classic.jobs.length + classic.leftOut.length === 0) {
     // Directions that have left the configuration still have records. A cluster without a readable state topic has none.
     await session.survey();
     if (session.topics.size === 0) leftOut.length = 0;

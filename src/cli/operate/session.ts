@@ -10,14 +10,17 @@ import {
 import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
 import { messageOf } from '../../core/errors.js';
 import { getOrCreate } from '../../platform/index.js';
-import type { DirectionOperations, NamedDirection, ReplicatedTopics } from '../../ports/index.js';
+import type { DirectionOperations, FollowedTopic, NamedDirection, ReplicatedTopics } from '../../ports/index.js';
 import type { Call } from '../arguments.js';
 import type { Config } from '../config/index.js';
 import type { CommandNotice, NoticeRequest } from '../operator-requests.js';
 import { askProcesses } from '../processes.js';
 import type { StatusDocument } from '../status/index.js';
 
-export type OperatedCluster = Operated & { readonly classicTopics?: ReplicatedTopics };
+export type OperatedCluster = Operated & {
+  readonly classicTopics?: ReplicatedTopics;
+  followedTopic?(topic: string): FollowedTopic;
+};
 
 /** A direction of a topic that a process replicates, or of which records exist. */
 export interface Direction extends NamedDirection {
@@ -50,6 +53,12 @@ export class Session {
   ) {
     this.clusters = new Map([...clusters].filter(([name]) => name !== call.lost));
     this.operations = pulsarOperations(this.clusters, config.subscriptionPrefix);
+  }
+
+  get classicClusters(): ReadonlyMap<string, ReplicatedTopics> {
+    return new Map(
+      [...this.clusters].flatMap(([name, { classicTopics }]) => (classicTopics ? [[name, classicTopics]] : [])),
+    );
   }
 
   /** Reads the state topics of the destinations. */

@@ -28,8 +28,7 @@ export async function classicJobs(session: Session, isListedOnly: boolean): Prom
   const { call, config } = session;
   const { topic: name = '', cluster: source, to } = call;
   const entries = config.classicTopics ?? new Map();
-  const clusters = new Map<string, ReplicatedTopics>();
-  for (const one of session.clusters.values()) if (one.classicTopics) clusters.set(one.name, one.classicTopics);
+  const clusters = session.classicClusters;
   const isSource = (cluster: string) => (source ?? cluster) === cluster && cluster !== to;
   // Only an admin may list namespaces, so a pattern over several covers those under `classicTopics`.
   const patterns = isListedOnly || isPattern(namespaceOf(name)) ? entries.keys() : [name];

@@ -62,7 +62,7 @@ export async function verifyEach(
 }
 
 async function compare(operator: Operator, direction: NamedDirection, verifier: Verifier): Promise<VerifyResult> {
-  const { topic, repair, lastSeconds } = operator.operation;
+  const { topic, repair, lastSeconds, bytesPerSecond } = operator.operation;
   const { from, to } = direction;
   const words = { from, to, unit: verifier.unit };
   let listed = 0;
@@ -75,6 +75,7 @@ async function compare(operator: Operator, direction: NamedDirection, verifier: 
   const onNote = (text: string) => operator.progress(`${topic}, ${from} -> ${to}: ${text}`);
   const verification: Verification = {
     ...{ repair, clock: systemClock, signal: operator.signal, codecs: await defaultCodecs(), onEvent, onNote },
+    bytesPerSecond,
     sinceMs: lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000,
     onStep(next) {
       if (next.step !== step.step) entries = 0;

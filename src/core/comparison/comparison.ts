@@ -303,7 +303,8 @@ export class Comparison {
     // The source has deleted the original if it has later entries, or if the segment was pruned while it was read.
     const isAfterEnd = ledger?.segment.state === 'sealed' && index >= ledger.length;
     const isForgotten = ledger?.isCompared(index) === true && this.isForgotten(copy);
-    if (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger))
+    const isOlder = entry.publishedAtMs < (this.options.sinceMs ?? 0);
+    if (!isOlder && (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger)))
       this.counts.gone += entry.metadata.numMessagesInBatch ?? 1;
     if (this.options.brokerCopies && !ledger?.isCompared(index)) this.addOlder(segment, copy);
     if (isForgotten || ledger === undefined || !ledger.isCompared(index)) return;
@@ -388,6 +389,13 @@ export class Comparison {
   /** @internal */
   get hasDifferences(): boolean {
     return !this.differing().next().done;
+  }
+
+  /** True if a copy that was not found can be among the entries that the destination has deleted. @internal */
+  get mayLackDeleted(): boolean {
+    for (const [ledger, index] of this.differing())
+      if ((ledger.missing[index] as number) > 0 && this.explain(ledger, index).includes('deleted')) return true;
+    return false;
   }
 
   /** True if an entry that differs has copies. Only then does an `Examination` need the entries of the destination. @internal */

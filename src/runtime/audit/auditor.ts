@@ -13,9 +13,10 @@ import type { Codecs } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { DirectionAudit } from '../../core/health/index.js';
 import { Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
-import type { AuditStore, Clock, Random, StoredEntry } from '../../ports/index.js';
+import type { AuditStore, Clock, Random } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';
 import { type ComparedPorts, timeOfDay } from './compare.js';
+import { untilAllowed } from './reader.js';
 import { auditRound, type Round } from './round.js';
 
 export interface AuditSettings {
@@ -172,7 +173,7 @@ export class Auditor {
     if (!isResponsible()) return undefined;
     const round = await auditRound(ports, before, {
       ...{ clock, signal, maxEntries, stalled, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
-      pace: (entries) => this.pace(entries, signal),
+      pace: (entries) => untilAllowed(this.limit, entries, signal),
       isWanted: isResponsible,
       isUrgent: () => this.isUrgent,
       onStep: ({ step }) => {
@@ -194,12 +195,6 @@ export class Auditor {
     await store.save(formatAuditProgress(progress));
     this.progress = progress;
     return round;
-  }
-
-  private async pace(entries: readonly StoredEntry[], signal: AbortSignal): Promise<void> {
-    const amount = { bytes: entries.reduce((sum, { bytes }) => sum + bytes.length, 0), messages: 0 };
-    const granted = new Promise<void>((resolve) => this.limit.acquire(entries, amount, resolve));
-    await orAborted(granted, signal).finally(() => this.limit.release(entries));
   }
 
   private recent(found: FoundDifferences | undefined): FoundDifferences | undefined {

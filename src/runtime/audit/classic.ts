@@ -76,6 +76,13 @@ export function keepersOf({ from, to }: Pick<ClassicDirection, 'from' | 'to'>) {
   return { source: `to-${to}`, destination: `from-${from}` };
 }
 
+/** The reverse of `keepersOf`, for a subscription on `cluster`. */
+export function directionOfKeeper(cluster: string, keeper: string): Pick<ClassicDirection, 'from' | 'to'> | undefined {
+  const [, side, other] = /^(to|from)-(.+)$/.exec(keeper) ?? [];
+  if (other === undefined) return undefined;
+  return side === 'to' ? { from: cluster, to: other } : { from: other, to: cluster };
+}
+
 /** Brokers delete by default what is replicated and consumed. So this audit keeps what it has not compared, on both clusters. */
 export async function classicAuditPorts(direction: ClassicDirection, options: ReaderOptions): Promise<KeepingPorts> {
   const { topic, from } = direction;

@@ -15,7 +15,7 @@ import {
   type Slice,
   skippedIn,
 } from '../../core/comparison/index.js';
-import { type Codecs, hasReached, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
+import { type Codecs, hasReached, later, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
 import { recordOf, sourceWentBackAtMs } from '../../core/replication/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
@@ -64,6 +64,9 @@ const FIRST_OVERRUN = 1_000;
 export function timeOfDay(clock: Clock): number {
   return Math.floor(clock.timeOfDay?.() ?? clock.now());
 }
+
+/** Copies that were not found can be in the part of the destination that was left out. No difference has been reported. */
+export class StartTooLate extends Error {}
 
 export class Compare {
   /** By source segment, after a wait in vain: the entries after this place are left out. */
@@ -179,6 +182,8 @@ export class Compare {
       /** The copies were stored after these places, also those that are deleted. */
       readonly copiesAfter: Starts;
       readonly slice?: Slice;
+      /** The destination was not read up to these places. With `mayRepeat`, a doubt about them throws `StartTooLate`. */
+      readonly unread?: { readonly upTo: Places; readonly mayRepeat: boolean } | undefined;
       readonly onEntry?: (segment: Segment, entry: StoredEntry) => void;
       readonly onDifference: (entry: DifferingEntry) => void | Promise<void>;
     },
@@ -195,9 +200,16 @@ export class Compare {
       });
     }
     if (!comparison.hasDifferences) return snapshot;
-    const destination = await this.keptOn(snapshot, options.copiesAfter);
+    const { unread } = options;
+    const destination = (await this.keptOn(snapshot, options.copiesAfter)).map((kept) => ({
+      ...kept,
+      deletedUpTo: later(kept.deletedUpTo, unread?.upTo.get(kept.segment.segmentId)),
+    }));
     const nowMs = timeOfDay(this.options.clock);
-    comparison.absences.learn({ nowMs, cursors: this.cursors, destination, needsRecord: options.needsRecord });
+    const facts = { nowMs, cursors: this.cursors, destination };
+    // Even a copy of which the cursor has no record can be among the unread entries.
+    comparison.absences.learn({ ...facts, needsRecord: options.needsRecord && unread === undefined });
+    if (unread?.mayRepeat && comparison.mayLackDeleted) throw new StartTooLate();
     const spans = comparison.differences();
     for (const [done, { segment, first, last }] of spans.entries()) {
       this.options.onStep?.({ step: 'differingEntries', done, segments: spans.length });

@@ -7,6 +7,7 @@ import { layoutVerdict } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
 import { after, allEnded, ConcurrencyLimit, orAborted, withSignals } from '../../platform/index.js';
 import type { AuditedTopic, Clock, StoredEntry } from '../../ports/index.js';
+import type { SharedLimit } from '../shared-limit.js';
 
 export interface ReaderOptions {
   readonly clock: Clock;
@@ -31,6 +32,17 @@ const SILENCE_MS = 20_000;
 const MAX_SILENCES = 3;
 
 const SEGMENTS_AT_ONCE = 128;
+
+/** A `pace` that keeps to a limit of bytes. */
+export async function untilAllowed(
+  limit: SharedLimit,
+  entries: readonly StoredEntry[],
+  signal: AbortSignal,
+): Promise<void> {
+  const amount = { bytes: entries.reduce((sum, { bytes }) => sum + bytes.length, 0), messages: 0 };
+  const granted = new Promise<void>((resolve) => limit.acquire(entries, amount, resolve));
+  await orAborted(granted, signal).finally(() => limit.release(entries));
+}
 
 class Silence extends Error {}
 
@@ -155,7 +167,8 @@ export class TopicReader {
     }
   }
 
-  private async place(segment: Segment, call: () => Promise<SegmentPlace>): Promise<SegmentPlace> {
+  /** Repeats a question about a segment. Returns `end` if the segment was pruned. */
+  async place(segment: Segment, call: () => Promise<SegmentPlace>): Promise<SegmentPlace> {
     for (let failures = 0; ; failures++) {
       try {
         return await orAborted(call(), this.options.signal);

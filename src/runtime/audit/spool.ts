@@ -17,7 +17,7 @@ const MAX_BYTES = 16 * 2 ** 30;
 const MEMORY_BYTES = 8 * 2 ** 20;
 const BLOCK_BYTES = 256 * 1_024;
 
-type Options = Pick<VerifyOptions, 'clock' | 'signal' | 'pace' | 'onStep' | 'onProgress' | 'onNote'>;
+type Options = Pick<VerifyOptions, 'clock' | 'signal' | 'sinceMs' | 'pace' | 'onStep' | 'onProgress' | 'onNote'>;
 
 /** The entries of a segment from its start up to `through`. */
 interface Kept {
@@ -39,6 +39,8 @@ export class Spool {
   private readonly kept = new Map<string, Kept>();
   private file: Promise<ScratchFile> | undefined;
   private isFull = false;
+  /** The pages that were given from the spool, and so have cost the clusters nothing. */
+  readonly replayed = new WeakSet<readonly StoredEntry[]>();
 
   constructor(
     private readonly maxBytes = MAX_BYTES,
@@ -47,7 +49,8 @@ export class Spool {
 
   /** Reads the clusters of a direction that are new, and returns ports that use what was read. */
   async around<Ports extends ComparedPorts>(ports: Ports, options: Options): Promise<Ports> {
-    // A comparison that is continued needs only the rest of the topics.
+    // A comparison that is continued, or covers only recent messages, needs only a part of the topics.
+    if (options.sinceMs !== undefined) return ports;
     if (ports.move !== undefined || (await ports.verifyStore?.load()) !== undefined) return ports;
     const { clock, signal, onStep } = options;
     const topics = [ports.source, ports.destination].filter(({ cluster }) => !this.clusters.has(cluster));
@@ -131,7 +134,9 @@ export class Spool {
     for (const { stored, last } of kept?.blocks ?? []) {
       if (hasReached(after, last)) continue;
       const page = entriesIn(Buffer.isBuffer(stored) ? stored : await (await this.opened()).read(stored));
-      yield page.filter(({ position }) => !hasReached(after, position) && hasReached(through, position));
+      const wanted = page.filter(({ position }) => !hasReached(after, position) && hasReached(through, position));
+      this.replayed.add(wanted);
+      yield wanted;
       if (hasReached(last, through)) return;
     }
     const rest = hasReached(after, kept?.through) ? after : kept?.through;

@@ -17,10 +17,11 @@ import { integer, record } from '../../core/forms/index.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import { BOOKMARK, type Bookmark, checkStepBack, whyOutdated, withWitnesses } from './bookmark.js';
-import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+import { Compare, type ComparedPorts, type CompareOptions, StartTooLate, timeOfDay } from './compare.js';
 import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
 import { TopicReader } from './reader.js';
+import { recentStarts } from './recent.js';
 import { Repair } from './repair.js';
 
 export interface VerifyPorts extends ComparedPorts {
@@ -113,13 +114,24 @@ export async function verifyAfter(
   const options = { ...given, pace };
   // The marks of a bookmark can be after copies that were deleted before they were read.
   const copiesAfter = start?.slices === undefined ? start?.marks.destination : undefined;
+  let recent =
+    start === undefined && given.sinceMs !== undefined ? await recentStarts(ports, given.sinceMs, given) : undefined;
   let done: Sliced | undefined;
   let doubt: string | undefined;
-  do {
+  while (done === undefined || (!done.isLast && doubt === undefined)) {
     try {
-      done = await compareSlice(ports, options, done?.bookmark ?? start, copiesAfter, done);
+      const from: Start | undefined = done?.bookmark ?? start ?? (recent && { marks: recent, slices: [] });
+      done = await compareSlice(ports, options, from, { copiesAfter, unread: recent?.destination }, done);
       doubt = done.doubt;
     } catch (error) {
+      if (error instanceof StartTooLate && recent !== undefined) {
+        given.onNote?.(
+          `reading the older entries of ${ports.destination.cluster} too, because some copies were not found`,
+        );
+        recent = { ...recent, destination: new Map() };
+        done = undefined;
+        continue;
+      }
       if (done === undefined || !hasDifferences(done.summary)) throw error;
       doubt = endedEarly(error);
     }
@@ -127,12 +139,16 @@ export async function verifyAfter(
     if (isPending) options.patienceMs = 0;
     else if (!done.isLast && !hasDifferences(done.summary))
       await hooks.onBookmark?.({ ...done.bookmark, readBytes: progress.readBytes });
-  } while (!done.isLast && doubt === undefined);
+  }
   const { compare, summary, repaired } = done;
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
-  doubt ??= await hooks.findDoubt?.(compare, summary);
+  const hasUnread = recent !== undefined && recent.source.size > 0;
+  if (!hasUnread) doubt ??= await hooks.findDoubt?.(compare, summary);
   const isDifferent = hasDifferences({ ...summary, missing: Math.max(0, summary.missing - repaired) });
-  const notCompared = summary.notCompared.map((group) => ({ ...group, isInDoubt: isInDoubt(group, options.senders) }));
+  // The number of older messages is known only if all were read.
+  const notCompared = summary.notCompared
+    .filter(({ reason }) => !hasUnread || reason !== 'older')
+    .map((group) => ({ ...group, isInDoubt: isInDoubt(group, options.senders) }));
   const isCertain = doubt === undefined && !notCompared.some((group) => group.isInDoubt);
   const result = isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell';
   return {
@@ -155,7 +171,7 @@ async function compareSlice(
   ports: VerifyPorts,
   options: VerifyOptions,
   start: Start | undefined,
-  copiesAfter: VerifyMarks['destination'] | undefined,
+  { copiesAfter, unread }: Readonly<Record<'copiesAfter' | 'unread', VerifyMarks['destination'] | undefined>>,
   before: Sliced | undefined,
 ): Promise<Sliced> {
   const { clock, patienceMs, maxStallMs = Number.POSITIVE_INFINITY, sliceEntries = SLICE_ENTRIES, onEvent } = options;
@@ -182,6 +198,7 @@ async function compareSlice(
       ({ ends: seen } = await compare.readDestination((id) => start?.marks.destination.get(id), {
         slice,
         needsRecord: true,
+        unread: unread?.size ? { upTo: unread, mayRepeat: !(before && hasDifferences(before.summary)) } : undefined,
         copiesAfter: (id) => copiesAfter?.get(id),
         onDifference(entry) {
           onEvent({ type: 'difference', difference: entry.difference });
@@ -190,7 +207,7 @@ async function compareSlice(
       }));
     }
   } catch (error) {
-    if (!hasDifferences(summaryOf(comparison))) throw error;
+    if (error instanceof StartTooLate || !hasDifferences(summaryOf(comparison))) throw error;
     doubt = endedEarly(error);
   }
   repair?.end();

@@ -3,6 +3,7 @@ import { isFault } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
 import type { ClassicTopics, Operations, SupervisedCluster } from '../../ports/index.js';
 import { checkClassic } from '../supervisor/classic-survey.js';
+import { costFindings } from './check-costs.js';
 import { creationFindings } from './check-creation.js';
 import { placementFindings } from './check-placement.js';
 import { directionFindings, idleTopicFindings, patternCounts, patternFindings } from './check-selection.js';
@@ -27,6 +28,7 @@ export async function check(operations: Operations, selection: Selection, contex
   const findings = [
     ...found.findings,
     ...classic.findings,
+    ...(await costFindings(selection, new Map(ports), classic.topics)),
     ...(await creationFindings(found, admins)),
     ...directionFindings(found),
     ...(isListed ? [...patternFindings(found), ...idleTopicFindings(found)] : []),

@@ -6,7 +6,7 @@ import type { DirectionOperations, NamedDirection } from '../../ports/index.js';
 import { changed } from './reset.js';
 import type { ChangedDirection } from './types.js';
 
-const STILL_SELECTED = 'the configuration still selects it. Remove it there first';
+export const STILL_SELECTED = 'the configuration still selects it. Remove it there first';
 
 export interface Ending {
   readonly topic: string;

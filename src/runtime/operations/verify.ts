@@ -6,8 +6,10 @@ import type { Clock, DirectionOperations, NamedDirection } from '../../ports/ind
 import { clearDifferences } from '../audit/auditor.js';
 import { type ClassicDirection, classicPorts, verifyClassic } from '../audit/classic.js';
 import { timeOfDay } from '../audit/compare.js';
+import { untilAllowed } from '../audit/reader.js';
 import type { Spool } from '../audit/spool.js';
 import { type VerifyOptions, type VerifyResult, verifyDirection } from '../audit/verify.js';
+import { SharedLimit } from '../shared-limit.js';
 
 /** How long a comparison waits for messages that a running process has not replicated yet. */
 const PATIENCE_MS = 30_000;
@@ -18,10 +20,25 @@ export interface Verification
   extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
   /** Keeps what is read for other directions. */
   readonly spool?: Spool | undefined;
+  /** The limit for what is read from all clusters together. Default: none. */
+  readonly bytesPerSecond?: number;
   readonly repair: boolean;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+}
+
+function withRate({ bytesPerSecond, ...verification }: Verification): Verification {
+  if (bytesPerSecond === undefined) return verification;
+  const { clock, signal, spool, pace } = verification;
+  const limit = new SharedLimit({ bytesPerSecond }, clock);
+  return {
+    ...verification,
+    async pace(page) {
+      await pace?.(page);
+      if (!spool?.replayed.has(page)) await untilAllowed(limit, page, signal);
+    },
+  };
 }
 
 /**
@@ -31,8 +48,9 @@ export interface Verification
 export async function verifyReplicated(
   direction: ClassicDirection,
   senders: readonly string[],
-  { spool, ...options }: Verification,
+  verification: Verification,
 ): Promise<VerifyResult> {
+  const { spool, ...options } = withRate(verification);
   const ports = await classicPorts(direction, options);
   const waits = { patienceMs: PATIENCE_MS, maxStallMs: STALL_MS };
   return verifyClassic(ports, { ...options, ...waits, senders, ttlMs: 0 }, spool);
@@ -43,8 +61,9 @@ export async function verifyStored(
   operations: DirectionOperations,
   selection: Selection,
   direction: NamedDirection,
-  { repair: isRepairing, spool, ...options }: Verification,
+  verification: Verification,
 ): Promise<{ readonly result: VerifyResult; readonly isCleared: boolean }> {
+  const { repair: isRepairing, spool, ...options } = withRate(verification);
   const { topic, from, to, as } = direction;
   const { clock } = options;
   const stored = operations.direction(direction);

@@ -10,16 +10,20 @@ import {
 } from '../../../platform/index.js';
 import type { Answer } from './exchange.js';
 import { Redirects } from './redirects.js';
+import { RequestPace } from './request-pace.js';
 import type { AdminAnswer, AdminCall, AdminOptions, AdminResult } from './types.js';
 
 /** Maximum number of concurrent requests. With thousands at once, many would time out on the broker. */
 const MAX_CALLS = 16;
 /** A request frees its concurrency slot after this time even if unanswered, so a hung broker cannot block other requests. */
 const MAX_TURN_MS = 1_000;
+/** How often a request is sent while the broker answers with status 429. */
+const MAX_ATTEMPTS = 6;
 
 export class AdminHttp {
   private readonly origins: readonly URL[];
   private readonly redirects: Redirects;
+  private readonly pace: RequestPace;
   private first = 0;
   private readonly turns = new ConcurrencyLimit(MAX_CALLS);
   /** GET requests that are not sent yet. Identical ones are merged into a single request. */
@@ -31,6 +35,7 @@ export class AdminHttp {
     if (urls.length === 0) throw new IsthmusError('invalidArgument', 'urls is empty: at least one is needed');
     checkInteger('timeoutMs', timeoutMs, 1);
     this.origins = urls.flatMap(splitHosts).map(baseOf);
+    this.pace = options.pace ?? new RequestPace();
     this.redirects = new Redirects(options, this.origins);
   }
 
@@ -70,14 +75,22 @@ export class AdminHttp {
         await new Promise<void>(onNextTurn);
         this.queued.delete(key);
       }
-      const cancelTimer = systemTimer(MAX_TURN_MS, release);
-      return this.sendNow(call).finally(() => {
-        cancelTimer();
-        release();
-      });
+      return this.sendPaced(call, release).finally(release);
     });
     if (key !== undefined) this.queued.set(key, answer);
     return answer;
+  }
+
+  private async sendPaced(call: AdminCall, release: () => void): Promise<AdminAnswer> {
+    for (let attempt = 1; ; attempt++) {
+      const end = this.pace.begin();
+      if (this.pace.isSlowed) await this.pace.turn(call.signal);
+      const cancelTimer = systemTimer(MAX_TURN_MS, release);
+      const answer = await this.sendNow(call).finally(cancelTimer);
+      if (answer.type !== 'answered') return answer;
+      end(answer.status === 429);
+      if (answer.status !== 429 || call.isOnce || attempt === MAX_ATTEMPTS) return answer;
+    }
   }
 
   private async sendNow(call: AdminCall): Promise<AdminAnswer> {

@@ -1,6 +1,6 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
-export { objectOf, resultOf, texts } from './answers.js';
+export { objectOf, reader, resultOf, texts } from './answers.js';
 export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { TOO_LARGE } from './exchange.js';
@@ -39,7 +39,9 @@ export {
   subscriptionRate,
 } from './policy-table.js';
 export { backlogsIn, quotaOf } from './quotas.js';
+export { dispatchRateOf, trafficIn } from './rates.js';
 export { classicTopics } from './replicated-classic.js';
+export { RequestPace } from './request-pace.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { hasConsumer } from './statistics.js';

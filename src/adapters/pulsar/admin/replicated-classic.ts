@@ -11,6 +11,8 @@ import type { ClassicTopics } from '../../../ports/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { resultOf, texts } from './answers.js';
 import { namespacePath, plainName, SYSTEM_TOPIC, topicPath } from './paths.js';
+import { quotaOf } from './quotas.js';
+import { dispatchRateOf, trafficIn } from './rates.js';
 import { callFor, partitionsIn } from './topic-admin.js';
 import { topicPolicies } from './topic-policies.js';
 
@@ -23,7 +25,9 @@ const bare = (topic: string) => topic.replace(NON_PERSISTENT, '');
 const pathOf = (topic: string) =>
   `${topic.startsWith(NON_PERSISTENT) ? 'non-' : ''}persistent/${topicPath(bare(topic))}`;
 
-export function classicTopics(admin: PulsarAdmin): Pick<ClassicTopics, 'shapes' | 'destinations' | 'create'> {
+export function classicTopics(
+  admin: PulsarAdmin,
+): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'create'> {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
     async destinations(topic) {
@@ -32,6 +36,19 @@ export function classicTopics(admin: PulsarAdmin): Pick<ClassicTopics, 'shapes' 
         : resultOf(await topicPolicies(admin, topic, [REPLICATION]));
       const namespace = namespaceOf(bare(topic));
       return texts(own?.get('replication') ?? resultOf(await admin.namespacePolicy(namespace, 'replication')) ?? []);
+    },
+    async limits(topic) {
+      const name = `persistent://${topic}`;
+      const statistics = await admin.classic.statistics(name);
+      if (statistics.type === 'notFound') return undefined;
+      const partitions = [...resultOf(statistics).partitions.values()];
+      const most = (key: 'msgRateIn' | 'msgThroughputIn') =>
+        Math.max(0, ...partitions.map((one) => trafficIn(one)[key]));
+      return {
+        quota: await quotaOf(admin, name, partitions[0] ?? {}),
+        dispatchRate: await dispatchRateOf(admin, name),
+        published: { messages: most('msgRateIn'), bytes: most('msgThroughputIn') },
+      };
     },
     async create(topic, creation) {
       const { method, path, body } = callFor(pathOf(topic), creation);

@@ -35,12 +35,17 @@ export async function topicPolicies(
     for (const result of await Promise.all(queries.map((query) => read(policy, query)))) {
       if (result.type === 'ok') {
         if (result.value !== undefined) found.set(policy.name, result.value);
-      } else if (/^Topic level policies is disabled|^Topic .* not found/.test(result.reason)) {
+      } else if (lacksTopicPolicies(result) || /^Topic .* not found/.test(result.reason)) {
         return { type: 'ok', value: found };
       } else if (!isUnserved(policy, result)) return result;
     }
   }
   return { type: 'ok', value: found };
+}
+
+/** True if a request has failed because the brokers let no topic have policies of its own. */
+export function lacksTopicPolicies(result: AdminResult<unknown>): boolean {
+  return result.type !== 'ok' && result.reason.startsWith('Topic level policies is disabled');
 }
 
 /** The policies of a topic that may be classic or scalable. */

@@ -1,5 +1,6 @@
 /** The options, calls and results of the client for the admin REST. */
 import type { TokenProvider } from '../protocol/index.js';
+import type { RequestPace } from './request-pace.js';
 
 /** The addresses and credentials of a `PulsarAdmin`. */
 export interface AdminOptions {
@@ -19,6 +20,8 @@ export interface AdminOptions {
   readonly layoutToken?: TokenProvider;
   /** Time limit of one request with its redirects, in milliseconds; default 20,000. */
   readonly timeoutMs?: number;
+  /** @internal Shared by the clients of one cluster. */
+  readonly pace?: RequestPace;
   /** @internal Returns the text for a refusal of rights. */
   readonly explainRefusal?: (call: AdminCall, said: string) => Promise<string>;
 }

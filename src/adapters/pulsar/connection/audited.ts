@@ -4,13 +4,15 @@ import { isRecord } from '../../../core/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
-import { appliedRetention, isClassic, objectOf, type PulsarAdmin, persistentPath, plainName } from '../admin/index.js';
+import { appliedRetention, isClassic, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';
 import { addEntry } from '../remote/index.js';
 import type { StateTopic } from '../state/index.js';
 import { required, schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
 import { namesOf } from './names.js';
+import { readPaceOf, segmentStatistics } from './read-paces.js';
+import { closedBefore, lastOldEntry } from './start-search.js';
 
 /** Safety margin below the broker's maximum message size. Brokers may never store an entry that is just below the maximum. */
 const RESERVE_BYTES = 1_024;
@@ -75,6 +77,10 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
   const topic = plainName(given);
   const { client } = cluster;
   let retentionMs: Promise<number> | undefined;
+  const placeOf = async (segment: Segment) => ({
+    ...{ client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name },
+    ...{ clock: systemClock, ...NO_REPORTS, pace: await readPaceOf(cluster.admin, given, segment, name) },
+  });
   return {
     cluster: cluster.name,
     layout: () => layoutOf(cluster, given),
@@ -93,15 +99,16 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
     async storedBytes() {
       const sizeIn = (statistics: unknown) => Number(objectOf(statistics).storageSize);
       const sizes = Array.from((await layoutOf(cluster, given)).segments.values(), (segment) =>
-        isLegacy(segment)
-          ? cluster.admin.read(`${persistentPath(segmentTopic(topic, segment))}/stats`, sizeIn)
-          : cluster.admin.readTopic(topic, `/segments/${segment.segmentId}/stats`, sizeIn),
+        segmentStatistics(cluster.admin, topic, segment, sizeIn),
       );
       return (await Promise.all(sizes)).reduce((sum, size) => sum + required(size, `the size of ${topic}`), 0);
     },
-    read(segment, range, signal) {
-      const place = { client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name };
-      return readBack({ ...place, clock: systemClock, ...NO_REPORTS }, range, signal);
+    async *read(segment, range, signal) {
+      yield* readBack(await placeOf(segment), range, signal);
+    },
+    async placeBefore(segment, { sinceMs, isOld }, signal) {
+      if (isLegacy(segment)) return closedBefore(cluster.admin, segmentTopic(topic, segment), sinceMs);
+      return lastOldEntry(await placeOf(segment), isOld, signal);
     },
   };
 }

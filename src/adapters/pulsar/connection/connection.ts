@@ -2,7 +2,7 @@
 
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicTopics, FollowedTopic, TopicAdmin } from '../../../ports/index.js';
-import { classicTopics, PulsarAdmin, pulsarTopicAdmin } from '../admin/index.js';
+import { classicTopics, PulsarAdmin, pulsarTopicAdmin, RequestPace } from '../admin/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
@@ -74,8 +74,9 @@ export class PulsarConnection {
       ...tls,
     };
     this.client = clientWithRoles(createPulsarClient(options), credentials);
-    this.admin = new PulsarAdmin(adminWithRoles(credentials));
-    this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...adminWithRoles(credentials), subscriptionPrefix }), this);
+    const rest = { ...adminWithRoles(credentials), pace: new RequestPace() };
+    this.admin = new PulsarAdmin(rest);
+    this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...rest, subscriptionPrefix }), this);
     this.stateTopic = `persistent://${stateNamespace}/state`;
     this.lockTopic = `persistent://${stateNamespace}/lock`;
     this.state = new StateTopic({

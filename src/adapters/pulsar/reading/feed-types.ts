@@ -1,3 +1,4 @@
+import type { ReadPace } from '../../../core/comparison/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
 import type { SourceGap } from '../../../core/replication/index.js';
 import type { Clock, ReadLimits } from '../../../ports/index.js';
@@ -15,6 +16,10 @@ export interface FeedOptions {
   readonly bufferRatio?: () => number;
   /** The bytes that each prefetched entry counts beside its own; default 0. */
   readonly entryOverhead?: number;
+  /** With it, nothing is read ahead: the reader asks for entries only when a read waits for them, and the pace allows it. */
+  readonly pace?: ReadPace | undefined;
+  /** With a pace, the most flow permits at a time. */
+  readonly maxPermits?: number;
   /** True if the layout shows the segment as sealed. Only then is its last position final. */
   isSealed(): Promise<boolean>;
   /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */

@@ -18,6 +18,7 @@ import {
 import type { EntryRead, StoredEntry } from '../../../ports/index.js';
 import { type Closed, type Consumer, type EntryPosition, type ReceivedEntry, reasonOf } from '../protocol/index.js';
 import type { Emptiness, FeedOptions, GapFinder, Read, ReaderStart } from './feed-types.js';
+import { PacedFlow } from './paced-flow.js';
 import { boundAt, entryAt, isNext, LATEST, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { lastOfLedger } from './probes.js';
@@ -41,6 +42,7 @@ export class Feed {
   /** The position up to which entries were returned to the caller. The prefetch buffer starts after it. */
   private at: SourcePosition | undefined;
   private readonly buffer: Prefetch;
+  private readonly paced: PacedFlow | undefined;
   private mayHaveEnded = false;
   /** The position of the last entry returned to the caller; undefined once it is acknowledged. */
   private unacknowledged: SourcePosition | undefined;
@@ -65,6 +67,7 @@ export class Feed {
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
     this.buffer = new Prefetch(options.bufferBytes, options.bufferRatio, options.entryOverhead);
+    this.paced = options.pace && new PacedFlow(options.pace, options.clock, options.maxPermits);
     this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
 
@@ -205,6 +208,10 @@ export class Feed {
         this.doubts.fullAt.delete(this.at);
         continue;
       }
+      if (this.paced !== undefined && !this.buffer.hasPermits) {
+        this.flow(await this.paced.next(signal));
+        continue;
+      }
       if (through !== undefined) {
         const state = await this.stateAt(through);
         // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
@@ -315,6 +322,9 @@ export class Feed {
     const position = { ledgerId, entryId };
     const isWanted = isAfter(position, this.at);
     const hasRoom = this.buffer.receive({ position, bytes }, isWanted);
+    this.paced?.received(bytes);
+    // An entry that is not wanted can have used the last permit.
+    if (this.paced !== undefined) this.changed.wake();
     if (isWanted) this.arrived(position);
     else this.reader?.ack('cumulative', [position]);
     if (hasRoom) {
@@ -425,7 +435,11 @@ export class Feed {
   }
 
   private grant(): void {
-    const permits = this.reader === undefined ? 0 : this.buffer.grant();
+    if (this.paced === undefined) this.flow();
+  }
+
+  private flow(most?: number): void {
+    const permits = this.reader === undefined ? 0 : this.buffer.grant(most);
     if (permits > 0) this.reader?.flow(permits);
   }
 }

@@ -62,9 +62,9 @@ export class Prefetch {
   }
 
   /** Returns the number of permits to give to the broker now: as many as fit, judged by the size of recent messages. */
-  grant(): number {
+  grant(most = MAX_PERMITS): number {
     const fitting = Math.floor(this.messagesPerBuffer * (1 - this.bytes / this.usableBytes));
-    const wanted = Math.max(this.isEmpty ? 1 : 0, Math.min(MAX_PERMITS, fitting));
+    const wanted = Math.max(this.isEmpty ? 1 : 0, Math.min(MAX_PERMITS, most, fitting));
     // Grant flow permits only when half of them are used up, to send fewer FLOW commands.
     if (this.permits > wanted / 2 || wanted <= this.permits) return 0;
     // A full buffer empties entry by entry. Wait for more space, because the broker reads from its storage once for each FLOW.

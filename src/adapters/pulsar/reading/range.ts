@@ -7,7 +7,7 @@ import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
-import type { Read } from './feed-types.js';
+import type { FeedOptions, Read } from './feed-types.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {
@@ -18,7 +18,7 @@ export interface ReadBackWait {
   readonly reason: string;
 }
 
-export interface ReadBackPlace {
+export interface ReadBackPlace extends Pick<FeedOptions, 'pace' | 'maxPermits'> {
   readonly client: PulsarClient;
   readonly segmentId: number;
   readonly topic: string;

@@ -1,0 +1,56 @@
+/** Gives all comparisons of a process one pace for each partition or segment, so that together they keep to their share. */
+import { isLimited, ReadPace, shareOf } from '../../../core/comparison/index.js';
+import { isLegacy, type Segment } from '../../../core/layout/index.js';
+import { backgroundTimer, getOrCreate } from '../../../platform/index.js';
+import { dispatchRateOf, type PulsarAdmin, persistentPath, plainName, trafficIn } from '../admin/index.js';
+import { segmentTopic } from '../topic/index.js';
+
+/** A read that begins after this time looks at the limit and the traffic again, in milliseconds. */
+const KEEP_MS = 120_000;
+
+interface TopicPaces {
+  readonly limit: ReturnType<typeof dispatchRateOf>;
+  readonly bySegment: Map<number, Promise<ReadPace>>;
+}
+
+const PACES = new WeakMap<PulsarAdmin, Map<string, TopicPaces>>();
+
+/** Undefined if the topic has no dispatch rate. `readerName` is the prefix of the readers that use the pace. */
+export async function readPaceOf(
+  admin: PulsarAdmin,
+  topic: string,
+  segment: Segment,
+  readerName: string,
+): Promise<ReadPace | undefined> {
+  const topics = PACES.get(admin) ?? new Map<string, TopicPaces>();
+  PACES.set(admin, topics);
+  const paces = getOrCreate(topics, topic, (): TopicPaces => {
+    backgroundTimer(KEEP_MS, () => topics.delete(topic));
+    return { limit: dispatchRateOf(admin, topic), bySegment: new Map() };
+  });
+  const limit = await paces.limit;
+  if (limit !== 'unknown' && !isLimited(limit)) return undefined;
+  return getOrCreate(paces.bySegment, segment.segmentId, async () => {
+    if (limit === 'unknown') return new ReadPace(limit);
+    const traffic = await segmentStatistics(admin, plainName(topic), segment, trafficIn);
+    if (traffic.type !== 'ok') return new ReadPace(shareOf(limit, limit));
+    const used = { messages: 0, bytes: 0 };
+    for (const [name, { msgRateOut, msgThroughputOut }] of traffic.value.subscriptions) {
+      if (name.startsWith(readerName)) continue;
+      used.messages += msgRateOut;
+      used.bytes += msgThroughputOut;
+    }
+    return new ReadPace(shareOf(limit, used));
+  });
+}
+
+export function segmentStatistics<T>(
+  admin: PulsarAdmin,
+  topic: string,
+  segment: Segment,
+  parse: (value: unknown) => T,
+) {
+  return isLegacy(segment)
+    ? admin.read(`${persistentPath(segmentTopic(topic, segment))}/stats`, parse)
+    : admin.readTopic(topic, `/segments/${segment.segmentId}/stats`, parse);
+}

@@ -1,0 +1,73 @@
+/** Finds where the recent entries of a partition or a segment begin, without reading the older ones. */
+import { z } from 'zod';
+import { ReadPace } from '../../../core/comparison/index.js';
+import { hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+import { withTimeLimit } from '../../../platform/index.js';
+import type { StoredEntry } from '../../../ports/index.js';
+import { type PulsarAdmin, persistentPath, reader, resultOf } from '../admin/index.js';
+import { deletedUpTo, entryAt, lastEntryOf, lastOfLedger, readBack } from '../reading/index.js';
+
+const ledgersIn = reader(
+  z.object({ ledgers: z.array(z.object({ ledgerId: z.int(), timestamp: z.number().nullish() })).nullish() }),
+);
+
+/** The end of the last ledger that a partition has closed before a time. Unlike a publish time, that does not depend on producers. */
+export async function closedBefore(
+  admin: PulsarAdmin,
+  partition: string,
+  timeMs: number,
+): Promise<SourcePosition | undefined> {
+  const ledgers = resultOf(await admin.read(`${persistentPath(partition)}/internal-info`, ledgersIn)).ledgers ?? [];
+  // An open ledger has the time 0.
+  const recent = ledgers.findIndex(({ timestamp }) => !timestamp || timestamp >= timeMs);
+  const last = ledgers.slice(0, recent).at(-1);
+  return last && { ledgerId: BigInt(last.ledgerId), entryId: LAST_ID };
+}
+
+/** One look reads this many entries, so that a single one with a wrong time does not mislead the search. */
+const SAMPLE_ENTRIES = 8;
+/** The search ends at a range of this many entries, which cost less to read than to search. */
+const NEAR_ENTRIES = 100n;
+const SAMPLE_MS = 120_000;
+
+/** Bisects the ledgers of a segment, whose times brokers do not report, and then the entries of one ledger. */
+export async function lastOldEntry(
+  place: Parameters<typeof readBack>[0],
+  isOld: (sample: readonly StoredEntry[]) => boolean,
+  signal: AbortSignal,
+): Promise<SourcePosition | undefined> {
+  const through = entryAt(await lastEntryOf(place.client, place.topic, place.readerName));
+  const deleted = await deletedUpTo(place);
+  if (through === undefined || hasReached(deleted, through)) return undefined;
+  const pace = place.pace ?? new ReadPace({ messages: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY });
+  /** Returns the first entry from a position on, if it is old. */
+  const oldFrom = (ledgerId: bigint, entryId: bigint) => {
+    const look = async (reading: AbortSignal) => {
+      const sample: StoredEntry[] = [];
+      const range = { after: positionBefore({ ledgerId, entryId }), through, onHeldBack: () => undefined };
+      for await (const page of readBack({ ...place, pace, maxPermits: SAMPLE_ENTRIES }, range, reading))
+        if (sample.push(...page) >= SAMPLE_ENTRIES) break;
+      return isOld(sample) ? sample[0]?.position : undefined;
+    };
+    return withTimeLimit(place.clock, SAMPLE_MS, look, signal);
+  };
+  let old = await oldFrom(0n, 0n);
+  if (old === undefined) return undefined;
+  for (let recent = through.ledgerId + 1n; recent - old.ledgerId > 1n; ) {
+    const middle: bigint = (old.ledgerId + recent) / 2n;
+    const found = await oldFrom(middle, 0n);
+    if (found === undefined) recent = middle;
+    else old = found;
+  }
+  const { ledgerId } = old;
+  const last = ledgerId === through.ledgerId ? through : await lastOfLedger(place, ledgerId);
+  for (let recent = last?.ledgerId === ledgerId ? last.entryId : 0n; recent - old.entryId > NEAR_ENTRIES; ) {
+    const middle: bigint = (old.entryId + recent) / 2n;
+    const found = await oldFrom(ledgerId, middle);
+    if (found?.ledgerId === ledgerId) old = found;
+    else recent = middle;
+  }
+  // Nothing is left out if the first entry is the result.
+  const before = positionBefore(old);
+  return hasReached(deleted, before) ? undefined : before;
+}
