@@ -1,4 +1,5 @@
 /** The routes of the subscriptions of classic topics. */
+import { partitionNames } from './disk.js';
 import { fromMessageId, type Position } from './position.js';
 import { ofClassic } from './rest-classic.js';
 import { type Call, DONE, failure, type Handler, ok, type Route, route } from './rest-route.js';
@@ -26,6 +27,15 @@ function ofSubscription(
     const subscription = topic.subscriptions.get(call.more[0] ?? '');
     return subscription ? handle(call, subscription, topic) : failure(404, 'Subscription not found');
   });
+}
+
+/** For a partitioned topic, acts on all partitions, also if one fails. The answer is that failure. */
+function onEachPartition(handle: Handler): Handler {
+  return (call) => {
+    if (!call.broker.disk.partitions.has(call.name)) return handle(call);
+    const names = partitionNames(call.broker.disk, call.name).map((one) => one.replace('persistent://', ''));
+    return names.map((name) => handle({ ...call, name })).find((answer) => answer !== DONE) ?? DONE;
+  };
 }
 
 function acting(act: (call: Call, subscription: Subscription, topic: Topic) => void): Handler {
@@ -57,10 +67,14 @@ export const SUBSCRIPTION_ROUTES: readonly Route[] = [
   ),
   route(
     `DELETE ${PATH}`,
-    ofSubscription(({ query }, subscription, topic) => {
-      if (query.get('force') === 'true') subscription.closeConsumers();
-      return topic.unsubscribe(subscription.name) ? DONE : failure(412, 'Subscription has active connected consumers');
-    }),
+    onEachPartition(
+      ofSubscription(({ query }, subscription, topic) => {
+        if (query.get('force') === 'true') subscription.closeConsumers();
+        return topic.unsubscribe(subscription.name)
+          ? DONE
+          : failure(412, 'Subscription has active connected consumers');
+      }),
+    ),
   ),
   route(
     `POST ${PATH}/skip_all`,
