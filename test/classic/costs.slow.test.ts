@@ -67,7 +67,7 @@ describe('verify', () => {
       await pass();
       stage.setPolicies('a', RATE);
       /** By the end of each period in which the rate is used up: for how long. */
-const exhausted = new Map<number, number>();
+      const exhausted = new Map<number, number>();
       const dispatch = topic.dispatch.bind(topic);
       topic.dispatch = (entry) => {
         const waitMs = dispatch(entry);

@@ -106,7 +106,9 @@ export async function verifyAfter(
     readonly onBookmark?: (bookmark: Bookmark) => Promise<void>;
   } = {},
 ): Promise<{ readonly result: VerifyResult; readonly bookmark: Bookmark }> {
-  const progress = new Progress([ports.source, ports.destination], given.clock, given.onProgress, start?.readBytes);
+  // The size of the recent messages is not known.
+  const sized = given.sinceMs === undefined ? [ports.source, ports.destination] : [];
+  const progress = new Progress(sized, given.clock, given.onProgress, start?.readBytes);
   const pace = async (page: readonly StoredEntry[]) => {
     await progress.add(page);
     await given.pace?.(page);
