@@ -8,7 +8,7 @@ import { type Config, clustersOf, followsPolicies, settingsFor } from './config/
 import type { Invocation } from './invocation.js';
 import { type Job, type Report, runJobs } from './jobs.js';
 import { plural } from './status/index.js';
-import { replaceLost, switchConsumers } from './switch.js';
+import { declareOnly, replaceLost, switchConsumers } from './switch.js';
 import { type ClassicMove, classicSubscriptions, classicTargets, switchClassic } from './switch-classic.js';
 import { namedAmong, namesPattern, otherTopics } from './targets.js';
 
@@ -128,17 +128,20 @@ async function subscriptionsOf(move: Move, topic: string, isManyTopics: boolean)
 async function moveOne(move: Move, topic: string, subscription: string, report: Report): ReturnType<Job['run']> {
   const { config, clusters, source, destination } = move;
   const { lost, force: isForced } = move.invocation.call;
-  const { isDryRun, log, progress } = report;
+  const { isDryRun, log, progress, confirm } = report;
   const hasConsumers = async ({ admin }: Cluster) => {
     const found = await admin.subscriptions(topic);
     return found.type === 'ok' && (found.value.get(subscription)?.consumers ?? 0) > 0;
   };
-  if (move.isMany && (await hasConsumers(destination)) && (lost !== undefined || !(await hasConsumers(source)))) {
+  const { subscriptionPrefix } = config;
+  const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress, confirm };
+  const hasMoved = (await hasConsumers(destination)) && (lost !== undefined || !(await hasConsumers(source)));
+  const isFollowed = settingsFor(config, topic).subscriptions.includes(subscription);
+  if (hasMoved && isFollowed && lost === undefined && (await declareOnly({ ...options, from: source }))) return 'done';
+  if (move.isMany && hasMoved) {
     log(`${subscription} of ${topic} has consumers on ${destination.name} already, and stays as it is`);
     return 'unchanged';
   }
-  const { subscriptionPrefix } = config;
-  const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress };
   if (lost !== undefined) {
     report.add(await replaceLost({ ...options, lost }));
     return 'done';

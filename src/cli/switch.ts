@@ -3,7 +3,13 @@ import { RANGES_SETTING } from '../adapters/pulsar/admin/index.js';
 import { subscriptionsOf } from '../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../adapters/pulsar/index.js';
 import { defaultCodecs } from '../platform/index.js';
-import { failOverSubscription, type SwitchResult, switchSubscription } from '../runtime/index.js';
+import {
+  declareMirror,
+  failOverSubscription,
+  loadRoles,
+  type SwitchResult,
+  switchSubscription,
+} from '../runtime/index.js';
 import type { Cluster } from './cluster.js';
 import type { Direction } from './config/index.js';
 import type { Facts } from './jobs.js';
@@ -22,6 +28,8 @@ interface CommandOptions {
   readonly log: (text: string) => void;
   /** Prints why the command takes long; default `log`. */
   readonly progress?: (text: string) => void;
+  /** Asks the operator. Without it, the answer is no. */
+  readonly confirm?: (question: string) => Promise<boolean>;
 }
 
 export interface SwitchOptions extends CommandOptions {
@@ -40,6 +48,7 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
   const [from, to] = [options.from.name, options.to.name];
   const clusters = new Map(options.clusters.map((cluster) => [cluster.name, portOf(cluster, options)]));
   const directions = options.directions ?? (await startedDirections(options));
+  const doubt = doubtOf(options, from);
   const result = await switchSubscription({
     topic: { cluster: (name) => clusters.get(name), directions: () => directions },
     subscription,
@@ -49,8 +58,42 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
     isDryRun,
     isForced,
     onWaiting: options.progress ?? log,
+    confirm: doubt.confirm,
   });
-  return describeSwitch(result, { ...options, from, to });
+  const { withoutEvidence, isApplied, notDelivered } = result;
+  if (withoutEvidence !== undefined && !isApplied && (notDelivered === 0 || isForced)) doubt.report(withoutEvidence);
+  return { ...describeSwitch(result, { ...options, from, to }), ...(withoutEvidence && { withoutEvidence }) };
+}
+
+/** The question before messages are acknowledged without evidence, and the report if that has not happened. */
+function doubtOf({ topic, subscription, to, isDryRun, log, confirm }: CommandOptions, from: string) {
+  const text = (messages: number) =>
+    `${plural(messages, 'message')} of ${subscription} of ${topic} would be acknowledged on ${to.name} without evidence that a consumer has processed them on ${from}`;
+  return {
+    confirm: async (messages: number) => (await confirm?.(`${text(messages)}. Continue?`)) === true,
+    report(messages: number) {
+      if (isDryRun) return log(`a switch would ask first: ${text(messages)}`);
+      throw new Error(`${text(messages)}. Nothing was changed. If the application has run on ${from}, add --yes`);
+    },
+  };
+}
+
+/** For consumers that run on `to` already: makes `from` its mirror. Returns false if it is one, or if the operator does not agree. */
+export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 'from'>): Promise<boolean> {
+  const { topic, subscription, isDryRun, log } = options;
+  const from = portOf(options.from, options);
+  const to = portOf(options.to, options);
+  const { active, mirrors } = await loadRoles([from, to], subscription);
+  if (active === to.cluster && mirrors.includes(from.cluster)) return false;
+  const entries = [...(await from.observe(subscription)).values()].reduce((sum, { backlog }) => sum + backlog, 0);
+  const question = `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
+  if (isDryRun || !(await options.confirm?.(`${question}. Continue?`))) {
+    log(`with --yes, ${question}`);
+    return false;
+  }
+  await declareMirror([to, from], subscription, from.cluster);
+  log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
+  return true;
 }
 
 type Described = Pick<SwitchOptions, 'topic' | 'subscription' | 'isDryRun' | 'isForced' | 'log'>;
@@ -101,7 +144,9 @@ async function startedDirections({
 export async function replaceLost(options: CommandOptions & { readonly lost: string }): Promise<Facts> {
   const { topic, subscription, lost, isDryRun, log } = options;
   const to = options.to.name;
+  const doubt = doubtOf(options, lost);
   const result = await failOverSubscription({
+    confirm: doubt.confirm,
     subscription,
     lost,
     to: portOf(options.to, options),
@@ -112,6 +157,7 @@ export async function replaceLost(options: CommandOptions & { readonly lost: str
     const reason = `${to} does not know what ${subscription} has acknowledged on ${lost}`;
     throw new Error(`${reason}. Its consumers can start on ${to}, and get everything that is unacknowledged there`);
   }
+  if (result.unconfirmed !== undefined) doubt.report(result.unconfirmed);
   const at = new Date(result.atMs).toISOString();
   log(`${subscription} of ${topic} ${isDryRun ? 'would continue' : 'continues'} on ${to} with its state of ${at}`);
   if (!result.hasEvidence)

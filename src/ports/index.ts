@@ -41,5 +41,6 @@ export type * from './remote-topic.js';
 export type * from './schema-translator.js';
 export type * from './segment-host.js';
 export type * from './subscription-cluster.js';
+export type * from './subscription-roles.js';
 export type * from './supervised-cluster.js';
 export type * from './topic-admin.js';

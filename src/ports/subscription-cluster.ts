@@ -5,6 +5,7 @@ import type { CursorRecord, Evidence, Fact, SourceNotes, StoredEntry } from '../
 import type { ObservedSegments } from '../core/subscriptions/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
 import type { WatermarkResult } from './remote-topic.js';
+import type { SubscriptionRoles } from './subscription-roles.js';
 
 /** One topic on one cluster, as far as it is needed to move consumers to and from that cluster. Failures are rejections. */
 export interface SubscriptionCluster {
@@ -58,6 +59,8 @@ export interface SubscriptionCluster {
   storedRanges?(): Promise<number>;
   /** The records for a failover from another cluster to this one. They must survive the loss of that cluster. */
   failoversFrom(source: string): FailoverStore;
+  /** @internal Without it, each acknowledgement on this cluster counts as that of a consumer. */
+  readonly roles?: SubscriptionRoles;
 }
 
 /** A running read of one segment, which passes each entry to a callback. */

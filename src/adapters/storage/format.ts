@@ -53,6 +53,10 @@ export interface SegmentRecord extends OfTopic, LogRecord {
 }
 
 export interface SubscriptionRecord extends OfTopic {
+  /** How often consumers have advanced it. */
+  readonly acknowledgements?: number;
+  /** True if the topic had deleted entries before the subscription was created. */
+  readonly startedLate?: true;
   /** By segment id: the index of the first entry that is not acknowledged. */
   readonly next: Readonly<Record<number, number>>;
 }

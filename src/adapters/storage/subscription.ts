@@ -1,6 +1,7 @@
 /** Stores how far a consumer or a replicator has acknowledged each segment. */
 import { show } from '../../core/errors.js';
 import type { Key, SubscriptionKind, SubscriptionRecord, TopicRecord } from './format.js';
+import { hasDeleted, noteRemoval, rolesKey } from './switch-roles.js';
 import type { TopicStore } from './topic-store.js';
 
 /** The record of what a switch has acknowledged after the position of a subscription. */
@@ -39,7 +40,9 @@ export class Subscription {
       if (stored === undefined) return false;
       this.topic.checkGeneration(stored, generation);
       const moved = Object.entries(next).filter(([segmentId, index]) => index > (stored.next[Number(segmentId)] ?? 0));
-      transaction.put(this.key, { generation, next: { ...stored.next, ...Object.fromEntries(moved) } });
+      const counted = this.kind === 'consumers' &&
+        moved.length > 0 && { acknowledgements: (stored.acknowledgements ?? 0) + 1 };
+      transaction.put(this.key, { ...stored, ...counted, next: { ...stored.next, ...Object.fromEntries(moved) } });
       return true;
     });
   }
@@ -49,17 +52,23 @@ export class Subscription {
   }
 
   /** The topic lists its subscriptions, so that pruning finds all of them. */
-  private setListed(isListed: boolean): Promise<SubscriptionRecord> {
+  private async setListed(isListed: boolean): Promise<SubscriptionRecord> {
     const { topic, kind, name, key } = this;
+    const isLate = kind === 'consumers' && isListed && (await hasDeleted(topic));
     return topic.change(
-      () => [key, aheadKey(key)],
+      () => [key, aheadKey(key), rolesKey(topic)],
       (transaction, state) => {
         const others = state[kind].filter((other) => other !== name);
         const names = isListed ? [...others, name] : others;
         topic.put(transaction, { ...state, [kind]: names, revision: (state.revision ?? 0) + 1 });
-        const record = transaction.get(key) ?? { generation: state.generation, next: {} };
+        const record = transaction.get(key) ?? {
+          generation: state.generation,
+          next: {},
+          ...(isLate && { startedLate: true }),
+        };
         transaction.put(key, isListed ? record : undefined);
         if (!isListed) transaction.put(aheadKey(key), undefined);
+        if (!isListed && kind === 'consumers') noteRemoval(topic, transaction, name);
         return record;
       },
     );

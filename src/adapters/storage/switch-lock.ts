@@ -108,7 +108,7 @@ export function lockSubscription(topic: TopicStore, name: string): LockedSubscri
         progress.of(segmentId).moveTo(segment.start);
         progress.of(segmentId).acknowledge(acknowledgement, positionBefore(segmentId, segment.end));
         const [subscription, ahead] = progress.format(own.generation, [...ids]);
-        transaction.put(key, subscription);
+        transaction.put(key, { ...transaction.get(key), ...subscription });
         transaction.put(aheadKeyOf(key), ahead);
         if ((transaction.text(aheadKeyOf(key))?.length ?? 0) > MAX_AHEAD_BYTES) {
           const rule = `they may take ${MAX_AHEAD_BYTES} bytes. Let the consumers work off more of their backlog first`;

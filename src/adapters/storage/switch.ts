@@ -16,6 +16,7 @@ import type { Values } from './records.js';
 import { countConsumers } from './switch-consumers.js';
 import { endsOf, lockSubscription, segmentsOf } from './switch-lock.js';
 import { SubscriptionProgress } from './switch-progress.js';
+import { subscriptionRoles } from './switch-roles.js';
 import { indexAfter, positionBefore, type TopicStore } from './topic-store.js';
 
 export function subscriptionCluster(topic: TopicStore): SubscriptionCluster {
@@ -61,6 +62,7 @@ export function subscriptionCluster(topic: TopicStore): SubscriptionCluster {
     ledgerIsSegment: true,
     watermark: (source, from, segmentId) => remoteTopic(topic, source).watermark(from, segmentId),
     failoversFrom: (source) => failoverStore(topic, source),
+    roles: subscriptionRoles(topic),
   };
 }
 

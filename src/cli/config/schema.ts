@@ -78,6 +78,8 @@ function valuesSchema(values: SettingValues, { clusters, warn }: Surroundings): 
       return RATE;
     case 'subscriptions':
       return several(subscriptionName(warn), { mayBeEmpty: true });
+    case 'cluster':
+      return one(clusterName(clusters));
     case 'directions':
       return z.union([POLICY, several(direction(clusters), { mayBeEmpty: true })]);
   }

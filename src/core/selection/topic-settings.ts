@@ -40,6 +40,8 @@ export interface TopicSettings {
   readonly rate: Rate;
   /** The subscriptions to prepare for failover, so that their consumers can resume on another cluster if one is lost. */
   readonly subscriptions: readonly string[];
+  /** The cluster on which the consumers of `subscriptions` run. It declares the others standbys, once for each value. */
+  readonly active?: string | undefined;
   /** If true, the messages are compared with their copies continuously. */
   readonly audit: boolean;
   /** The pause between two comparisons of the audit. */
@@ -55,7 +57,7 @@ export type GivenSettings = Omit<TopicSettings, 'directions'> & {
 
 /** The values that a setting can have. */
 export type SettingValues =
-  | { readonly kind: 'flag' | 'bytes' | 'rate' | 'subscriptions' | 'directions' }
+  | { readonly kind: 'flag' | 'bytes' | 'rate' | 'subscriptions' | 'directions' | 'cluster' }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
   | { readonly kind: 'seconds'; readonly least: number; readonly most?: number };
 
@@ -134,6 +136,13 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
     usual: [],
     about: 'Subscriptions whose consumers can continue on another cluster after the loss of theirs',
     words: { example: '[billing]' },
+  },
+  active: {
+    values: { kind: 'cluster' },
+    usual: undefined,
+    about:
+      'The cluster on which the consumers of `subscriptions` run. The others become standbys, and get all its acknowledgements. Each new value is applied once, so it does not undo a later switch',
+    words: { absent: 'only a switch declares a standby', example: 'east' },
   },
   rate: {
     values: { kind: 'rate' },

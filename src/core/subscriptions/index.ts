@@ -35,6 +35,7 @@ export * from './arrivals.js';
 export * from './authority.js';
 export * from './backlog-search.js';
 export * from './classic/index.js';
+export * from './cluster-roles.js';
 export * from './cuts.js';
 export * from './history.js';
 export * from './moved-position.js';

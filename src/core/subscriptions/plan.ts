@@ -134,6 +134,11 @@ export class TransferPlan {
     return { acknowledged, divided, remaining: this.sum('remaining'), unproven: this.sum('unproven') };
   }
 
+  /** The number of messages that a plan of delivered entries acknowledges. */
+  get messages(): number {
+    return this.sum('judged') - this.sum('remaining');
+  }
+
   of(segmentId: number): SegmentPlan {
     const plan = this.segments.get(segmentId) ?? new SegmentPlan();
     this.segments.set(segmentId, plan);

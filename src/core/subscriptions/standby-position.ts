@@ -25,6 +25,8 @@ export interface StandbyPosition {
   readonly arrivals: Arrivals;
   /** The time of the latest step back that was known then. After a later one, the positions may mean other entries. */
   readonly stepBackMs?: number;
+  /** True if the acknowledgements may not be those of the application. A failover then needs a confirmation. */
+  readonly isInDoubt?: boolean;
 }
 
 const VERSION = 1;
@@ -55,14 +57,22 @@ const STORED = versioned(
   VERSION,
   record({
     stepBackMs: optional(integer),
+    isInDoubt: optional(flag),
     segments: list(record({ segmentId: integer, createdAtMs: integer, end: position })),
     arrivals: list(record({ cluster: text, omissions: list(omission) })),
   }),
 );
 
-export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs }: StandbyPosition): unknown {
+export function formatStandbyPosition({
+  ends,
+  createdAtMs,
+  arrivals,
+  stepBackMs,
+  isInDoubt,
+}: StandbyPosition): unknown {
   return STORED.format({
     stepBackMs,
+    isInDoubt: isInDoubt || undefined,
     segments: Array.from(ends, ([segmentId, end]) => ({
       segmentId,
       createdAtMs: createdAtMs.get(segmentId) as number,
@@ -78,11 +88,12 @@ export function formatStandbyPosition({ ends, createdAtMs, arrivals, stepBackMs 
  */
 export function parseStandbyPosition(value: unknown): StandbyPosition | undefined {
   if (!isRecord(value) || value.version !== VERSION) return undefined;
-  const { segments, arrivals, stepBackMs } = STORED.parse(value);
+  const { segments, arrivals, stepBackMs, isInDoubt } = STORED.parse(value);
   return {
     ends: new Map(segments.map(({ segmentId, end }) => [segmentId, end])),
     createdAtMs: new Map(segments.map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs])),
     arrivals: new Map(arrivals.map(({ cluster, omissions }) => [cluster, omissions])),
     ...(stepBackMs !== undefined && { stepBackMs }),
+    ...(isInDoubt && { isInDoubt }),
   };
 }

@@ -3,6 +3,7 @@ import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/in
 import { lastStepBackMs } from '../../core/replication/index.js';
 import {
   hasArrived,
+  mayFailOver,
   originOf,
   parseStandbyPosition,
   type StandbyPosition,
@@ -12,6 +13,7 @@ import { systemClock } from '../../platform/index.js';
 import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../ports/index.js';
 import { eachOnce, withAttempts, withLock } from './attempts.js';
 import { layoutOf } from './layout.js';
+import { declareMirror, loadRoles, sideOf } from './stored-roles.js';
 import { applyPlan } from './transfer.js';
 
 /** The options of `failOverSubscription`. */
@@ -22,6 +24,11 @@ export interface FailoverOptions {
   readonly to: SubscriptionCluster;
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
+  /**
+   * Asked before that many messages are acknowledged without evidence that the application has processed them, for example because
+   * the clusters may be swapped. Default: the answer is no.
+   */
+  readonly confirm?: (messages: number) => Promise<boolean>;
   /** Called with a sentence for operators when a step has failed and is repeated. */
   readonly onWaiting?: (reason: string) => void;
   readonly clock?: Clock;
@@ -36,6 +43,8 @@ export interface FailoverResult {
   readonly repeats: number;
   /** False if the record proves no acknowledgement, for example because an earlier release wrote it. */
   readonly hasEvidence: boolean;
+  /** The number of messages that stay unacknowledged for lack of `confirm`. If it is present, nothing was changed. */
+  readonly unconfirmed?: number;
 }
 
 /** Acknowledges on `to` what is proven to be acknowledged on `lost`. Returns undefined if `to` has no record. Safe to repeat. */
@@ -55,13 +64,22 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   const bound = standby && record.repeats;
   // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
   const advance = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
-  const { remaining, unproven } = await withAttempts(
-    () => advanceStandby(advance),
-    { clock, signal },
-    eachOnce(options.onWaiting),
-  );
-  const repeats = bound === undefined ? remaining : bound + unproven;
-  return { atMs: record.atMs, repeats, hasEvidence: standby !== undefined };
+  const onRetry = eachOnce(options.onWaiting);
+  const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
+  const resultOf = ({ remaining, unproven }: TransferPlan['counts'], kept = 0) => ({
+    atMs: record.atMs,
+    repeats: kept + (bound === undefined ? remaining : bound + unproven),
+    hasEvidence: standby !== undefined,
+  });
+  const fitsRoles = async () => mayFailOver(await loadRoles([to], subscription), lost, await sideOf(to, subscription));
+  if (standby !== undefined && (standby.isInDoubt || !(await repeated(fitsRoles)))) {
+    const { messages, ...counts } = await repeated(() => advanceStandby({ ...advance, isDryRun: true }));
+    if (messages > 0 && (isDryRun || !(await options.confirm?.(messages))))
+      return { ...resultOf(counts, messages), unconfirmed: messages };
+  }
+  const counts = await repeated(() => advanceStandby(advance));
+  if (!isDryRun) await repeated(() => declareMirror([to], subscription, lost, clock));
+  return resultOf(counts);
 }
 
 /** True if a cluster has gone back in time since the position was taken. */
@@ -87,7 +105,7 @@ interface Advance {
  * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
  * cover messages that never reached the consumers' cluster.
  */
-export function advanceStandby(advance: Advance): Promise<TransferPlan['counts']> {
+export function advanceStandby(advance: Advance): Promise<TransferPlan['counts'] & { readonly messages: number }> {
   const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = advance;
   return withLock(to, subscription, async (locked) => {
     const { segments } = await layoutOf(to);
@@ -107,6 +125,6 @@ export function advanceStandby(advance: Advance): Promise<TransferPlan['counts']
     const range = { upTo: countsAll ? undefined : ends, signal };
     await locked.read((id, entry) => plan.of(id).addDelivered(entry, needed(id, entry)), range);
     if (!isDryRun) await applyPlan(locked, plan);
-    return plan.counts;
+    return { ...plan.counts, messages: plan.messages };
   });
 }

@@ -14,17 +14,18 @@ import { clusterOf, type SubscriptionTopic, waitForArrivals } from './arrival.js
 import { CountLost, MessageCounter } from './counter.js';
 import { advanceStandby } from './failover.js';
 import { layoutOf } from './layout.js';
+import type { RoleWatch } from './role-watch.js';
 import { cursorsOf } from './stale-cursors.js';
 
 /** The steps that can fail independently. */
 const STEPS = ['session', 'consumers', 'observe', 'candidate', 'advance'] as const;
-export type FollowerStep = (typeof STEPS)[number];
+export type FollowerStep = (typeof STEPS)[number] | 'roles';
 
 interface SessionOptions {
   readonly topic: SubscriptionTopic;
   readonly from: string;
   readonly to: string;
-  readonly subscriptions: readonly string[];
+  readonly watches: readonly RoleWatch[];
   readonly clock: Clock;
   /** Reports the failure of a step, or its success. */
   readonly report: (subscription: string, step: FollowerStep, reason: string | undefined) => void;
@@ -50,7 +51,11 @@ class Followed {
   /** The number of messages that the last advance has kept for lack of evidence. */
   unproven = 0;
 
-  constructor(readonly name: string) {}
+  constructor(readonly watch: RoleWatch) {}
+
+  get name(): string {
+    return this.watch.subscription;
+  }
 
   /** True if a switch has removed the record, or if the standby has gone back in time to an earlier one. */
   isUndone(stored: ReadonlyMap<string, FailoverRecord>, writtenAtMs = this.writtenAtMs): boolean {
@@ -74,7 +79,7 @@ export class FollowerSession {
     this.to = clusterOf(options.topic, options.to);
     this.store = this.to.failoversFrom(options.from);
     this.counter = new MessageCounter(this.from);
-    this.followed = options.subscriptions.map((name) => new Followed(name));
+    this.followed = options.watches.map((watch) => new Followed(watch));
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -192,6 +197,8 @@ export class FollowerSession {
     followed.observedAtMs = undefined;
     const counted = this.counter.tallies;
     const observed = await this.from.observe(followed.name);
+    // Consumers may acknowledge and leave between two regular looks.
+    if (!followed.watch.allows.failover) await followed.watch.look();
     followed.hasBacklog = [...observed.values()].some(({ backlog }) => backlog > 0);
     followed.observedAtMs = atMs;
     return () => followed.tracker.observe(layout, counted, observed);
@@ -199,8 +206,9 @@ export class FollowerSession {
 
   /** Stores a record, and returns its number of repeats. The evidence of an earlier session stays true, so it is kept. */
   private async write(followed: Followed, atMs: number, stored: FailoverRecord | undefined) {
-    const { name, tracker, unproven } = followed;
-    const evidence = tracker.standby === undefined ? stored?.evidence : formatStandbyPosition(tracker.standby);
+    const { name, tracker, unproven, watch } = followed;
+    const standby = tracker.standby && { ...tracker.standby, isInDoubt: !watch.allows.failover };
+    const evidence = standby === undefined ? stored?.evidence : formatStandbyPosition(standby);
     const bound = tracker.repeats(this.counter.tallies);
     const repeats = bound === undefined ? undefined : bound + unproven;
     await this.store.write(name, {
@@ -219,6 +227,8 @@ export class FollowerSession {
         const { name: subscription, tracker, advanced } = followed;
         const { standby } = tracker;
         if (signal.aborted || (await to.consumers(subscription)) > 0 || standby === advanced) return;
+        await followed.watch.look();
+        if (!followed.watch.allows.advance) return;
         const { writtenAtMs } = followed;
         if (followed.isUndone(await this.store.load(), writtenAtMs)) return;
         try {

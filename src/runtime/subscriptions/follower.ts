@@ -1,22 +1,27 @@
 /**
  * Prepares the failover of subscriptions from one cluster to a standby. While consumers are connected, it stores on the standby
- * how far they are. It also advances the standby's own subscription, so that the standby can delete consumed messages.
+ * how far they are. If the roles allow it, it also advances the standby's own subscription, so that the standby can delete consumed messages.
  */
 import { messageOf } from '../../core/errors.js';
-import { Sequence, sharedAbortController, sleepOrAbort, systemClock } from '../../platform/index.js';
+import { orAborted, Sequence, sharedAbortController, sleepOrAbort, systemClock } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { SubscriptionTopic } from './arrival.js';
 import { CONSUMERS_POLL_MS, FollowerSession, type FollowerStep } from './follower-session.js';
+import { RoleWatch } from './role-watch.js';
 
 /** The topic and the two clusters of a `SubscriptionFollower`. */
 export interface SubscriptionFollowerOptions {
   readonly topic: SubscriptionTopic;
+  /** @internal For the commands that a failure names. */
+  readonly topicName?: string;
   /** The cluster on which the consumers run. */
   readonly from: string;
   /** The standby. */
   readonly to: string;
   /** Called when a subscription cannot be prepared for failover, once for each reason. The follower keeps trying. */
   readonly onFailure?: (subscription: string, reason: string) => void;
+  /** @internal Called when the active cluster of a subscription has changed. */
+  readonly onActive?: (subscription: string, cluster: string) => void;
   readonly clock?: Clock;
 }
 
@@ -38,8 +43,8 @@ export class SubscriptionFollower {
   private readonly clock: Clock;
   private readonly runs = new Sequence();
   private stopping = sharedAbortController();
-  private subscriptions: readonly string[] = [];
-  private startAt = 'earliest';
+  private watches: readonly RoleWatch[] = [];
+  private settings = '';
   /** The current failures of each subscription, by the step that has failed. */
   private failures = new Map<string, Map<FollowerStep, string>>();
 
@@ -47,16 +52,26 @@ export class SubscriptionFollower {
     this.clock = options.clock ?? systemClock;
   }
 
-  /** Replaces the list of subscriptions. None is followed if the topic is replicated with `startAt: latest`. */
-  change(subscriptions: readonly string[], startAt: 'earliest' | 'latest' = 'earliest'): void {
-    if (JSON.stringify([subscriptions, startAt]) === JSON.stringify([this.subscriptions, this.startAt])) return;
-    this.subscriptions = subscriptions;
-    this.startAt = startAt;
+  /**
+   * Replaces the list of subscriptions. None is followed if the topic is replicated with `startAt: latest`. `active` names the
+   * cluster of the consumers, and declares the others standbys, once for each value.
+   */
+  change(subscriptions: readonly string[], startAt: 'earliest' | 'latest' = 'earliest', active?: string): void {
+    const settings = JSON.stringify([subscriptions, startAt, active]);
+    if (settings === this.settings) return;
+    this.settings = settings;
     this.failures = new Map(subscriptions.map((name) => [name, new Map()]));
     this.stopping.abort();
     this.stopping = sharedAbortController();
     const { signal } = this.stopping;
-    if (startAt === 'earliest') void this.runs.run(() => this.run(subscriptions, signal));
+    const watches = subscriptions.map(
+      (name) => new RoleWatch(name, { ...this.options, clock: this.clock, setting: active, signal }),
+    );
+    this.watches = watches;
+    if (startAt === 'earliest')
+      void this.runs.run(() =>
+        Promise.all([this.run(watches, signal), ...watches.map((one) => this.tend(one, signal))]),
+      );
     else {
       const reason = 'subscriptions need startAt: earliest, so that each cluster has all messages';
       for (const name of subscriptions) this.setFailure(name, 'session', reason);
@@ -68,30 +83,41 @@ export class SubscriptionFollower {
     await this.runs.settled();
   }
 
-  /** The subscriptions that have a record or a failure. */
+  /** The subscriptions whose active cluster is `from`, and those with a failure. While no cluster is active, a record is enough. */
   lines(): readonly FollowedSubscription[] {
     const { topic, from, to } = this.options;
     const store = topic.cluster(to)?.failoversFrom(from);
-    return this.subscriptions.flatMap((subscription) => {
+    return this.watches.flatMap(({ subscription, active }) => {
       const record = store?.peek(subscription);
-      const [failure] = this.failures.get(subscription)?.values() ?? [];
-      if (record === undefined && failure === undefined) return [];
+      const failures = [...(this.failures.get(subscription) ?? [])];
+      // A standby that is not declared can stay so for long, and must not hide another failure.
+      const [, failure] = failures.find(([step]) => step !== 'roles') ?? failures[0] ?? [];
+      const isActive = active === undefined ? record !== undefined : active === from;
+      if (!isActive && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
       return { subscription, from, to, repeats, ageMs, failure };
     });
   }
 
-  private async run(subscriptions: readonly string[], signal: AbortSignal): Promise<void> {
+  private async tend(watch: RoleWatch, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const reason = await orAborted(watch.tend(), signal).catch(messageOf);
+      if (!signal.aborted) this.setFailure(watch.subscription, 'roles', reason);
+      await sleepOrAbort(this.clock, CONSUMERS_POLL_MS, signal);
+    }
+  }
+
+  private async run(watches: readonly RoleWatch[], signal: AbortSignal): Promise<void> {
     const { clock } = this;
     const report = (subscription: string, step: FollowerStep, reason: string | undefined) => {
       if (!signal.aborted) this.setFailure(subscription, step, reason);
     };
-    while (subscriptions.length > 0 && !signal.aborted) {
+    while (watches.length > 0 && !signal.aborted) {
       try {
-        await new FollowerSession({ ...this.options, clock, subscriptions, report }).run(signal);
+        await new FollowerSession({ ...this.options, clock, watches, report }).run(signal);
       } catch (error) {
-        for (const name of subscriptions) report(name, 'session', messageOf(error));
+        for (const { subscription } of watches) report(subscription, 'session', messageOf(error));
       }
       await sleepOrAbort(clock, CONSUMERS_POLL_MS, signal);
     }

@@ -57,6 +57,14 @@ export interface PlannedTransfer extends SubscriptionTransfer {
 
 /** Plans a subscription transfer without applying it. Rejects with `invalidOperation` if `from` does not replicate to `to`. */
 export async function planTransfer(options: TransferOptions): Promise<PlannedTransfer> {
+  const { messages: _, ...transfer } = await planCountedTransfer(options);
+  return transfer;
+}
+
+/** Also returns the number of messages that the transfer acknowledges. */
+export async function planCountedTransfer(
+  options: TransferOptions,
+): Promise<PlannedTransfer & { readonly messages: number }> {
   const { from, to, arrived, codecs, onReading, signal } = options;
   // Freeze acknowledgements on the consumers' old cluster: the first call on a `LockedSubscription` takes the lock. Then wait
   // until the target cluster has caught up with the old cluster.
@@ -89,7 +97,7 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
     notDelivered: unacknowledged.notFound,
     ...(unstoredRanges > 0 && { unstoredRanges }),
   };
-  return { ...counts, apply: () => applyPlan(to, plan) };
+  return { ...counts, messages: plan.messages, apply: () => applyPlan(to, plan) };
 }
 
 /** Sends the acknowledgements of all segments. No call is in flight when it rejects. */

@@ -16,6 +16,7 @@ export interface DirectionPlan extends AuditPlan {
   readonly runsHere: boolean;
   readonly rate: Rate;
   readonly subscriptions: readonly string[];
+  readonly active?: string | undefined;
   readonly options: Partial<ReplicatorOptions>;
 }
 
@@ -76,6 +77,11 @@ export class Direction implements DirectionControl {
       from: place.from,
       to: place.to,
       clock: context.clock,
+      topicName: place.topic,
+      onActive: (subscription, cluster) => {
+        const message = `the active cluster of the subscription ${subscription} is now ${cluster}`;
+        context.emit({ type: 'notice', place: { topic: place.topic }, message });
+      },
       onFailure: (subscription, reason) => context.emit({ type: 'failoverAtRisk', ...place, subscription, reason }),
     });
     this.audit = new SupervisedAudit(context, place);
@@ -116,7 +122,7 @@ export class Direction implements DirectionControl {
     const [wasRunning, isRunning] = [before?.runsHere === true, plan?.runsHere === true];
     this.rate.configure(plan?.rate ?? {});
     this.audit.change(isRunning ? plan : undefined);
-    if (plan?.runsHere) this.follower.change(plan.subscriptions, plan.options.startAt);
+    if (plan?.runsHere) this.follower.change(plan.subscriptions, plan.options.startAt, plan.active);
     else if (wasRunning) this.followerStopped = this.follower.stop();
     if (isSameReplicator(before, plan)) return;
     if ((wasRunning || isRunning) && !this.context.stopping.aborted) {

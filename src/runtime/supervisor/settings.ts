@@ -122,6 +122,7 @@ function checkSettings(entry: string, settings: GivenSettings, clusters: Cluster
       rows.get(name) ?? refuse(`${entry}: there is no setting ${show(name)}: use ${[...rows.keys()].join(', ')}`);
     if (value !== undefined) checkValue(`${entry}: ${name}`, value, row.values);
   }
+  if (settings.active !== undefined) checkCluster(`${entry}: active`, settings.active, clusters);
   checkDirections(entry, settings, clusters);
 }
 

@@ -183,7 +183,7 @@ export class ReplicatedTopic implements TopicControl {
     const runsHere = member?.cluster.sharesSegments === true || this.owner.leadership(from) !== undefined;
     const options = { startAt, keepCodec, unkeyedBatches, ttlMs: messageTtlMs.get(from) ?? 0 };
     const audit = auditOf(this.settings, options.ttlMs, () => this.owner.leadership(from)?.holds() === true);
-    return { source, destination, runsHere, rate, subscriptions, options, audit };
+    return { source, destination, runsHere, rate, subscriptions, active: this.settings.active, options, audit };
   }
 
   private directionOf(from: string, to: string): Direction {

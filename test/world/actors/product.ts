@@ -89,6 +89,7 @@ export class Product {
         directions: uses(mix, 'byPolicy') ? 'policy' : directions,
         startAt: uses(mix, 'startsAtEnd') ? 'latest' : 'earliest',
         subscriptions: mix.follows ? [BILLING] : [],
+        ...(mix.follows && { active: 'a' }),
         // Otherwise, messages that are older than the source's time to live would be skipped by design.
         messageTtlSeconds: 0,
       },

@@ -111,7 +111,7 @@ export class DirectionRecords {
     for (const kind of ['prepared', 'verified'] as const) await state.progress(store, kind).save(undefined);
     for (const segmentId of await state.paused(store)) await state.resume(store, segmentId);
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
-    if (this.options.as === undefined) return;
+    if (this.options.as === undefined) return this.removeRoles();
     const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
     await this.unsubscribe(this.destination.admin, topics.destination, keeper);
     const records = new MoveRecords(state, store);
@@ -119,6 +119,15 @@ export class DirectionRecords {
     // The applications have not left the source, so they need their rights again.
     if (cutover?.stage === 'fencing' && this.source) await setProducing(this.source.admin, cutover.rights, true);
     await records.remove();
+  }
+
+  /** They stay after the loss of a cluster. Otherwise the setting `active` would make that cluster the active one again. */
+  private async removeRoles(): Promise<void> {
+    const { source, destination } = this;
+    const { topic } = this.options;
+    for (const { state } of source && destination ? [source, destination] : []) {
+      for (const name of (await state.loadRoles(topic)).keys()) await state.writeRoles(topic, name, undefined);
+    }
   }
 
   /** Throws if the history of a moved topic would exceed a quota as the backlog of the move. */

@@ -17,6 +17,7 @@ import type {
 
 const EXCLUSIVE = 0;
 const SHARED = 1;
+const FAILOVER = 2;
 const EARLIEST = 1;
 const LATEST = 0;
 const ACK_TYPES = { individual: 0, cumulative: 1 } as const;
@@ -60,7 +61,7 @@ function subscribing(options: SubscribeOptions, consumerId: bigint, requestId: b
     subscribe: {
       topic,
       subscription,
-      subType: durable && options.isShared === true ? SHARED : EXCLUSIVE,
+      subType: durable && options.isShared === true ? SHARED : durable && options.isFailover ? FAILOVER : EXCLUSIVE,
       consumerId,
       requestId,
       durable,

@@ -249,6 +249,8 @@ export type SubscribeOptions = {
       readonly startsAtEnd?: boolean;
       /** If true, other consumers may use the subscription at the same time; default false. */
       readonly isShared?: boolean;
+      /** @internal If true, the consumer has the type Failover. */
+      readonly isFailover?: boolean;
     }
   | {
       /** The consumer is a reader: the broker does not store its position. */

@@ -55,6 +55,8 @@ export class StateFold implements LogFollower<CursorWrite> {
   readonly moveListeners = new Map<string, Set<() => void>>();
   /** The records of changed auto-scale policies, by topic. */
   readonly scalings = new Map<string, unknown>();
+  /** The roles of the clusters, by topic and subscription. */
+  readonly roles = new Map<string, ReadonlyMap<string, unknown>>();
   /** How often the state was cleared for a replay of the state topic. */
   resets = 0;
   private readonly stores = new Map<string, StoreFold>();
@@ -88,6 +90,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     this.stores.clear();
     this.members.clear();
     this.scalings.clear();
+    this.roles.clear();
     this.heartbeats.clear();
     this.refused.clear();
     this.calls.reset();
@@ -136,6 +139,12 @@ export class StateFold implements LogFollower<CursorWrite> {
     if (key.type === 'scaling') {
       if (value === undefined) this.scalings.delete(key.topic);
       else this.scalings.set(key.topic, value);
+      return WRITTEN;
+    }
+    if (key.type === 'roles') {
+      const all = withEntry(this.roles.get(key.topic) ?? new Map(), key.subscription, value);
+      if (all.size === 0) this.roles.delete(key.topic);
+      else this.roles.set(key.topic, all);
       return WRITTEN;
     }
     if (key.type === 'call') {
@@ -193,6 +202,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     else if (key?.type === 'pause') this.apply(text, key, {});
     // The move refuses a record without members, and does not take it for a missing one.
     else if (key?.type === 'move' || key?.type === 'note') this.apply(text, key, {});
+    else if (key?.type === 'roles') this.apply(text, key, {});
     else if (key?.type === 'audit') this.apply(text, key, undefined);
     else if (key?.type === 'subscription') this.store(key.store).removeSubscription(key.subscription);
     else if (key?.type === 'cursor') this.store(key.store).putUnreadable(key.segmentId, key.session, error);

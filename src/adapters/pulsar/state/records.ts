@@ -46,6 +46,8 @@ export type RecordKey =
   | { readonly type: 'note'; readonly store: string; readonly kind: string }
   /** The changes that isthmus has made to the auto-scale policy of a topic on this cluster. */
   | { readonly type: 'scaling'; readonly topic: string }
+  /** The active cluster of a subscription, and its mirrors. */
+  | { readonly type: 'roles'; readonly topic: string; readonly subscription: string }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -130,6 +132,10 @@ export function scalingKey(topic: string): string {
   return `scaling|${quote(topic)}`;
 }
 
+export function rolesKey(topic: string, subscription: string): string {
+  return `roles|${quote(topic)}|${quote(subscription)}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -150,12 +156,14 @@ export function parseKey(key: string): RecordKey | undefined {
     note: 4,
     call: 2,
     scaling: 2,
+    roles: 3,
   };
   const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call') return { type };
   if (type === 'scaling') return { type, topic: unquote(first) };
+  if (type === 'roles') return { type, topic: unquote(first), subscription: unquote(second) };
   if (type === 'audit') return { type, store };
   if (type === 'move' || type === 'note') return { type, store, kind: unquote(third) };
   if (type === 'member') return { type, process: unquote(first) };

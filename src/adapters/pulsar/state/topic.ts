@@ -29,6 +29,7 @@ import {
   moveKey,
   parseStoreKey,
   pauseKey,
+  rolesKey,
   type StoreName,
   type SubscriptionRecord,
   scalingKey,
@@ -161,6 +162,17 @@ export class StateTopic {
   /** @internal */
   async writeScaling(topic: string, record: object | undefined): Promise<void> {
     await this.log.append(scalingKey(topic), record);
+  }
+
+  /** @internal Catches up with the state topic, and returns the roles of the clusters for each subscription of a topic. */
+  async loadRoles(topic: string): Promise<ReadonlyMap<string, unknown>> {
+    await this.log.sync();
+    return this.fold.roles.get(topic) ?? new Map();
+  }
+
+  /** @internal */
+  async writeRoles(topic: string, subscription: string, record: object | undefined): Promise<void> {
+    await this.log.append(rolesKey(topic, subscription), record);
   }
 
   /** Tells the other processes that this one replicates a topic to a remote. The nearest to the source share the segments. */

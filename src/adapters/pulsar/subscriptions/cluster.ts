@@ -8,6 +8,7 @@ import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.j
 import { storeOf } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
 import { observeSubscription, statisticsOf } from './observe.js';
+import { scalableRoles } from './scalable-roles.js';
 import { boundsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
 /** The options of `pulsarSubscriptions`. */
@@ -53,6 +54,7 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
       return storedRanges(settings.type === 'ok' ? settings.value : undefined);
     },
     failoversFrom: (source) => failoverStore(state, storeOf(topic, source, cluster)),
+    roles: scalableRoles(options, state),
   };
 }
 

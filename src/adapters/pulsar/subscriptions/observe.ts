@@ -55,19 +55,29 @@ export async function observeSubscription(options: PulsarSubscriptionOptions): P
  * `Exclusive` is one stream consumer, `Key_Shared` several stream consumers, and `Shared` queue consumers.
  */
 async function observeSegment(
-  { admin, client, cluster, topic, subscription }: PulsarSubscriptionOptions,
+  options: PulsarSubscriptionOptions,
   segmentId: number,
   segmentTopic: string,
 ): Promise<ObservedSegment | undefined> {
-  const path = `scalable/${topicPath(topic.replace(/^topic:\/\//, ''))}/segments/${segmentId}/stats`;
-  const statistics = await admin.read(path, (value) => parseSegment(value, subscription));
-  if (statistics.type !== 'ok') throw new Error(`${cluster}, segment ${segmentId}: ${statistics.reason}`);
-  if (statistics.value === undefined) return undefined;
-  const { type, backlog, connection } = statistics.value;
+  const { client, subscription } = options;
+  const statistics = await segmentStatistics(options, segmentId);
+  if (statistics === undefined) return undefined;
+  const { type, backlog, connection } = statistics;
   if (type === 'Exclusive') return { backlog, cumulativeConsumer: connection };
   // Another consumer would take buckets away from stream consumers. So for them, only an empty backlog is evidence.
   if (type !== 'Shared') return { backlog };
   return { backlog, acknowledgedUpTo: await acknowledgedUpTo(client, segmentTopic, subscription) };
+}
+
+/** Undefined if the segment lacks the subscription. */
+export async function segmentStatistics(
+  { admin, cluster, topic, subscription }: PulsarSubscriptionOptions,
+  segmentId: number,
+) {
+  const path = `scalable/${topicPath(topic.replace(/^topic:\/\//, ''))}/segments/${segmentId}/stats`;
+  const statistics = await admin.read(path, (value) => parseSegment(value, subscription));
+  if (statistics.type !== 'ok') throw new Error(`${cluster}, segment ${segmentId}: ${statistics.reason}`);
+  return statistics.value;
 }
 
 /** Reads a subscription from the statistics of a segment. `connection` identifies its only consumer, unless that is isthmus. */
@@ -75,11 +85,13 @@ function parseSegment(value: unknown, subscription: string) {
   if (!isRecord(value) || !isRecord(value.subscriptions)) throw new Error('it has no subscriptions');
   const found = Object.hasOwn(value.subscriptions, subscription) ? value.subscriptions[subscription] : undefined;
   if (!isRecord(found)) return undefined;
-  const [consumer, ...others] = Array.isArray(found.consumers) ? found.consumers.filter(isRecord) : [];
+  const consumers = Array.isArray(found.consumers) ? found.consumers.filter(isRecord) : [];
+  const [consumer, ...others] = consumers;
   const isAlone =
     others.length === 0 && typeof consumer?.connectedSince === 'string' && consumer.clientVersion !== CLIENT_VERSION;
   return {
     type: found.type,
+    consumers,
     backlog: checkInteger('msgBacklog', found.msgBacklog),
     connection: isAlone ? `${consumer.consumerName} ${consumer.address} ${consumer.connectedSince}` : undefined,
   };

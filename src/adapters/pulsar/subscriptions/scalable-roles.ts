@@ -1,0 +1,82 @@
+/**
+ * The roles of a scalable topic's subscriptions. The statistics of a segment have no counters of deliveries or expiries. They show
+ * only when each connected consumer last acknowledged, and the type of the last consumer since the segment was loaded.
+ */
+import { namespaceOf } from '../../../core/selection/index.js';
+import { allEnded, getOrCreate, systemClock } from '../../../platform/index.js';
+import type { SubscriptionRoles } from '../../../ports/index.js';
+import { limitsOf, type PulsarAdmin, plainName, readNamespace } from '../admin/index.js';
+import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
+import { askConsumer } from '../reading/index.js';
+import type { StateTopic } from '../state/index.js';
+import { type PulsarSubscriptionOptions, segmentStatistics, statisticsOf } from './observe.js';
+import { segmentTopicsOf } from './segments.js';
+
+/** The types with which stream and queue consumers connect to a segment. `touch` has the remaining one. */
+const CONSUMER_TYPES: readonly unknown[] = ['Exclusive', 'Shared', 'Key_Shared'];
+const POLICIES_MS = 20_000;
+
+export function scalableRoles(
+  options: Omit<PulsarSubscriptionOptions, 'subscription'>,
+  state: StateTopic,
+): SubscriptionRoles {
+  const topic = plainName(options.topic);
+  const segments = (subscription: string, ids: Iterable<number>) =>
+    Promise.all(Array.from(ids, (segmentId) => segmentStatistics({ ...options, subscription }, segmentId)));
+  return {
+    load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
+    write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
+    provenance: async () => ({ isProcessed: false, isRewound: false }),
+    async lastAcknowledgement(subscription) {
+      const { consumers, backlogs } = await statisticsOf({ ...options, subscription });
+      const found = consumers === 0 ? [] : await segments(subscription, backlogs.keys());
+      const times = found
+        .flatMap((one) => one?.consumers ?? [])
+        // biome-ignore lint/style/noRestrictedGlobals: parsing a text reads no clock.
+        .map((one) => (one.clientVersion !== CLIENT_VERSION && Date.parse(String(one.lastAckedTime))) || 0);
+      return times.reduce((last, atMs) => Math.max(last, atMs), 0);
+    },
+    async hadConsumers(subscription) {
+      const { backlogs } = await statisticsOf({ ...options, subscription });
+      return (await segments(subscription, backlogs.keys())).some((one) => CONSUMER_TYPES.includes(one?.type));
+    },
+    touch: async (subscription) => void (await touch({ ...options, subscription })),
+    async keep(subscription) {
+      const minutes = await expiryMinutes(options.admin, namespaceOf(topic));
+      if (minutes === 0) return;
+      const [lacking] = (await touch({ ...options, subscription })).uncovered;
+      if (lacking === undefined || minutes === 'unknown') return;
+      const what = `segment ${lacking} on ${options.cluster} lacks the subscription, which may have expired`;
+      throw new Error(`${what}. Create it again. A failover misses the messages that were deleted meanwhile`);
+    },
+  };
+}
+
+async function touch(options: PulsarSubscriptionOptions) {
+  const { client, cluster, subscription } = options;
+  const statistics = await statisticsOf(options);
+  if (statistics.consumers > 0) return statistics;
+  const touches = Array.from(await segmentTopicsOf(options), async ([segmentId, topic]) => {
+    if (!statistics.backlogs.has(segmentId)) return;
+    const answer = await askConsumer(client, { topic, subscription, durable: true, isFailover: true });
+    if (answer.type !== 'answered' && !isTaken(answer))
+      throw new Error(`${subscription} on ${cluster}, segment ${segmentId}, may expire: ${reasonOf(answer)}`);
+  });
+  await allEnded(touches);
+  return statistics;
+}
+
+type Expiry = Promise<number | 'unknown'>;
+/** By namespace. A port lives only for one call, so the client of the cluster holds them. */
+const EXPIRIES = new WeakMap<PulsarAdmin, Map<string, { readonly atMs: number; readonly minutes: Expiry }>>();
+
+function expiryMinutes(admin: PulsarAdmin, namespace: string): Expiry {
+  const all = getOrCreate(EXPIRIES, admin, () => new Map());
+  const known = all.get(namespace);
+  if (known !== undefined && systemClock.now() - known.atMs < POLICIES_MS) return known.minutes;
+  const minutes: Expiry = readNamespace(admin, namespace, limitsOf).then((limits) =>
+    limits.type === 'ok' ? limits.value.subscriptionExpirationMinutes : 'unknown',
+  );
+  all.set(namespace, { atMs: systemClock.now(), minutes });
+  return minutes;
+}
