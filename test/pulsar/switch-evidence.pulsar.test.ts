@@ -49,7 +49,10 @@ class Application {
 async function followed(name: string, subscriptions = [APP]): Promise<readonly [string, ReplicatorProcess]> {
   const topic = await stage.topic(name, 1);
   for (const { admin } of stage.sides) expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
-  return [topic, await stage.replicate(topic, { defaults: { subscriptions } })];
+  return [
+    topic,
+    await stage.replicate(topic, { defaults: { subscriptions, ...(subscriptions.length > 0 && { active: 'a' }) } }),
+  ];
 }
 
 /** Waits for a number of repeats that was determined after this call, and that satisfies a condition. */

@@ -8,7 +8,7 @@ import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';
 import { type Scalable, segmentName } from './broker/disk.js';
 import { readEntry } from './broker/entries.js';
-import { BY_OPERATOR, type Consumer, type Subscription } from './broker/subscription.js';
+import type { Consumer, Subscription } from './broker/subscription.js';
 import type { Topic } from './broker/topic.js';
 import { addressesOf, onModels } from './on-model.js';
 import { furnish } from './plan/furnish.js';
@@ -56,7 +56,7 @@ function siteOf(broker: Broker) {
       subscription().remove(consumer);
     },
     clear: () => subscription().clear(),
-    skip: () => subscription().acknowledgeUpTo(last(1_000), BY_OPERATOR),
+    skip: () => void subscription().skip(1_000),
     expire: () => subscription().expireUpTo(last(1_000)),
     rewind: () => subscription().seek(topic().ledgers.entries[0]?.position ?? 0),
     expireSubscriptions: () =>
