@@ -8,6 +8,8 @@ export interface SubscriptionRoles {
   provenance(subscription: string): Promise<Provenance>;
   /** A number that grows when a consumer of an application acknowledges. It is 0 if the cluster remembers no such event. */
   lastAcknowledgement(subscription: string): Promise<number>;
+  /** True if `lastAcknowledgement` includes consumers that have left. */
+  readonly remembersConsumers: boolean;
   /** False if the cluster remembers no consumer. A lock counts as a consumer until `touch`, if the cluster has that. */
   hadConsumers(subscription: string): Promise<boolean>;
   /** Connects to an idle subscription for a moment, in a way that `hadConsumers` takes for no consumer. */

@@ -285,3 +285,12 @@ story("the status says so if the standby's subscription has expired while isthmu
   await stage.start(ACTIVE);
   expect(stage.lines()).toMatchObject([{ from: 'east', failure: expect.stringContaining('may have expired') }]);
 });
+
+story('consumers that stay on the old cluster after a switch keep it active, and can fail over', {}, async (stage) => {
+  const { east, west, lines } = stage;
+  await stage.switchFrom(east);
+  await east.consume(10);
+  expect(lines()).toMatchObject([{ from: 'east', repeats: 0 }]);
+  await stage.lose(east);
+  expect(west.backlog()).toBe(0);
+});

@@ -43,6 +43,7 @@ export function subscriptionRoles(topic: TopicStore): SubscriptionRoles {
       isRewound: (await stored(name))?.wasRemoved === true,
     }),
     lastAcknowledgement,
+    remembersConsumers: true,
     hadConsumers: async (name) => (await lastAcknowledgement(name)) > 0,
   };
 }

@@ -12,7 +12,7 @@ export interface ClusterRoles {
   readonly moves: number;
   readonly active: string | undefined;
   readonly mirrors: readonly string[];
-  /** The clusters that are no mirrors, and that were active or on which consumers have acknowledged. */
+  /** The clusters that are no mirrors, and on which consumers have acknowledged, or run according to the setting. */
   readonly used: readonly string[];
   /** The value of the setting `active` that was applied last. A restart must not apply it again after a switch. */
   readonly setting: string | undefined;
@@ -54,7 +54,14 @@ export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
 export function declareRoles(roles: ClusterRoles, active: string, standbys: readonly string[], nowMs: number) {
   const mirrors = namesOf([...roles.mirrors, ...standbys], [active]);
   const declaredAtMs = Math.max(Math.floor(nowMs), roles.declaredAtMs + 1);
-  return { ...roles, declaredAtMs, moves: 0, active, mirrors, used: namesOf([...roles.used, active], mirrors) };
+  return { ...roles, declaredAtMs, moves: 0, active, mirrors, used: namesOf(roles.used, mirrors) };
+}
+
+/** Applies the setting `active`, unless it had this value the last time. */
+export function withSetting(roles: ClusterRoles, setting: string, clusters: readonly string[], nowMs: number) {
+  return setting === roles.setting
+    ? roles
+    : { ...declareRoles(roles, setting, clusters, nowMs), used: [setting], setting };
 }
 
 /** Consumers have acknowledged on a cluster. It becomes the active one, unless that one is among the `busy` clusters. */

@@ -3,13 +3,13 @@ import { messageOf } from '../../core/errors.js';
 import {
   afterAcknowledgement,
   type ClusterRoles,
-  declareRoles,
   joinRoles,
   mayFollow,
   maySwitch,
   NO_ROLES,
+  withSetting,
 } from '../../core/subscriptions/index.js';
-import { allEnded, Sequence } from '../../platform/index.js';
+import { allEnded, Sequence, shellWord } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from './arrival.js';
 import { isSameRoles, loadRoles, sideOf, storeRoles } from './stored-roles.js';
@@ -74,8 +74,9 @@ export class RoleWatch {
       this.keptAtMs = clock.now();
     }
     if (failure !== undefined || this.allows.advance) return failure;
+    const names = [this.options.topicName ?? 'TOPIC', this.subscription].map(shellWord).join(' ');
     const remedy = this.roles?.declaredAtMs
-      ? `If the application belongs on ${from}, run: isthmus switch ${this.options.topicName ?? 'TOPIC'} ${this.subscription} --from ${to} --to ${from}`
+      ? `If the application belongs on ${from}, run: isthmus switch ${names} --from ${to} --to ${from}`
       : "Set `active` to the application's cluster in the settings of the topic";
     return `the backlog on ${to} grows: it is not declared a standby, and nothing is acknowledged there without evidence. ${remedy}`;
   }
@@ -107,11 +108,7 @@ export class RoleWatch {
     let roles = sides.map(({ copy }) => copy).reduce(joinRoles, (!isComplete && this.roles) || NO_ROLES);
     const { setting } = this;
     const applies = isComplete && setting !== undefined && clusters.includes(setting) && pair.every((one) => one.roles);
-    if (applies && setting !== roles.setting)
-      roles = {
-        ...declareRoles(roles, setting, clusters, options.clock.timeOfDay?.() ?? options.clock.now()),
-        setting,
-      };
+    if (applies) roles = withSetting(roles, setting, clusters, options.clock.timeOfDay?.() ?? options.clock.now());
     if (roles.declaredAtMs !== this.roles?.declaredAtMs) this.seen.clear();
     // If a third cluster is active, the followers of that cluster find out whether it has consumers.
     const busy = clusters.filter((name) => name !== options.from && name !== options.to);
@@ -120,8 +117,8 @@ export class RoleWatch {
     const seen = new Map<string, number>();
     for (const { port } of sides) {
       const last = (await port.roles?.lastAcknowledgement(subscription)) ?? 0;
-      const isKnown = roles.declaredAtMs > 0 || roles.used.includes(port.cluster);
-      if (last > (this.seen.get(port.cluster) ?? (isKnown ? last : 0)))
+      const mayBeOld = port.roles?.remembersConsumers && (roles.declaredAtMs > 0 || roles.used.includes(port.cluster));
+      if (last > (this.seen.get(port.cluster) ?? (mayBeOld ? last : 0)))
         roles = afterAcknowledgement(roles, port.cluster, busy);
       seen.set(port.cluster, last);
     }

@@ -36,6 +36,7 @@ export function scalableRoles(
         .map((one) => (one.clientVersion !== CLIENT_VERSION && Date.parse(String(one.lastAckedTime))) || 0);
       return times.reduce((last, atMs) => Math.max(last, atMs), 0);
     },
+    remembersConsumers: false,
     async hadConsumers(subscription) {
       const { backlogs } = await statisticsOf({ ...options, subscription });
       return (await segments(subscription, backlogs.keys())).some((one) => CONSUMER_TYPES.includes(one?.type));
