@@ -294,3 +294,13 @@ story('consumers that stay on the old cluster after a switch keep it active, and
   await stage.lose(east);
   expect(west.backlog()).toBe(0);
 });
+
+story('a setting that is first applied after a switch does not make the new cluster a mirror', {}, async (stage) => {
+  const { east, west } = stage;
+  await stage.switchFrom(east);
+  await stage.stop();
+  await stage.start(ACTIVE);
+  east.clear();
+  await east.consume(0);
+  expect(west.backlog()).toBe(10);
+});

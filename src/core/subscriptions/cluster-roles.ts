@@ -59,9 +59,12 @@ export function declareRoles(roles: ClusterRoles, active: string, standbys: read
 
 /** Applies the setting `active`, unless it had this value the last time. */
 export function withSetting(roles: ClusterRoles, setting: string, clusters: readonly string[], nowMs: number) {
-  return setting === roles.setting
-    ? roles
-    : { ...declareRoles(roles, setting, clusters, nowMs), used: [setting], setting };
+  if (setting === roles.setting) return roles;
+  const { active = setting } = roles;
+  // The first value may be older than the switch, because it is applied only while two clusters answer.
+  if (roles.setting === undefined && roles.declaredAtMs > 0 && active !== setting)
+    return { ...declareRoles(roles, active, namesOf(clusters, roles.used), nowMs), setting };
+  return { ...declareRoles(roles, setting, clusters, nowMs), used: [setting], setting };
 }
 
 /** Consumers have acknowledged on a cluster. It becomes the active one, unless that one is among the `busy` clusters. */

@@ -1,6 +1,7 @@
 /** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
+import { declareMirror } from '../../../src/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';
@@ -16,6 +17,21 @@ export { KILLED } from './commands.js';
 type ClusterOf = (name: string) => SubscriptionCluster | undefined;
 
 export class Operator extends Commands<World> {
+  /** The topics whose consumer has started on a cluster without a successful switch from its last one. */
+  private readonly strayed = new Set<string>();
+
+  /** Runs the switch that the status names for a standby that is no mirror, but only if the operator has caused that. */
+  declareStandby({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
+    const { product, consumers } = this.world;
+    if (!this.strayed.has(topic) || this.running > 0 || consumers.get(topic)?.broker.name !== from) return;
+    const declare = async (process: string) => {
+      const connection = product.connect(process).get(from);
+      const active = connection && supervisedCluster(connection).subscriptions?.(topic);
+      if (active !== undefined) await declareMirror([active], BILLING, to);
+    };
+    this.run('declare', declare, () => undefined);
+  }
+
   switch(topic: string, choice: number): void {
     const directions = () => this.world.mix.directions;
     this.moveConsumer('switch', topic, choice, async (cluster, from, to) => {
@@ -27,10 +43,8 @@ export class Operator extends Commands<World> {
   failOver(topic: string, choice: number): void {
     this.moveConsumer('failOver', topic, choice, async (cluster, lost, to) => {
       const standby = cluster(to);
-      return (
-        standby !== undefined &&
-        (await failOverSubscription({ subscription: BILLING, lost, to: standby })) !== undefined
-      );
+      const result = standby && (await failOverSubscription({ subscription: BILLING, lost, to: standby }));
+      return result !== undefined && result.unconfirmed === undefined;
     });
   }
 
@@ -70,6 +84,7 @@ export class Operator extends Commands<World> {
       },
       (isMoved) => {
         if (isMoved) world.record.count(`${command}:applied`);
+        if (isMoved === undefined || consumer.broker.name !== from) this.strayed.add(topic);
         consumer.start(world.broker(isMoved ? to : from));
       },
     );
