@@ -98,10 +98,11 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   route(
     'GET persistent/TOPIC/internal-info',
     ofClassic(
-      (_, { stored: { createdAtMs, terminatedAt, ledgers } }) =>
+      ({ broker }, { stored: { createdAtMs, terminatedAt, ledgers } }) =>
         ok({
           creationDate: new Date(createdAtMs).toISOString(),
-          ledgers: ledgers.map(({ id, closedAtMs = 0 }) => ({ ledgerId: id, timestamp: closedAtMs })),
+          // The open ledger has the time of the request.
+          ledgers: ledgers.map(({ id, closedAtMs = broker.loop.nowMs }) => ({ ledgerId: id, timestamp: closedAtMs })),
           terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
         }),
       500,

@@ -196,14 +196,29 @@ export const SUBSCRIPTION_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<
     lab.see('the ledgers of a missing topic', await topic.call('GET', 'internal-info'));
     await topic.create('s');
     await topic.write(3);
+    const writtenAtMs = Date.now();
     await topic.reload();
     await topic.write(1);
+    const ledgers: { timestamp: number }[] = (await topic.get('internal-info')).ledgers;
+    lab.see(
+      'closed after the writes',
+      ledgers.map(({ timestamp }) => timestamp && timestamp >= writtenAtMs),
+    );
     lab.see('before', (await topic.get('internalStats')).ledgers.length);
     await topic.call('DELETE', 'subscription/s');
     await lab.pause(1_000);
     lab.see('after', (await topic.get('internalStats')).ledgers.length);
     await topic.take('t/n f*~', 0);
     lab.see('the name of a cursor', Object.keys((await topic.get('internalStats')).cursors));
+  }),
+
+  'a subscription is deleted on all partitions, also if one lacks it': onBothVersions(async (topic, lab) => {
+    await topic.call('PUT', 'partitions', 2);
+    for (const path of ['0/subscription/both', '1/subscription/both', '1/subscription/one'])
+      await lab.rest('PUT', `${topic.path}-partition-${path}`);
+    for (const name of ['both', 'one', 'none']) lab.see(name, await topic.call('DELETE', `subscription/${name}`));
+    await lab.pause();
+    lab.see('left', await topic.get('subscriptions'));
   }),
 
   'an idle partition is deleted, and statistics leave it out': onBothVersions(async (topic, lab) => {
