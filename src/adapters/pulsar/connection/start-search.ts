@@ -18,7 +18,7 @@ export async function closedBefore(
   timeMs: number,
 ): Promise<SourcePosition | undefined> {
   const ledgers = resultOf(await admin.read(`${persistentPath(partition)}/internal-info`, ledgersIn)).ledgers ?? [];
-  // An open ledger has the time 0.
+  // Brokers give the open ledger the time of the request. The last ledger is never left out.
   const recent = ledgers.findIndex(({ timestamp }) => !timestamp || timestamp >= timeMs);
   const last = ledgers.slice(0, recent).at(-1);
   return last && { ledgerId: BigInt(last.ledgerId), entryId: LAST_ID };
