@@ -7,7 +7,7 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   {
     what: 'a deleted ledger is passed without a report',
     file: 'core/replication/segment/source-gaps.ts',
-    from: 'if (loss !== undefined) this.record(loss);',
+    from: 'this.record(loss);',
     to: '',
     breaks: ['reports'],
     seeds: 300,
