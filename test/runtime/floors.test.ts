@@ -22,7 +22,7 @@ const split = (layout: Layout) => splitSegment(layout, 0, { nowMs: 2 });
 
 class Pair {
   readonly source = new MemoryTopic({ cluster: 's', layout: createLayout({ segments: 1, nowMs: 1 }) });
-  readonly destination = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
+  destination = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
 
   constructor(private readonly isHttp: boolean) {}
 
@@ -140,4 +140,16 @@ it('a restored destination gets the copies again that only a floor had shown', a
   pair.write('c');
   await pair.replicate();
   expect(pair.stored.join(' ')).toBe('a b c');
+});
+
+it('a destination with only floors that is rebuilt with an earlier clock is not taken for a restored one', async () => {
+  const pair = new Pair(false);
+  await (await pair.copyUnanswered('a')).replicator.stop();
+  pair.destination.change(merge);
+  pair.destination.change((layout) => pruneSegment(layout, 0));
+  await pair.replicate();
+  pair.destination = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 0 }) });
+  pair.write('b');
+  await pair.replicate();
+  expect(pair.stored).toEqual(['b']);
 });

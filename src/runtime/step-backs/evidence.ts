@@ -75,8 +75,11 @@ export class SegmentEvidence {
 
   /** A segment has its floors from its creation on. So the remote has their copies unless it goes back to before that. */
   sawFloors(segmentId: number): void {
-    const segment = this.layout()?.segments.get(segmentId);
-    if (segment !== undefined) this.floored[segmentId] = createdAtMsOf(segment);
+    const segments = [...(this.layout()?.segments.values() ?? [])];
+    // One of the first segments tells a new topic from a restored one, even if the clock of the new cluster is behind.
+    const first = segments.find(({ createdAtEpoch }) => createdAtEpoch === 0);
+    for (const one of segments)
+      if (one === first || one.segmentId === segmentId) this.floored[one.segmentId] = createdAtMsOf(one);
   }
 
   forget(segmentId: number): void {

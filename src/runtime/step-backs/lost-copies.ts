@@ -65,7 +65,8 @@ export class Copies {
   private segmentFact({ segmentId, createdAtMs }: CopyPlace): Fact<'segment'> {
     const layout = this.ports.remoteLayout() ?? { segments: new Map() };
     const { lastCopies = [] } = this.record;
-    return isRemoteReplaced(layout, { lastCopies }) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
+    const evidence = this.ports.remote.supports.dedup === 'window' ? this.record : { lastCopies };
+    return isRemoteReplaced(layout, evidence) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
   }
 
   /** The present state of the last copy in a remote segment, and of that segment. */
