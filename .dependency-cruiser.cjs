@@ -7,7 +7,7 @@ const CORE = {
   'core/entry': ['core/ring'],
   'core/forms': ['core/entry'],
   'core/layout': ['core/ring'],
-  'core/dedup': ['core/ring', 'core/entry', 'core/forms'],
+  'core/dedup': ['core/ring', 'core/entry'],
   'core/routing': ['core/ring', 'core/entry', 'core/layout', 'core/dedup'],
   'core/convergence': ['core/ring', 'core/layout'],
   'core/replication': ['core/ring', 'core/entry', 'core/layout', 'core/dedup', 'core/routing', 'core/forms'],

@@ -1,5 +1,5 @@
 /** Deduplicates and stores the entries that replicators of other clusters send. */
-import { type DedupSnapshot, DedupWindow, FLOORS, producerKey } from '../../core/dedup/index.js';
+import { type DedupSnapshot, DedupWindow, formatFloors, producerKey } from '../../core/dedup/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
 import { firstEntries } from '../../core/replication/index.js';
 import { admit, getOrCreate, RECREATED, SEALED, Sequence, watermarkIn } from '../../platform/index.js';
@@ -44,7 +44,7 @@ export class CopyReceiver {
     if (call.type === 'watermark') {
       if (snapshot === GONE.window) return { type: 'pruned' };
       const { watermark, checksum, floors } = watermarkIn(window, name);
-      return { type: 'known', ...watermarkOf(watermark), checksum, floors: floors && FLOORS.format(floors) };
+      return { type: 'known', ...watermarkOf(watermark), checksum, floors: floors && formatFloors(floors) };
     }
     // With several receiving processes, this one may have missed the `close` of an earlier producer. So a producer that any of them
     // has opened may store here; `update` keeps its entries from being stored twice.

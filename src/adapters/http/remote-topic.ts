@@ -1,7 +1,7 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
 
 import { randomUUID } from 'node:crypto';
-import { FLOORS, type SegmentIdentity } from '../../core/dedup/index.js';
+import { parseFloors, type SegmentIdentity } from '../../core/dedup/index.js';
 import { isRecord } from '../../core/errors.js';
 import { position } from '../../core/forms/index.js';
 import { type Layout, parseLayout } from '../../core/layout/index.js';
@@ -177,7 +177,7 @@ function withWatermark<Result>(answer: unknown): Result {
   return {
     ...answer,
     ...(watermark !== undefined && { watermark: position.parse(watermark, 'watermark') }),
-    ...(floors !== undefined && { floors: FLOORS.parse(floors, 'floors') }),
+    ...(floors !== undefined && { floors: parseFloors(floors) }),
   } as Result;
 }
 

@@ -2,9 +2,14 @@
  * A new segment has one watermark for all its keys, so it must take the lowest one of its parents. Floors say what the parents have
  * stored after that position. They outlast the parents, which may be pruned before a replicator asks them.
  */
-import { isAfter, isSameEntry, type SourcePosition } from '../entry/index.js';
-import { checkInteger } from '../errors.js';
-import { list, optional, plain, position, record } from '../forms/index.js';
+import {
+  formatSourcePosition,
+  isAfter,
+  isSameEntry,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../entry/index.js';
+import { checkInteger, IsthmusError, show } from '../errors.js';
 import { covers, type HashRange, parseRange } from '../ring/index.js';
 
 /** The messages of one producer that an earlier segment has stored. A replicator must not send them again. */
@@ -19,16 +24,35 @@ export interface DedupFloor {
   readonly checksum?: number | undefined;
 }
 
-export const POSITIONS = list(position);
+export function formatFloors(floors: readonly DedupFloor[]): unknown {
+  return floors.map((floor) => ({
+    ...floor,
+    watermark: formatSourcePosition(floor.watermark),
+    ...(floor.incomplete && { incomplete: floor.incomplete.map(formatSourcePosition) }),
+  }));
+}
 
-export const FLOORS = list(
-  record<DedupFloor>({
-    range: plain(parseRange),
-    watermark: position,
-    incomplete: optional(POSITIONS),
-    checksum: optional(plain((json, where) => checkInteger(where, json, 0, 2 ** 32 - 1, 'invalidState'))),
-  }),
-);
+/** Throws an `IsthmusError` for a malformed value. */
+export function parseFloors(json: unknown): readonly DedupFloor[] {
+  return listOf<Record<string, unknown> | null>('floors', json).map((floor) => {
+    const { range, watermark, incomplete, checksum } = floor ?? {};
+    return {
+      range: parseRange(range, 'the range of a floor'),
+      watermark: parseSourcePosition(watermark as string),
+      ...(incomplete !== undefined && { incomplete: parseIncomplete(incomplete) }),
+      ...(checksum !== undefined && { checksum: checkInteger('checksum', checksum, 0, 2 ** 32 - 1) }),
+    };
+  });
+}
+
+export function parseIncomplete(json: unknown): readonly SourcePosition[] {
+  return listOf<string>('incomplete', json).map(parseSourcePosition);
+}
+
+function listOf<Item>(name: string, json: unknown): readonly Item[] {
+  if (Array.isArray(json)) return json;
+  throw new IsthmusError('invalidState', `${name} is ${show(json)}: must be a list`);
+}
 
 /** The floors that a watermark has not reached; undefined if there are none. */
 export function floorsAfter(

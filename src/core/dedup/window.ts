@@ -13,7 +13,7 @@ import {
 } from '../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
-import { type DedupFloor, distinctFloors, FLOORS, floorsAfter, POSITIONS } from './floors.js';
+import { type DedupFloor, distinctFloors, floorsAfter, formatFloors, parseFloors, parseIncomplete } from './floors.js';
 
 /** The information about an incoming entry that a remote segment needs to deduplicate it. */
 export interface Offer {
@@ -221,9 +221,8 @@ export class DedupWindow {
       const sum = of(checksums);
       window.producers.set(producer, {
         watermark: hasWatermark ? parseSourcePosition(producers[producer] as string) : undefined,
-        floors: inherited === undefined ? undefined : FLOORS.parse(inherited, `the floors of ${show(producer)}`),
-        incomplete:
-          firsts === undefined ? undefined : POSITIONS.parse(firsts, `the incomplete messages of ${show(producer)}`),
+        floors: inherited === undefined ? undefined : parseFloors(inherited),
+        incomplete: firsts === undefined ? undefined : parseIncomplete(firsts),
         completeTo: before === undefined || before === null ? before : parseSourcePosition(before),
         sourceRange: range === undefined ? undefined : parseRange(range, `the source range of ${show(producer)}`),
         checksum:
@@ -315,7 +314,7 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
   const sums: [string, number][] = [];
   for (const [producer, { watermark, floors, completeTo, incomplete, sourceRange, checksum }] of states) {
     if (checksum !== undefined) sums.push([producer, checksum]);
-    if (floors !== undefined) inherited.push([producer, FLOORS.format(floors)]);
+    if (floors !== undefined) inherited.push([producer, formatFloors(floors)]);
     if (incomplete !== undefined) firsts.push([producer, incomplete.map(formatSourcePosition)]);
     if (watermark !== undefined) producers.push([producer, formatSourcePosition(watermark)]);
     if (completeTo !== undefined) befores.push([producer, completeTo && formatSourcePosition(completeTo)]);
