@@ -12,6 +12,20 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     test,
   },
   {
+    what: 'standby world: a copy that the active cluster has deleted stays on the mirror',
+    file: 'core/subscriptions/classic/evidence.ts',
+    from: "place === 'deleted'",
+    to: 'false',
+    test,
+  },
+  {
+    what: 'standby world: the audit keeps its backlog at a full quota',
+    file: 'runtime/audit/quota-guard.ts',
+    from: "step === 'giveWay'",
+    to: 'false',
+    test,
+  },
+  {
     what: 'standby world: the follower keeps its consumer',
     file: 'adapters/pulsar/subscriptions/followed-topic.ts',
     from: 'await consumer.close();',

@@ -1,29 +1,29 @@
 /** The producers and consumers of one topic. They leave a dead cluster by themselves, and may come back to the first one. */
 import type { Broker } from '../broker/broker.js';
-import type { Entry } from '../broker/disk.js';
 import { type Outer, type Outgoing, readEntry, SOURCE_POSITION, writeEntry } from '../broker/entries.js';
 import { showPosition } from '../broker/position.js';
-import type { Consumer, Subscription } from '../broker/subscription.js';
-import type { Topic } from '../broker/topic.js';
 import { Dice } from '../machine/dice.js';
 import { BILLING } from '../plan/mix.js';
+import { Client } from './client.js';
 import { historyOf, partitionsOf } from './disks.js';
 import type { World } from './world.js';
 
 /** The subscription that Pulsar replicates. Its consumers take each message at once. */
 export const NATIVE = 'native';
-export const CLIENT = 'Pulsar-Java-v4.0.8';
 
 const POLL_MS = 400;
+const ENTRIES_PER_POLL = 100;
 
 export class Application {
   /** Since when the consumers are on their cluster. */
   sinceMs: number;
-  /** True while the operator has stopped the consumers. */
-  isStopped = false;
+  hasMoved = false;
+  lagEntries = 0;
+  /** The number of people who keep the consumers stopped. */
+  stops = 0;
   /** False once the application stays where it is put. */
   comesBack = true;
-  private readonly connected = new Map<Subscription, Consumer>();
+  private clients: Client[] = [];
   private readonly dice: Dice;
   /** By payload: until when the consumers leave it unacknowledged. */
   private readonly held = new Map<string, number>();
@@ -41,8 +41,26 @@ export class Application {
     world.loop.every(POLL_MS, () => this.poll());
   }
 
-  get isConnected(): boolean {
-    return this.connected.size > 0;
+  get isStopped(): boolean {
+    return this.stops > 0;
+  }
+
+  /** True if a consumer that is connected has acknowledged. A connection alone does not make a cluster the active one. */
+  get isActive(): boolean {
+    return this.clients.some((one) => one.subscription.name === BILLING && one.hasAcknowledged && !one.isClosed);
+  }
+
+  stop(ms: number): void {
+    this.stops++;
+    this.disconnect();
+    this.world.later(ms, () => this.stops--);
+  }
+
+  /** Sends entries for ten seconds, which the consumers take only after `ms`. */
+  lag(entries: number, ms: number): void {
+    this.lagEntries += entries;
+    this.pause(ms);
+    for (let i = 0; i < entries; i++) this.world.later(500 * (i % 20), () => this.send());
   }
 
   produce(ms: number): void {
@@ -64,7 +82,7 @@ export class Application {
     if (this.dice.chance(0.7)) this.until.heldMs = Number.POSITIVE_INFINITY;
     this.send();
     this.produce(3_000);
-    this.world.loop.after(4_000, act);
+    this.world.later(4_000, act);
   }
 
   /** Ends all traffic, pauses and open messages. */
@@ -75,7 +93,7 @@ export class Application {
 
   send(more: Partial<Outer> = {}, count = 1, broker = this.home): void {
     const { world, dice, until } = this;
-    const partitions = partitionsOf(broker, this.topic);
+    const partitions = partitionsOf(broker, this.topic).filter(({ isOverQuota }) => !isOverQuota);
     if (partitions.length === 0) return;
     const message = (): Outgoing => ({ key: `k${dice.int(0, 3)}`, payload: `${broker.name}${++world.sent}` });
     const messages: [Outgoing, ...Outgoing[]] = [message(), ...Array.from({ length: count - 1 }, message)];
@@ -94,26 +112,20 @@ export class Application {
     this.send({ properties: { [SOURCE_POSITION]: showPosition(old.sourcePosition ?? old.position) } });
   }
 
-  seek(choice: number): void {
-    for (const { ledgers, subscriptions } of this.isStopped ? [] : partitionsOf(this.home, this.topic)) {
-      const subscription = subscriptions.get(BILLING);
-      const passed = ledgers.entries.filter(({ position }) => position <= (subscription?.cursor.markDelete ?? 0));
-      const start = passed[choice % passed.length];
-      if (start !== undefined) subscription?.seek(start.position);
-    }
-  }
-
   moveTo(broker: Broker): void {
-    if (this.isStopped || !broker.isUp) return;
+    if (this.isStopped || !broker.isUp || broker === this.home) return;
     this.world.loop.trace(() => `the application of ${this.topic} moves from ${this.home.name} to ${broker.name}`);
     this.disconnect();
-    [this.home, this.sinceMs, this.seen.downMs] = [broker, this.world.loop.nowMs, this.world.loop.nowMs];
+    this.home = broker;
+    this.hasMoved = true;
+    this.sinceMs = this.world.loop.nowMs;
+    this.seen.downMs = this.sinceMs;
     this.connect();
   }
 
   disconnect(): void {
-    for (const [subscription, consumer] of this.connected) subscription.remove(consumer);
-    this.connected.clear();
+    for (const client of this.clients.splice(0)) client.close();
+    this.world.record(this.home, this.topic).onUpset();
   }
 
   private poll(): void {
@@ -124,9 +136,10 @@ export class Application {
       this.send({}, dice.pick([1, 1, 3]), mix.writesEverywhere ? dice.pick(world.brokers) : this.home);
     if (this.isStopped) return;
     this.connect();
-    for (const partition of partitionsOf(this.home, this.topic)) {
-      for (const subscription of partition.subscriptions.values())
-        if (this.connected.has(subscription)) this.consume(partition, subscription);
+    const waits = (payload: string) => loop.nowMs < (this.held.get(payload) ?? 0);
+    for (const client of this.clients) {
+      if (client.subscription.name === NATIVE) client.consume(Number.POSITIVE_INFINITY);
+      else if (loop.nowMs >= until.pausedMs) client.consume(ENTRIES_PER_POLL, waits);
     }
   }
 
@@ -153,52 +166,16 @@ export class Application {
 
   /** A consumer that is refused tries again at the next poll. */
   private connect(): void {
-    const { loop, mix } = this.world;
+    const { world } = this;
+    this.clients = this.clients.filter(({ isClosed }) => !isClosed);
     for (const partition of partitionsOf(this.home, this.topic)) {
-      for (const name of mix.hasMarkers ? [BILLING, NATIVE] : [BILLING]) {
-        const subscription = partition.subscribe(name, 'earliest');
-        if (typeof subscription !== 'object' || this.connected.has(subscription)) continue;
-        if (subscription.consumers.size > 0) {
-          this.world.count('application:is refused');
-          continue;
-        }
-        const consumer: Consumer = {
-          ...{ clientVersion: CLIENT, address: `application ${loop.nowMs}`, permits: 0 },
-          ...{ onEntry: () => undefined, onEndOfTopic: () => undefined },
-          onClosed: () => this.connected.delete(subscription),
-        };
-        subscription.add(consumer, mix.type);
-        subscription.flowAtMs = loop.nowMs;
+      for (const name of world.mix.hasMarkers ? [BILLING, NATIVE] : [BILLING]) {
+        if (this.clients.some((one) => one.partition === partition && one.subscription.name === name)) continue;
+        const client = Client.connect(world, partition, name, 'earliest');
+        if (client === undefined) world.count('application:is refused');
+        else this.clients.push(client);
         if (name === NATIVE) partition.replication.subscriptions.add(name);
-        this.connected.set(subscription, consumer);
       }
     }
-  }
-
-  /** Takes the entries from the ledgers, so that an open one is tried again. */
-  private consume({ ledgers }: Topic, subscription: Subscription): void {
-    const { loop, mix, consumers } = this.world;
-    const { cursor, name } = subscription;
-    if (name === BILLING && loop.nowMs < this.until.pausedMs) return;
-    for (let entry = ledgers.after(cursor.markDelete); entry; entry = ledgers.after(entry.position)) {
-      if (cursor.later.get(entry.position) === 0n) continue;
-      if (entry.isMarker || name === NATIVE) {
-        subscription.acknowledge(entry.position, CLIENT);
-        continue;
-      }
-      const open = this.openIn(entry);
-      for (const [i, payload] of entry.payloads.entries())
-        if (((open >> BigInt(i)) & 1n) === 0n) consumers.processed.add(payload);
-      if (mix.isCumulative && open !== 0n) return;
-      if (mix.isCumulative) subscription.acknowledgeUpTo(entry.position, CLIENT);
-      else subscription.acknowledge(entry.position, CLIENT, open);
-    }
-  }
-
-  private openIn({ payloads, deliverAtMs = 0 }: Entry): bigint {
-    const { loop, mix } = this.world;
-    const dueAtMs = mix.type.endsWith('Shared') ? deliverAtMs : 0;
-    const waits = (payload: string) => loop.nowMs < Math.max(dueAtMs, this.held.get(payload) ?? 0);
-    return payloads.reduce((bits, payload, i) => (waits(payload) ? bits | (1n << BigInt(i)) : bits), 0n);
   }
 }

@@ -5,6 +5,7 @@ import type { Entry } from '../broker/disk.js';
 import { BY_REPLICATOR, cursorName, isReplicator, remoteOf } from '../broker/replicator.js';
 import type { Direction } from '../judges/record.js';
 import { countOf, historyOf, idOf, messagesOn, partitionsOf } from './disks.js';
+import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
 interface Verdict extends Omit<Direction, 'topic'> {
@@ -19,11 +20,19 @@ interface Verdict extends Omit<Direction, 'topic'> {
 const keyOf = ({ topic, from, to }: Direction) => `${topic} ${from} ${to}`;
 const messagesIn = (entries: readonly Entry[]) => countOf(entries.map((entry) => ({ entry })));
 
+function tally(ids: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1);
+  return counts;
+}
+
 export class CopyJudge {
   /** As `FROM TO PAYLOAD`: what was taken out of the backlog of a replicator. A copy may have been on its way, though. */
   private readonly dropped = new Set<string>();
   /** By direction: since when the audit keeps the messages on both clusters. */
   private readonly keptSinceMs = new Map<string, number>();
+  /** The clusters on which a policy has taken messages from the audit, or the audit has given way to a quota. */
+  private readonly unaudited = new Set<string>();
   private readonly reported = new Set<string>();
 
   constructor(private readonly world: World) {}
@@ -31,6 +40,11 @@ export class CopyJudge {
   onAcknowledged(cluster: string, { subscription, payloads: [id], by }: Acknowledged): void {
     if (isReplicator(subscription) && by !== BY_REPLICATOR)
       this.dropped.add(`${cluster} ${remoteOf(subscription)} ${id}`);
+    if (subscription.startsWith('isthmus.audit') && !isOfIsthmus(by)) this.unaudited.add(cluster);
+  }
+
+  onExpired(cluster: string, subscription: string): void {
+    if (subscription.startsWith('isthmus.audit')) this.unaudited.add(cluster);
   }
 
   /** Looks at the clusters before the command, and returns the judge of its results. */
@@ -101,8 +115,8 @@ export class CopyJudge {
         yield ['progress: problem stays', `the audit of ${keyOf(direction)}: ${stalled.cause}`];
       const kept = [...messagesOn(world.broker(from), topic, `isthmus.audit.to-${to}`)].find(({ isOpen }) => isOpen);
       if (kept !== undefined) yield ['progress: problem stays', `the audit of ${keyOf(direction)} keeps ${kept.id}`];
-      // A time to live also takes messages from the audit, and a setback takes its subscriptions.
-      if ([from, to].some((name) => world.hadTimeToLive.has(name) || this.wasSetBack(name))) continue;
+      // A setback takes the subscriptions of the audit.
+      if ([from, to].some((name) => this.unaudited.has(name) || this.wasSetBack(name))) continue;
       const { lost, doubled } = this.truthOf(direction);
       const sinceMs = this.keptSinceMs.get(keyOf(direction)) ?? Number.POSITIVE_INFINITY;
       const unseen = [...lost, ...doubled].find(({ publishedAtMs }) => publishedAtMs > sinceMs);
@@ -138,9 +152,12 @@ export class CopyJudge {
       world.report('truth: false difference', says);
     if (!isCalm || world.lacksPositions(from) || this.wasSetBack(to)) return;
     const proven = lost.filter((entry) => [earlier, now].every((truth) => truth.rulesDeletionOut(entry)));
-    const comparable = now.hasAllCopies ? lasting(now.passed, earlier.passed) : [];
+    const unproven = lost.filter((entry) => !proven.includes(entry));
+    const comparable = now.hasAllCopies
+      ? lasting(now.passed, earlier.passed).filter((entry) => !unproven.includes(entry))
+      : [];
     const isTooFew = verdict.missing < messagesIn(proven) || verdict.extra < messagesIn(doubled);
-    const hasNoReason = verdict.result === 'cannotTell' && comparable.length > 0;
+    const hasNoReason = verdict.result === 'cannotTell' && comparable.length > 0 && unproven.length === 0;
     if (isTooFew || hasNoReason || verdict.compared < messagesIn(comparable))
       world.report('truth: too little compared', `${says}, although the clusters show more`);
   }
@@ -153,15 +170,15 @@ export class CopyJudge {
     const originals = historyOf(source, topic).filter(
       ({ origin, replicateTo }) => !origin && replicateTo?.includes(to) !== false,
     );
-    const [ever, now] = [
-      historyOf(destination, topic).map(idOf),
-      messagesOn(destination, topic, '').map(({ id }) => id),
-    ];
-    const copies = (ids: readonly string[], entry: Entry) => ids.filter((id) => id === idOf(entry)).length;
-    const superfluous = (ids: readonly string[]) =>
+    const ever = tally(historyOf(destination, topic).map(idOf));
+    const now = tally(messagesOn(destination, topic, '').map(({ id }) => id));
+    const copies = (ids: ReadonlyMap<string, number>, entry: Entry) => ids.get(idOf(entry)) ?? 0;
+    const superfluous = (ids: ReadonlyMap<string, number>) =>
       originals.flatMap((entry) => Array<Entry>(Math.max(0, copies(ids, entry) - 1)).fill(entry));
     const passed = originals.filter((entry) => !pending.has(idOf(entry)));
-    const hasAllCopies = this.world.mix.retentionMinutes < 0;
+    const hasAllCopies = !this.world.deleting.has(to);
+    // A role that may only consume cannot read the retention.
+    const isKnownToRetain = hasAllCopies && !this.world.mix.broker.hasTokens;
     const lost = passed.filter((entry) => copies(ever, entry) === 0);
     // A kill can set the cursor of the replicator back, to before a copy that a restore of the destination has taken.
     const mayLack = originals.filter(
@@ -176,7 +193,7 @@ export class CopyJudge {
       rulesDeletionOut(original: Entry): boolean {
         const { partition } = all.find(({ entry }) => entry === original) ?? {};
         const earlier = all.filter((one) => one.partition === partition && one.entry.position < original.position);
-        return hasAllCopies || earlier.some(({ entry, id }) => !entry.origin && now.includes(id));
+        return isKnownToRetain || earlier.some(({ entry, id }) => !entry.origin && now.has(id));
       },
       ...{ passed: source.isUp ? passed : [], lost: source.isUp ? lost : [], mayLack },
       ...{ doubled: superfluous(ever), storedTwice: superfluous(now), stored: new Set(all.map(({ id }) => id)) },

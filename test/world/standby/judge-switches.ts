@@ -63,18 +63,20 @@ export function watchSwitch(world: World, application: Application, to: string, 
     repeats: idsOf(world.consumers.repeatsOn(world.broker(to), application)),
   };
   const { length } = world.disturbances;
-  return ({ isApplied }: { readonly isApplied: boolean }) => {
-    world.count(`switch:${isApplied ? 'applied' : 'refused'}`);
+  return (isApplied: boolean, isDeclined: boolean) => {
+    world.count(`switch:${isApplied ? 'applied' : isDeclined ? 'declined' : 'refused'}`);
     if (world.disturbances.length > length || !world.brokers.every(({ isUp }) => isUp)) return;
+    // People or policies have moved a cursor while the command ran.
+    if ([home, world.broker(to)].some((one) => (world.record(one, topic).upsetAtMs.at(-1) ?? 0) > startMs)) return;
     const where = `${topic} from ${home.name} to ${to}`;
     const lacked = lacking();
     const lost = lacked.find(({ id }) => before.lacking.has(id));
     if (isApplied && !isForced && lost !== undefined)
       world.report('consumers: switched without a message', `the switch of ${where} leaves out ${lost.id}`);
-    if (!isApplied && lacked.length === 0 && hasPositions(world) && world.flowsAtMs <= startMs)
+    if (!isApplied && !isDeclined && lacked.length === 0 && hasPositions(world) && world.flowsAtMs <= startMs)
       world.report('truth: false refusal', `the switch of ${where} is refused, although no message is missing`);
     const repeats = isApplied ? world.consumers.repeatsOn(world.broker(to), application) : [];
-    const left = repeats.find(({ isOwed, id, entry }) => isOwed && !entry.isMarker && before.repeats.has(id));
+    const left = repeats.find(({ isTraceable, id, entry }) => isTraceable && !entry.isMarker && before.repeats.has(id));
     if (left !== undefined) world.report('standby: repeats', `the switch of ${where} leaves ${left.id} open`);
   };
 }

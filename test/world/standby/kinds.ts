@@ -4,12 +4,12 @@ import { routeBetween } from '../broker/replication.js';
 import { cursorName } from '../broker/replicator.js';
 import { BY_OPERATOR } from '../broker/subscription.js';
 import { chosen, type Happening } from '../plan/happening.js';
-import { BILLING, NAMESPACE } from '../plan/mix.js';
 import { partitionsOf } from './disks.js';
+import { PEOPLE } from './people.js';
 import type { Mix } from './plan.js';
 import type { World } from './world.js';
 
-interface Kind {
+export interface Kind {
   /** The share of the seeds that have it, and how often it happens in one at most. */
   readonly share: number;
   readonly most?: number;
@@ -30,6 +30,19 @@ const otherThan = ({ mix }: World, happening: Happening, cluster = happening.clu
 
 const fault = (share: number, ms: readonly [number, number], apply: Kind['apply']): Kind => ({
   ...{ share, ms, most: 2, disturbs: true, isSudden: true, apply },
+});
+
+/** The cluster of the application gets a small quota, and the outage lasts until the traffic can have filled it. */
+const busyOutage = (share: number, apply: Kind['apply']): Kind => ({
+  ...{ share, most: 1, ms: [120_000, 200_000], disturbs: true },
+  fits: ({ audit }) => audit,
+  apply(world, happening, broker) {
+    const application = world.application(happening.topic);
+    const backlogQuota = { limitSize: 1_500, limitTime: -1, policy: 'producer_request_hold' };
+    world.setPolicies(application.home, { backlogQuota });
+    application.produce(happening.ms);
+    apply(world, happening, broker);
+  },
 });
 
 const WORK: Readonly<Record<string, Kind>> = {
@@ -66,7 +79,14 @@ const WORK: Readonly<Record<string, Kind>> = {
     most: 6,
     apply: (world, { topic, choice }) => world.application(topic).retry(choice),
   },
-  seekBackwards: { share: 0.15, apply: (world, { topic, choice }) => world.application(topic).seek(choice) },
+  lag: {
+    share: 0.2,
+    most: 1,
+    ms: [10_000, 60_000],
+    // The model searches its ledgers one by one.
+    fits: ({ broker, receiverQueue }) => broker.entriesPerLedger >= 500 && receiverQueue >= 100,
+    apply: (world, { topic, ms, choice }) => world.application(topic).lag(2_000 + (choice % 2_000), ms),
+  },
   moveWithoutCommand: {
     share: 0.5,
     isSudden: true,
@@ -79,11 +99,10 @@ const WORK: Readonly<Record<string, Kind>> = {
     share: 0.45,
     apply(world, happening) {
       const application = world.application(happening.topic);
-      world.operator.switch(
-        application,
-        otherThan(world, happening, application.home.name),
-        happening.choice % 4 === 0,
-      );
+      world.operator.switch(application, otherThan(world, happening, application.home.name), {
+        isForced: happening.choice % 4 === 0,
+        confirms: happening.choice % 5 > 0,
+      });
     },
   },
   dryRun: {
@@ -116,6 +135,12 @@ const FAULTS: Readonly<Record<string, Kind>> = {
   loseHost: fault(0.15, [200, 100_000], (world, { process, ms }) => world.program(process).restart('hostLost', ms)),
   stopProcess: fault(0.15, [200, 100_000], (world, { process, ms }) => world.program(process).restart('stopped', ms)),
   suspendProcess: fault(0.2, [500, 100_000], (world, { process, ms }) => world.program(process).suspend(ms)),
+  killAllProcesses: busyOutage(0.15, ({ programs }, { ms }) => {
+    for (const program of programs) program.restart('killed', ms);
+  }),
+  blockAllRoutes: busyOutage(0.2, ({ network, loop, mix }, { cluster, ms }) => {
+    for (const process of mix.processes) loop.after(ms, network.route(process, cluster).block());
+  }),
   cutConnections: fault(0.3, [1, 1], ({ network }, { process, cluster, choice }) =>
     network.route(process, cluster).cut(choice % 4 > 0),
   ),
@@ -159,48 +184,8 @@ const OF_REPLICATOR: Readonly<Record<string, Kind>> = {
   },
 };
 
-/** They make a position look consumed, or let positions repeat. */
-const TRAPS: Readonly<Record<string, Kind>> = {
-  clearBacklog: {
-    share: 0.25,
-    most: 2,
-    apply(world, { topic }, broker) {
-      world.application(topic).backlogOn(() => {
-        for (const { subscriptions, ledgers } of partitionsOf(broker, topic))
-          subscriptions.get(BILLING)?.acknowledgeUpTo(ledgers.last, BY_OPERATOR);
-      });
-    },
-  },
-  subscribeAtEnd: {
-    share: 0.25,
-    most: 2,
-    apply(world, { topic }, broker) {
-      world.application(topic).backlogOn(() => {
-        for (const partition of partitionsOf(broker, topic)) {
-          if (!partition.unsubscribe(BILLING)) continue;
-          partition.subscribe(BILLING, 'latest');
-          const payloads = broker.disk.history.flatMap((one) => (one.topic === topic ? one.entry.payloads : []));
-          world.consumers.onAcknowledged(broker.name, {
-            topic: partition.name,
-            subscription: BILLING,
-            payloads,
-            by: BY_OPERATOR,
-          });
-        }
-      });
-    },
-  },
-  timeToLive: {
-    share: 0.15,
-    most: 1,
-    ms: [30_000, 200_000],
-    apply(world, { ms, choice }, broker) {
-      const set = (messageTTL: number) => Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, { messageTTL });
-      world.hadTimeToLive.add(broker.name);
-      set(2 + (choice % 20));
-      world.loop.after(ms, () => set(0));
-    },
-  },
+/** They let positions repeat. */
+const SETBACKS: Readonly<Record<string, Kind>> = {
   restore: {
     share: 0.35,
     most: 1,
@@ -208,8 +193,11 @@ const TRAPS: Readonly<Record<string, Kind>> = {
     disturbs: true,
     apply(world, { ms, choice }, broker) {
       const backup = structuredClone(broker.disk);
-      Object.assign(backup.namespaces.get(NAMESPACE) ?? {}, { messageTTL: 0 });
-      world.loop.after(ms, () => world.replaceDisk(broker, backup, 2_000 + (choice % 20_000)));
+      const licences = world.records.flatMap((one) => (one.broker === broker ? [[one, one.licence] as const] : []));
+      world.loop.after(ms, () => {
+        world.replaceDisk(broker, backup, 2_000 + (choice % 20_000));
+        for (const [record, licence] of licences) record.onLost(licence);
+      });
     },
   },
   /** The cluster starts on an empty storage, so its ledger ids begin again. */
@@ -228,4 +216,4 @@ const TRAPS: Readonly<Record<string, Kind>> = {
   },
 };
 
-export const KINDS: Readonly<Record<string, Kind>> = { ...WORK, ...FAULTS, ...OF_REPLICATOR, ...TRAPS };
+export const KINDS: Readonly<Record<string, Kind>> = { ...WORK, ...PEOPLE, ...FAULTS, ...OF_REPLICATOR, ...SETBACKS };

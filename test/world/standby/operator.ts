@@ -2,16 +2,26 @@
 import type { CheckResult } from '../../../src/index.js';
 import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
 import type { FollowedTopic, ReplicatedTopics } from '../../../src/ports/index.js';
-import { replicationOf, switchClassic } from '../../../src/runtime/index.js';
+import { declareStandby, replicationOf, switchClassic } from '../../../src/runtime/index.js';
 import { verifyReplicated } from '../../../src/runtime/operations/index.js';
 import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
 import { show } from '../actors/program.js';
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
+import { partitionsOf } from './disks.js';
 import { watchDryRun, watchSwitch } from './judge-switches.js';
 import { READER } from './product.js';
+import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
+
+interface Answers {
+  readonly isForced: boolean;
+  /** The answer if the command asks whether it may acknowledge messages without evidence. */
+  readonly confirms: boolean;
+  /** Set for a command with wrong arguments, which may fail. */
+  readonly subscription?: string;
+}
 
 export class Operator extends Commands<World> {
   /** Compares each direction that the clusters show, as `isthmus verify` does. */
@@ -39,26 +49,43 @@ export class Operator extends Commands<World> {
   dryRun({ topic, home }: Application, to: string): void {
     if (!this.world.areRelated(home.name, to)) return;
     const judge = watchDryRun(this.world, topic, home.name, to);
-    this.judged('dryRun', judge, (process) => this.switching(process, topic, [home.name, to], { isDryRun: true }));
+    const mayRefuse = this.watchRefusals(
+      this.world.record(home, topic),
+      this.world.record(this.world.broker(to), topic),
+    );
+    this.judged(
+      'dryRun',
+      judge,
+      (process) => switchClassic(this.optionsOf(process, topic, [home.name, to], { isDryRun: true })),
+      mayRefuse,
+    );
   }
 
   /** Stops the consumers, runs the command, and starts them on the other cluster if it has succeeded. */
-  switch(application: Application, to: string, isForced: boolean): void {
+  switch(application: Application, to: string, answers: Answers): void {
     const { world } = this;
     const { topic, home } = application;
     if (application.isStopped || !world.areRelated(home.name, to)) return;
-    application.isStopped = true;
+    application.stops++;
     application.disconnect();
-    const judge = watchSwitch(world, application, to, isForced);
-    this.judged(
-      'switch',
-      judge,
-      (process) => this.switching(process, topic, [home.name, to], { isForced }),
-      (result) => {
-        application.isStopped = false;
-        if (result?.isApplied) application.moveTo(world.broker(to));
-      },
-    );
+    const judge = watchSwitch(world, application, to, answers.isForced);
+    this.runSwitch(topic, [home.name, to], answers, (isApplied, isDeclined) => {
+      if (isApplied !== undefined) judge(isApplied, isDeclined);
+      application.stops--;
+      if (isApplied) application.moveTo(world.broker(to));
+    });
+  }
+
+  /** The switch that the status names when acknowledgements lack evidence. The consumers go on. */
+  declareStandby({ topic, home }: Application, standby: string): void {
+    this.world.count('switch:settles doubts');
+    this.runSwitch(topic, [standby, home.name], { isForced: false, confirms: true });
+  }
+
+  /** The clusters are swapped, and the subscription may be mistyped. The operator notices that only if the command asks. */
+  switchWrongly({ topic, home }: Application, from: string, subscription: string): void {
+    if (from !== home.name)
+      this.runSwitch(topic, [from, home.name], { isForced: false, confirms: false, subscription });
   }
 
   check(): void {
@@ -70,41 +97,93 @@ export class Operator extends Commands<World> {
     );
   }
 
-  private switching(process: string, topic: string, names: readonly string[], flags: object) {
+  /** `onEnd` gets undefined if the command has failed. */
+  private runSwitch(
+    topic: string,
+    names: readonly [string, string],
+    { confirms, ...flags }: Answers,
+    onEnd?: (isApplied: boolean | undefined, isDeclined: boolean) => void,
+  ): void {
+    const { world } = this;
+    const from = world.record(world.broker(names[0]), topic);
+    const to = world.record(world.broker(names[1]), topic);
+    const startMs = world.loop.nowMs;
+    const mayRefuse = this.watchRefusals(from, to);
+    const isRunning = !world.application(topic).isStopped;
+    let name = '';
+    let wasAsked = false;
+    const confirm = async () => {
+      if (confirms && !wasAsked && !isRunning) to.confirmed++;
+      wasAsked = true;
+      return confirms;
+    };
+    const work = async (process: string) => {
+      name = process;
+      world.loop.trace(() => `${name} begins for ${topic} from ${names.join(' to ')}`);
+      const options = this.optionsOf(process, topic, names, { ...flags, confirm });
+      return isRunning ? { isApplied: (await declareStandby(options)) !== undefined } : switchClassic(options);
+    };
+    from.declaring++;
+    this.run('switch', work, (result, error) => {
+      const hasWritten = world.writers.has(name);
+      from.declaring--;
+      if (confirms && wasAsked && !isRunning) to.confirmed--;
+      if (hasWritten) {
+        from.licence = 'declared';
+        to.mirrorSinceMs = undefined;
+      }
+      if (result?.isApplied && !mayRefuse()) from.becomeMirror('declared');
+      if (result?.isApplied) to.licence = undefined;
+      if (hasWritten && (result?.isApplied === false || (flags.subscription ?? BILLING) !== BILLING))
+        world.report('commands: a refused one changes', `${name} ends with ${show(error ?? result)}`);
+      if (result === undefined && flags.subscription === undefined && !mayRefuse())
+        this.judgeFailure(name, startMs, error);
+      onEnd?.(result?.isApplied, wasAsked && !confirms);
+    });
+  }
+
+  /** A switch rightly fails if its source lacks the subscription, or if people use one of the two. */
+  private watchRefusals(from: SubscriptionRecord, to: SubscriptionRecord): () => boolean {
+    const startMs = this.world.loop.nowMs;
+    const isUnfit = () =>
+      from.visitors + to.visitors > 0 ||
+      partitionsOf(from.broker, from.topic).some(({ subscriptions }) => !subscriptions.has(BILLING));
+    const wasUnfit = isUnfit();
+    return () => wasUnfit || isUnfit() || [from, to].some(({ upsetAtMs }) => (upsetAtMs.at(-1) ?? 0) > startMs);
+  }
+
+  private optionsOf(process: string, topic: string, names: readonly string[], flags: object) {
     const all = Array.from(this.world.product.connect(process, READER).values(), (one) => one.followedTopic(topic));
     const [from, to] = names.map((name) => all.find(({ cluster }) => cluster === name)) as [
       FollowedTopic,
       FollowedTopic,
     ];
-    return switchClassic({
+    return {
       ...{ from, to, others: all.filter((one) => one !== from && one !== to), subscription: BILLING },
-      ...{
-        confirm: async () => true,
-        isDryRun: false,
-        isForced: false,
-        storedRanges: 10_000,
-        onWaiting: () => undefined,
-        ...running(),
-        ...flags,
-      },
-    });
+      active: this.world.mix.active,
+      confirm: async () => false,
+      ...{ isDryRun: false, isForced: false, storedRanges: 10_000, onWaiting: () => undefined, ...running(), ...flags },
+    };
   }
 
-  /** A command may fail only if something has disturbed it, or if it had to wait for Pulsar's replicator. */
   private judged<T>(
     command: string,
     judge: (result: T) => void,
     work: (process: string) => Promise<T>,
-    onEnd?: (result: T | undefined) => void,
+    mayRefuse?: () => boolean,
   ): void {
-    const { world } = this;
-    const startMs = world.loop.nowMs;
+    const startMs = this.world.loop.nowMs;
     this.run(command, work, (result, error) => {
       if (result !== undefined) judge(result);
-      else if (world.calmAtMs <= startMs && world.flowsAtMs <= startMs)
-        world.report('progress: command', `${command} fails with ${show(error)}`);
-      onEnd?.(result);
+      else if (!mayRefuse?.()) this.judgeFailure(command, startMs, error);
     });
+  }
+
+  /** A command may fail only if something has disturbed it, or if it had to wait for Pulsar's replicator. */
+  private judgeFailure(command: string, startMs: number, error: unknown): void {
+    const { world } = this;
+    if (world.calmAtMs <= startMs && world.flowsAtMs <= startMs)
+      world.report('progress: command', `${command} fails with ${show(error)}`);
   }
 }
 

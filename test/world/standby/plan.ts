@@ -1,10 +1,12 @@
 /** Draws the plan of a world whose classic topics Pulsar replicates itself: its mix, and the schedule of its happenings. */
 import type { BrokerSettings } from '../broker/broker.js';
+import type { Policies } from '../broker/disk.js';
 import type { SubscriptionType } from '../broker/subscription.js';
 import { Dice } from '../machine/dice.js';
 import type { Happening } from '../plan/happening.js';
 import { NAMESPACE } from '../plan/mix.js';
 import { KINDS } from './kinds.js';
+import { drawLimit } from './policies.js';
 
 export interface Mix {
   readonly clusters: readonly string[];
@@ -16,8 +18,11 @@ export interface Mix {
   /** The settings under `classicTopics`. */
   readonly follows: boolean;
   readonly audit: boolean;
+  readonly active: string | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
+  /** How many messages a consumer gets before it processes them. */
+  readonly receiverQueue: number;
   /** If false, only `a` has the subscription at first. */
   readonly isPrepared: boolean;
   /** If true, a second subscription is replicated by Pulsar, so the topics have markers. */
@@ -28,12 +33,16 @@ export interface Mix {
   readonly failsOverMs: number;
   readonly comesBackMs: number | undefined;
   readonly retentionMinutes: number;
+  /** By cluster: a quota, a time to live, or an expiry of subscriptions. */
+  readonly limits: Readonly<Record<string, Policies | undefined>>;
   readonly deduplication: boolean;
   readonly olderVersions: Readonly<Record<string, BrokerSettings['olderVersion']>>;
   readonly broker: BrokerSettings;
   readonly latencyMs: number;
   /** The fault that hits the standby `b` when all is calm, before the application comes there. Earlier, a fault often hides it. */
   readonly lastTrap: string | undefined;
+  /** If true, isthmus loses `b` at the very end, while `a` has traffic, a quota, and no backlog of the application. */
+  readonly hasLastOutage: boolean;
 }
 
 export interface Plan {
@@ -48,7 +57,7 @@ const TRIGGERS = ['subscribe', 'ack', 'rest'] as const;
 export function drawPlan(seed: number): Plan {
   const mix = drawMix(new Dice(seed, 'standby mix'));
   const manner = new Dice(seed, 'standby manner');
-  const [lengthMs, unrest] = [manner.span(40_000, 300_000), manner.pick([0.25, 1])];
+  const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {
     const dice = new Dice(seed, `standby ${kind}`);
     if (!dice.chance(disturbs ? share * unrest : share) || fits?.(mix) === false) return [];
@@ -66,26 +75,34 @@ function drawMix(dice: Dice): Mix {
   const clusters = dice.chance(0.25) ? ['a', 'b', 'c'] : ['a', 'b'];
   const type = dice.pick(['Exclusive', 'Failover', 'Shared', 'Key_Shared'] as const);
   const versionOf = () => (dice.chance(0.06) ? '3.0.7' : dice.pick([undefined, '4.0.8'] as const));
+  const partitions = dice.pick([0, 0, 0, 1, 2]);
+  // The cost of a world rises with the product of its directions, topics and partitions.
+  const hasTwoTopics = dice.chance(0.15) && clusters.length === 2 && partitions < 2;
+  const follows = dice.chance(0.85);
+  const usualLimit = dice.chance(0.35) ? drawLimit(dice) : undefined;
   return {
     clusters,
     isOneWay: dice.chance(0.2),
-    topics: ['orders', 'refunds'].slice(0, dice.pick([1, 1, 1, 2])).map((name) => `${NAMESPACE}/${name}`),
-    partitions: dice.pick([0, 0, 1, 2]),
+    topics: ['orders', 'refunds'].slice(0, hasTwoTopics ? 2 : 1).map((name) => `${NAMESPACE}/${name}`),
+    partitions,
     processes: ['p1', 'p2'].slice(0, dice.pick([1, 1, 2])),
-    follows: dice.chance(0.8),
+    follows,
     audit: dice.chance(0.35),
+    active: follows && dice.chance(0.25) ? 'a' : undefined,
     type,
     isCumulative: !type.endsWith('Shared') && dice.chance(0.6),
-    isPrepared: dice.chance(0.6),
-    hasMarkers: dice.chance(0.3),
+    receiverQueue: dice.pick([5, 1_000, 1_000]),
+    isPrepared: dice.chance(0.5),
+    hasMarkers: dice.chance(0.2),
     writesEverywhere: dice.chance(0.4),
     failsOverMs: dice.span(500, 10_000),
     comesBackMs: dice.chance(0.6) ? dice.span(1_000, 150_000) : undefined,
     retentionMinutes: dice.pick([0, 0, 2, -1, -1]),
+    limits: Object.fromEntries(clusters.map((name) => [name, dice.chance(0.15) ? drawLimit(dice) : usualLimit])),
     deduplication: dice.chance(0.2),
     olderVersions: Object.fromEntries(clusters.map((name) => [name, versionOf()])),
     broker: {
-      entriesPerLedger: dice.pick([3, 20, 50_000]),
+      entriesPerLedger: dice.pick([3, 20, 500, 50_000]),
       checkMs: dice.pick([5_000, 20_000, 60_000]),
       workMs: dice.pick([2, 10, 40]),
       hasSuperUser: dice.chance(0.7),
@@ -94,5 +111,6 @@ function drawMix(dice: Dice): Mix {
     },
     latencyMs: dice.pick([1, 5, 40]),
     lastTrap: dice.pick([undefined, 'clearBacklog', 'subscribeAtEnd', 'clearReplicator']),
+    hasLastOutage: dice.chance(0.4),
   };
 }

@@ -31,10 +31,12 @@ export class Product {
   }
 
   settings(): SupervisorSettings {
-    const { follows, audit } = this.mix;
+    const { follows, audit, active } = this.mix;
     return {
       topics: {},
-      classicTopics: { [`${NAMESPACE}/*`]: { subscriptions: follows ? [BILLING] : [], audit } },
+      classicTopics: {
+        [`${NAMESPACE}/*`]: { subscriptions: follows ? [BILLING] : [], audit, ...(active && { active }) },
+      },
       defaults: { auditIntervalSeconds: 30 },
     };
   }

@@ -3,11 +3,13 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import type { Plan } from './plan.js';
+import { NO_LIMITS } from './policies.js';
 import { World } from './world.js';
 
 const TICK_MS = 1_000;
 /** The time for which the application stays on each cluster at the end. The judges need more than their limit of the follower. */
 const VISIT_MS = 16_000;
+const OUTAGE_MS = 100_000;
 const SETTLE_MS = 300_000;
 
 export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
@@ -32,7 +34,12 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   for (const happening of happenings) loop.after(happening.atMs, () => world.happen(happening));
   await pass((happenings.at(-1)?.atMs ?? 0) + 10_000);
   world.waiting = [];
-  await until(() => loop.nowMs >= Math.max(world.calmAtMs, world.flowsAtMs) && operator.running === 0);
+  await until(() => loop.nowMs >= Math.max(world.calmAtMs, world.busyUntilMs));
+  // A full quota stays until the judge of harm has seen whose fault it is. Then the operator lifts the limits.
+  if (world.flowsAtMs > loop.nowMs) await pass(2 * VISIT_MS);
+  for (const broker of world.brokers) world.setPolicies(broker, NO_LIMITS);
+  await until(() => loop.nowMs >= world.flowsAtMs && operator.running === 0);
+  if (world.violations.size > 0) return;
   const moveTo = (cluster: string) => {
     for (const application of applications) {
       application.comesBack = false;
@@ -51,12 +58,25 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     moveTo(cluster);
     await pass(VISIT_MS);
   }
-  for (const application of applications) application.calmDown();
+  for (const application of applications) {
+    application.calmDown();
+    application.send();
+  }
   await pass(VISIT_MS);
+  for (const { topic, subscriptions } of (await observe(world)).flatMap(({ topics }) => topics)) {
+    for (const { to, failure } of subscriptions) {
+      if (failure?.includes('isthmus switch')) operator.declareStandby(world.application(topic), to);
+      await until(() => operator.running === 0);
+    }
+  }
   await settle(world);
   for (const topic of mix.topics) operator.verify(topic);
   operator.check();
   await until(() => operator.running === 0);
+  if (!mix.audit || !mix.hasLastOutage) return;
+  for (const topic of mix.topics)
+    world.happen({ kind: 'blockAllRoutes', topic, cluster: 'b', process: '', atMs: 0, ms: OUTAGE_MS, choice: 0 });
+  await pass(OUTAGE_MS);
 }
 
 async function settle(world: World): Promise<void> {
@@ -74,6 +94,8 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   await world.loop.run(TICK_MS);
   for (const program of world.programs) program.askStatus((status) => statuses.push(status));
   await world.loop.run(0);
+  world.noteFullQuotas();
+  world.harm.observe();
   world.consumers.observe();
   world.consumers.judgeStatus(statuses);
   world.copies.judgeStatus(statuses);

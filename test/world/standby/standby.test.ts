@@ -2,13 +2,14 @@
 import { expect, it } from 'vitest';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
-/** In the last one, a source is restored before the audit has ended a comparison. */
-const SEEDS = [4, 5, 9, 12, 13, 26, 47, 6_000_024];
+/** Together, they also find each mutant of `standby-mutants.ts`. */
+const SEEDS = [2, 5, 8, 23, 25, 31, 67, 68, 100];
 
 /** The events that these seeds must have, so that the judges have something to judge. */
 const EVENTS = [
-  ...['application:fails over', 'application:comes back', 'isthmus:acknowledges', 'switch:applied', 'switch:refused'],
-  ...['trap:consumers come to a standby that has dropped', 'dryRun:skipped', 'dryRun:missing'],
+  ...['application:fails over', 'application:comes back', 'switch:applied', 'switch:refused'],
+  ...['isthmus:acknowledges what is processed', 'isthmus:mirrors a drop', 'switch:declined', 'switch:settles doubts'],
+  ...['quota:full', 'broker:expired', 'broker:subscriptionExpired', 'dryRun:skipped', 'dryRun:missing'],
   ...['verify:equal', 'verify:different', 'audit:differs', 'check:names an old broker'],
 ];
 
@@ -25,7 +26,7 @@ it('no judge objects to the worlds of the fixed seeds', { timeout: 300_000 }, as
 
 it('a seed gives the same trace again', { timeout: 300_000 }, async () => {
   const traces: string[][] = [[], []];
-  for (const lines of traces) await runWorld(drawPlan(22), (line) => lines.push(line));
+  for (const lines of traces) await runWorld(drawPlan(25), (line) => lines.push(line));
   expect(traces[1]).toEqual(traces[0]);
   expect(traces[0]?.some((line) => / p\d acknowledges .* for billing /.test(line))).toBe(true);
 });

@@ -1,8 +1,10 @@
 /** The parts of one world whose classic topics Pulsar replicates itself. */
 import { Program } from '../actors/program.js';
-import { Broker, type Step } from '../broker/broker.js';
-import { type Disk, emptyDisk, partitionNames } from '../broker/disk.js';
+import { type Acknowledged, Broker, type Step } from '../broker/broker.js';
+import { type Disk, emptyDisk, type Policies, partitionNames, partsOf } from '../broker/disk.js';
 import { introduce, routeBetween } from '../broker/replication.js';
+import { BY_OPERATOR, type Subscription } from '../broker/subscription.js';
+import type { Topic } from '../broker/topic.js';
 import type { Rule, Violation } from '../judges/violation.js';
 import type { Loop } from '../machine/loop.js';
 import { Network } from '../machine/network.js';
@@ -10,12 +12,16 @@ import type { Happening } from '../plan/happening.js';
 import { BILLING, NAMESPACE } from '../plan/mix.js';
 import { describeHappening } from '../plan/plan.js';
 import { Application } from './application.js';
+import { judgeAuthority } from './judge-authority.js';
 import { ConsumerJudge } from './judge-consumers.js';
 import { CopyJudge } from './judge-copies.js';
+import { HarmJudge } from './judge-harm.js';
 import { KINDS } from './kinds.js';
 import { Operator } from './operator.js';
 import type { Mix } from './plan.js';
+import { retentionOf } from './policies.js';
 import { Product, READER } from './product.js';
+import { isOfIsthmus, SubscriptionRecord } from './record.js';
 
 /** After a disturbance has ended, a broker may need a minute to drop a silent leader, and the next one has to find the topics. */
 const RECOVER_MS = 90_000;
@@ -30,6 +36,8 @@ export class World {
   readonly brokers: readonly Broker[];
   readonly programs: readonly Program[];
   readonly applications: readonly Application[];
+  readonly records: readonly SubscriptionRecord[];
+  readonly harm = new HarmJudge(this);
   readonly operator = new Operator(this);
   readonly consumers = new ConsumerJudge(this);
   readonly copies = new CopyJudge(this);
@@ -37,9 +45,13 @@ export class World {
   readonly counts = new Map<string, number>();
   /** When a cluster has forgotten messages: in a restore, on a new storage, or with a topic that was created again. */
   readonly setbacks: { readonly cluster: string; readonly atMs: number }[] = [];
-  /** The disturbances, each with the time from which isthmus must work again. */
-  readonly disturbances: { readonly kind: string; readonly calmAtMs: number }[] = [];
-  readonly hadTimeToLive = new Set<string>();
+  /** The disturbances, each with the time from which isthmus must work again. One without a cluster hits isthmus itself. */
+  readonly disturbances: { readonly cluster: string | undefined; readonly atMs: number; readonly calmAtMs: number }[] =
+    [];
+  /** The clusters that have not always retained all messages. */
+  readonly deleting = new Set<string>();
+  /** The processes that have made a request which changes something. */
+  readonly writers = new Set<string>();
   /** By `FROM TO`: what happens when the next copy is stored. */
   readonly onNextCopy = new Map<string, () => void>();
   /** The happenings that wait for a step of a broker. */
@@ -50,6 +62,12 @@ export class World {
   sent = 0;
   /** Rises with each entry and each acknowledgement of the application's topics. */
   changes = 0;
+  /** When a policy was last changed. */
+  policyAtMs = 0;
+  /** Until then, people are at work. */
+  busyUntilMs = 0;
+  private readonly upAtMs = new Map<Broker, number>();
+  private isPersonSubscribing = false;
 
   constructor(
     readonly loop: Loop,
@@ -59,6 +77,9 @@ export class World {
     this.network = new Network(loop, mix.latencyMs);
     this.product = new Product(mix);
     this.brokers = mix.clusters.map((name) => this.addBroker(name));
+    this.records = this.brokers.flatMap((broker) =>
+      mix.topics.map((topic) => new SubscriptionRecord(this, broker, topic)),
+    );
     introduce(this.brokers, this.network);
     for (const broker of this.brokers) this.furnish(broker);
     this.programs = mix.processes.map((name) => new Program(loop, this.product, name));
@@ -75,6 +96,48 @@ export class World {
 
   application(topic: string): Application {
     return this.applications[this.mix.topics.indexOf(topic)] as Application;
+  }
+
+  record(broker: Broker, topic: string): SubscriptionRecord {
+    return this.records.find((one) => one.broker === broker && one.topic === topic) as SubscriptionRecord;
+  }
+
+  recordOf({ broker, name }: Pick<Topic, 'broker' | 'name'>): SubscriptionRecord {
+    return this.record(broker, partsOf(name).topic);
+  }
+
+  /** From then on, isthmus runs and can reach this broker, even if another one is down. */
+  reachesAtMs(broker: Broker): number {
+    const own = this.disturbances.filter(({ cluster = broker.name }) => cluster === broker.name);
+    return Math.max((this.upAtMs.get(broker) ?? 0) + RECOVER_MS, ...own.map(({ calmAtMs }) => calmAtMs));
+  }
+
+  /** A later step of a person. The world does not calm down before it. */
+  later(ms: number, act: () => void): void {
+    this.busyUntilMs = Math.max(this.busyUntilMs, this.loop.nowMs + ms);
+    this.loop.after(Math.floor(ms), act);
+  }
+
+  /** Finds or creates a subscription for a person or an application. isthmus has created all others. */
+  subscribe(partition: Topic, name: string, at: 'earliest' | 'latest'): Subscription {
+    this.isPersonSubscribing = true;
+    const subscription = partition.subscribe(name, at) as Subscription;
+    this.isPersonSubscribing = false;
+    return subscription;
+  }
+
+  setPolicies(broker: Broker, policies: Policies): void {
+    broker.trace(() => `gets the policies ${JSON.stringify(policies)}`);
+    Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, policies);
+    if ((policies.retention?.retentionTimeInMinutes ?? -1) >= 0) this.deleting.add(broker.name);
+    this.policyAtMs = this.loop.nowMs;
+  }
+
+  /** A full quota refuses Pulsar's replicator too. Call this once in a second. */
+  noteFullQuotas(): void {
+    if (!this.brokers.some(({ loaded }) => [...loaded.values()].some(({ isOverQuota }) => isOverQuota))) return;
+    this.count('quota:full');
+    this.flowsAtMs = Math.max(this.flowsAtMs, this.loop.nowMs + START_MS);
   }
 
   replicates(from: string, to: string): boolean {
@@ -105,7 +168,7 @@ export class World {
     if (trigger !== undefined) return void this.waiting.push(happening);
     this.loop.trace(() => `HAPPENS ${describeHappening(happening).trim()}`);
     this.count(kind);
-    if (KINDS[kind]?.disturbs) this.disturb(kind, ms);
+    if (KINDS[kind]?.disturbs) this.disturb(/Process|Host/.test(kind) ? undefined : cluster, ms);
     KINDS[kind]?.apply(this, happening, this.broker(cluster));
   }
 
@@ -117,6 +180,7 @@ export class World {
     this.loop.after(downMs, () => {
       if (broker.life !== life) return;
       broker.start();
+      this.upAtMs.set(broker, this.loop.nowMs);
       if (!broker.disk.namespaces.has(NAMESPACE)) this.furnish(broker);
       // A process creates the state topic only at its start.
       if (!broker.disk.topics.has(STATE_TOPIC)) for (const program of this.programs) program.restart('killed', 1_000);
@@ -132,8 +196,9 @@ export class World {
   /** Without a backup, the cluster starts on an empty storage. */
   replaceDisk(broker: Broker, backup: Disk | undefined, downMs: number): void {
     this.loop.trace(() => `${broker.name} gets ${backup ? 'its backup' : 'an empty storage'}`);
-    this.disturb('restore', downMs);
+    this.disturb(broker.name, downMs);
     this.setbacks.push({ cluster: broker.name, atMs: this.loop.nowMs });
+    for (const topic of this.mix.topics) this.record(broker, topic).onLost();
     this.interrupt(broker, 'killed', downMs, () => Object.assign(broker, { disk: backup ?? emptyDisk() }));
   }
 
@@ -142,17 +207,18 @@ export class World {
     this.setbacks.push({ cluster: broker.name, atMs: this.loop.nowMs });
     for (const name of partitionNames(broker.disk, topic)) broker.deleteTopic(name);
     broker.disk.history = broker.disk.history.filter((one) => one.topic !== topic);
+    this.record(broker, topic).onLost();
     this.create(broker, topic);
   }
 
-  private disturb(kind: string, ms: number): void {
-    this.disturbances.push({ kind, calmAtMs: this.loop.nowMs + ms + RECOVER_MS });
+  private disturb(cluster: string | undefined, ms: number): void {
+    this.disturbances.push({ cluster, atMs: this.loop.nowMs, calmAtMs: this.loop.nowMs + ms + RECOVER_MS });
     this.calmAtMs = Math.max(this.calmAtMs, this.loop.nowMs + ms + RECOVER_MS);
   }
 
   private addBroker(name: string): Broker {
     const { mix, loop } = this;
-    const broker = new Broker(
+    const broker: Broker = new Broker(
       loop,
       name,
       { ...mix.broker, olderVersion: mix.olderVersions[name] },
@@ -165,37 +231,77 @@ export class World {
           if (act !== undefined && this.onNextCopy.delete(key)) loop.after(0, act);
           this.changes++;
         },
-        onDeleted: () => this.changes++,
-        onAcknowledged: (acknowledged) => {
-          if (acknowledged.subscription === BILLING && acknowledged.payloads.length > 0) this.changes++;
-          this.consumers.onAcknowledged(name, acknowledged);
-          this.copies.onAcknowledged(name, acknowledged);
+        onDeleted: (entries, topic) => {
+          this.changes++;
+          // Without the subscription, a broker deletes messages that no cursor has passed.
+          if (topic.includes(NAMESPACE) && broker.disk.topics.get(topic)?.cursors.has(BILLING) === false)
+            this.recordOf({ broker, name: topic }).onAcknowledged(
+              entries.flatMap(({ payloads }) => payloads),
+              BY_OPERATOR,
+            );
         },
+        onSubscribed: (topic, subscription) => subscription === BILLING && this.onSubscribed(broker, topic),
+        onExpired: (topic, subscription) => {
+          this.changes++;
+          this.copies.onExpired(name, subscription);
+          if (subscription === BILLING) this.consumers.onExpired(this.recordOf({ broker, name: topic }));
+        },
+        onAcknowledged: (acknowledged) => this.onAcknowledged(broker, acknowledged),
       },
     );
     this.network.add(broker);
     return broker;
   }
 
+  private onAcknowledged(broker: Broker, acknowledged: Acknowledged): void {
+    const { topic: name, subscription, payloads, by } = acknowledged;
+    this.copies.onAcknowledged(broker.name, acknowledged);
+    if (subscription !== BILLING || payloads.length === 0) return;
+    const record = this.recordOf({ broker, name });
+    this.changes++;
+    broker.trace(() => `takes ${payloads.join(' ')} out of the backlog of ${name}, for ${by}`);
+    for (const payload of isOfIsthmus(by) ? payloads : []) {
+      this.harm.judgeAcknowledgement(record, payload);
+      judgeAuthority(this, record, payload);
+    }
+    record.onAcknowledged(payloads, by);
+  }
+
+  /** The start of a new subscription acknowledges all before it. The request has set that start only when it has ended. */
+  private onSubscribed(broker: Broker, topic: string): void {
+    const by = this.isPersonSubscribing ? BY_OPERATOR : 'isthmus';
+    const record = this.recordOf({ broker, name: topic });
+    if (isOfIsthmus(by)) record.becomeMirror('created');
+    else record.onUpset();
+    this.changes++;
+    this.loop.after(0, () => {
+      const partition = broker.loaded.get(topic);
+      const start = partition?.subscriptions.get(BILLING)?.cursor.markDelete ?? 0;
+      for (const { position, isMarker, payloads } of partition?.ledgers.entries ?? [])
+        if (position <= start && !isMarker) this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by });
+    });
+  }
+
   private furnish(broker: Broker): void {
-    const { clusters, topics, retentionMinutes: minutes, deduplication } = this.mix;
+    const { clusters, topics, retentionMinutes, limits, deduplication } = this.mix;
     broker.disk.namespaces.set(NAMESPACE, {
       replication: clusters.filter((to) => to === broker.name || this.replicates(broker.name, to)),
-      retention: { retentionTimeInMinutes: minutes, retentionSizeInMB: minutes === 0 ? 0 : -1 },
       deduplication,
     });
+    this.setPolicies(broker, { ...retentionOf(retentionMinutes), ...limits[broker.name] });
     broker.setRights(NAMESPACE, READER, ['consume']);
     for (const topic of topics) this.create(broker, topic);
   }
 
   private create(broker: Broker, topic: string): void {
     for (const partition of broker.createClassic(topic, this.mix.partitions))
-      if (this.mix.isPrepared || broker.name === 'a') partition.subscribe(BILLING, 'earliest');
+      if (this.mix.isPrepared || broker.name === 'a') this.subscribe(partition, BILLING, 'earliest');
   }
 
   /** Judges that a command only reads, and sets off the first happening that waits for this step. */
   private onStep(cluster: string, { step, topic, process, isDurable }: Step): void {
     const changes = step === 'rest' || step === 'producer' || (step === 'subscribe' && isDurable);
+    if (changes && process !== undefined) this.writers.add(process.name);
     if (changes && /^(verify|dryRun)/.test(process?.name ?? ''))
       this.report('commands: a reading one changes', `${process?.name} makes the step "${step}" on ${cluster}`);
     const index = this.waiting.findIndex(({ trigger }) => trigger === step);
