@@ -91,6 +91,7 @@ export async function switchClassic(
       isDryRun,
       isForced: call.force,
     },
+    active: classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.active,
     storedRanges: storedRanges(settings.type === 'ok' ? settings.value : undefined),
     ...{ onWaiting: report.progress, clock: systemClock, signal: sharedAbortController().signal },
   };

@@ -36,6 +36,8 @@ export interface FollowedTopic {
   create(subscription: string, partition: number, after: SourcePosition | undefined, stored: Stored): Promise<void>;
   /** Deletes a subscription in all partitions. Rejects if a consumer is connected. */
   remove(subscription: string): Promise<void>;
+  /** True if the brokers are too old to write the source position into their copies. */
+  lacksPositions(): Promise<boolean>;
   /** After how long the namespace deletes a subscription without a consumer. Infinite for never; undefined if that is unknown. */
   expiryMs(): Promise<number | undefined>;
   /**

@@ -114,8 +114,8 @@ export interface Stage {
   run(settings?: { readonly active?: string }): Supervisor;
   /** Like `run`, with the status and the metrics of the command line. */
   program(log?: string[]): Program;
-  /** Runs `isthmus switch` with a file that has only the clusters. */
-  command(line: string): Promise<{ code: number; said: string[] }>;
+  /** Runs `isthmus switch` with a file that has only the clusters, or also the setting `active`. */
+  command(line: string, active?: string): Promise<{ code: number; said: string[] }>;
 }
 
 export interface StageOptions {
@@ -166,8 +166,9 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
         program.start();
         return program;
       },
-      async command(line) {
-        const [said, plain] = [[] as string[], { ...config, classicTopics: undefined }];
+      async command(line, active) {
+        const entries = active ? new Map([['geo/shop/*', { subscriptions: ['billing'], active }]]) : undefined;
+        const [said, plain] = [[] as string[], { ...config, classicTopics: entries }];
         const invocation = invocationOf(parseCall(`switch ${line}`.split(' '), {}), said);
         return { code: await switchCommand(invocation, plain, connect(plain)), said };
       },

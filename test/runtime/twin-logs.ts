@@ -151,6 +151,7 @@ export class Log implements FollowedTopic {
 
   readonly create = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
+  readonly lacksPositions = async () => false;
   readonly expiryMs = () => expect.unreachable();
 
   async read(...[, { after, through, onHeldBack }, visit]: Parameters<FollowedTopic['read']>): Promise<void> {

@@ -12,7 +12,7 @@ import {
 } from '../protocol/index.js';
 import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
-import { PulsarFollowedTopic, SubscriptionExpiries } from '../subscriptions/index.js';
+import { BrokerVersion, PulsarFollowedTopic, SubscriptionExpiries } from '../subscriptions/index.js';
 import { askBrokerName } from './names.js';
 import { replicatedTopics } from './replicated.js';
 import { adminWithRoles, clientWithRoles } from './roles.js';
@@ -56,6 +56,7 @@ export class PulsarConnection {
   /** @internal By topic and segment id: what the watch of a sleeping topic has seen, until its replicators have run. */
   readonly watched = new Map<string, Map<number, Emptiness>>();
   private expiries: SubscriptionExpiries | undefined;
+  private version: BrokerVersion | undefined;
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {
@@ -100,7 +101,8 @@ export class PulsarConnection {
   /** @internal */
   followedTopic(topic: string): FollowedTopic {
     this.expiries ??= new SubscriptionExpiries(this.admin, EXPIRIES_MS);
-    return new PulsarFollowedTopic(this, `persistent://${topic}`, this.expiries);
+    this.version ??= new BrokerVersion(this.admin);
+    return new PulsarFollowedTopic(this, `persistent://${topic}`, this.expiries, this.version);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,6 @@
 /** The subscriptions of a classic topic that Pulsar's own replicator copies. All requests need only the right to consume. */
 import { z } from 'zod';
+import { lacksPosition } from '../../../core/comparison/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { Stored, Usage } from '../../../core/subscriptions/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
@@ -9,6 +10,7 @@ import { CLIENT_VERSION, reasonOf } from '../protocol/index.js';
 import { RepeatedReads } from '../reading/index.js';
 import { required } from '../topic/index.js';
 import { acknowledgeOn, commandsOf } from './acknowledge.js';
+import type { BrokerVersion } from './broker-version.js';
 import { parseCursors, parseProgress } from './cursors.js';
 import type { SubscriptionExpiries } from './expiries.js';
 import type { PositionOptions } from './partition-locks.js';
@@ -44,6 +46,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
     private readonly options: Connection,
     private readonly topic: string,
     private readonly expiries: SubscriptionExpiries,
+    private readonly version: BrokerVersion,
   ) {
     this.cluster = options.name;
   }
@@ -135,6 +138,10 @@ export class PulsarFollowedTopic implements FollowedTopic {
   async remove(subscription: string): Promise<void> {
     const answer = await this.options.admin.done('DELETE', pathOf(this.topic, subscription), { as: 'data' });
     if (answer.type !== 'notFound') required(answer, `${subscription} on ${this.cluster}`);
+  }
+
+  async lacksPositions(): Promise<boolean> {
+    return lacksPosition(await this.version.read());
   }
 
   async expiryMs(): Promise<number | undefined> {

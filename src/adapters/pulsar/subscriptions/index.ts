@@ -1,4 +1,6 @@
 /** The subscriptions of applications on a scalable topic, for moving their consumers to another cluster. */
+
+export { BrokerVersion } from './broker-version.js';
 export { type PulsarSubscriptionsOptions, pulsarSubscriptions } from './cluster.js';
 export { parseCursors } from './cursors.js';
 export { SubscriptionExpiries } from './expiries.js';

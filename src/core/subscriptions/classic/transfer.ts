@@ -170,8 +170,10 @@ export class ClassicTransfer {
     const doubts = { isNew, mayBeForgotten: hasReached(marks.forgotten, at), mayBeLost: hasReached(marks.lost, at) };
     const state = twin === undefined ? 'unnamed' : this.evidence.stateOf(twin, doubts);
     this.lacksPositions ||= state === 'unnamed';
+    // The origin was upgraded since. Later copies from before that can have the position that a retry has passed on.
+    const wasOld = twin === undefined && !destination.oldClusters?.has(replicatedFrom);
     // Later copies may be forgotten too, although new entries have got the positions of their originals.
-    if (state === 'forgotten' && isAfter(at, marks.forgotten))
+    if ((state === 'forgotten' || wasOld) && isAfter(at, marks.forgotten))
       this.marks = { ...marks, forgotten: destination.ledgers.at(-1) };
     if (state !== 'processed' && state !== 'doubted') return state;
     if (rangeAt(destination.unstored, at) !== undefined) return 'processed';

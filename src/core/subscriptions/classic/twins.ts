@@ -14,7 +14,7 @@ import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRa
 export interface Marks {
   /** A standby that is no mirror had acknowledged all up to here. An unacknowledged entry before it was rewound. */
   readonly unproven?: SourcePosition | undefined;
-  /** Up to here, there are copies whose originals their cluster has forgotten. A deleted original proves nothing for them. */
+  /** Up to here, there are copies whose originals are forgotten or wrongly named. A deleted original proves nothing for them. */
   readonly forgotten?: SourcePosition | undefined;
   /** Up to here, there are messages that never reached the active cluster. A deleted ledger proves nothing for them. */
   readonly lost?: SourcePosition | undefined;
@@ -26,6 +26,8 @@ export interface ClassicSide {
   /** See `PartitionCursors`. */
   readonly ledgers: readonly SourcePosition[];
   readonly acknowledged: PositionRanges;
+  /** The clusters whose brokers write no source position. One in their copies is that of another message, which a retry has passed on. */
+  readonly oldClusters?: ReadonlySet<string>;
 }
 
 export interface ClassicSource extends ClassicSide {
@@ -58,7 +60,12 @@ export const DISORDER_MS = 10_000;
 export const SAMPLE_ENTRIES = 100;
 
 /** Undefined for a copy that does not name its original. */
-export function identityIn(entry: Entry, cluster: string, at: SourcePosition): Identity | undefined {
+export function identityIn(
+  entry: Entry,
+  { cluster, oldClusters }: ClassicSide,
+  at: SourcePosition,
+): Identity | undefined {
+  if (oldClusters?.has(entry.metadata.replicatedFrom ?? '')) return undefined;
   const origin = originOf(entry, cluster, at);
   return (
     origin?.position && {
@@ -130,7 +137,7 @@ export function* readRanges(
     if (rangeAt(ranges, position) === undefined) return true;
     const entry = parseEntry(bytes);
     if (entry.metadata.markerType !== undefined) return true;
-    if (!visit(identityIn(entry, side.cluster, position), entry, position)) stoppedAt = position;
+    if (!visit(identityIn(entry, side, position), entry, position)) stoppedAt = position;
     return stoppedAt === undefined;
   };
   for (const span of spans) {

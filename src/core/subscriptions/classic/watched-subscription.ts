@@ -25,6 +25,10 @@ export class WatchedSubscription {
   readonly histories = new Map<number, CursorHistory>();
   /** See `Candidate`. */
   usedAtMs: number | undefined;
+  /** True if this has been the active cluster, and no mirror since. An application may only be stopped here. */
+  wasActive = false;
+  /** The term of a mirror on which a consumer has acknowledged. Its broker can lose the counters before the end is stored. */
+  private usedInTerm: number | undefined;
 
   constructor(readonly cluster: string) {}
 
@@ -34,6 +38,11 @@ export class WatchedSubscription {
 
   get hasConsumers(): boolean {
     return hasConsumers(this.shown);
+  }
+
+  /** True if consumers have got messages from a mirror since its last check. The next reading of its cursor can end it. */
+  get isVisited(): boolean {
+    return [...this.shown.values()].some(({ role, usage }) => usage.delivered !== role?.mirror?.departed);
   }
 
   get isAcknowledging(): boolean {
@@ -50,6 +59,7 @@ export class WatchedSubscription {
   /** Undefined unless the stored role is that of a mirror. */
   get mirror(): MirrorState | undefined {
     if (this.role?.mirror === undefined) return undefined;
+    if (this.wasUsed) return 'used';
     const states = Array.from(this.shown, ([partition, { role, usage }]) => {
       const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
       return mirrorState(role?.mirror, { usage, isDisturbed, newestLedger: last?.newestLedger });
@@ -57,9 +67,15 @@ export class WatchedSubscription {
     return (['used', 'unsure'] as const).find((state) => states.includes(state)) ?? 'mirror';
   }
 
+  private get wasUsed(): boolean {
+    return this.usedInTerm !== undefined && this.usedInTerm === this.role?.term;
+  }
+
   show(shown: ClassicSubscription | undefined, atMs: number): void {
     this.shown = shown ?? new Map();
     if (this.isAcknowledging) this.usedAtMs = atMs;
+    if (this.role?.mirror === undefined) this.usedInTerm = undefined;
+    else if (this.isAcknowledging) this.usedInTerm = this.role.term;
   }
 
   /** `now` is undefined if the partition lacks the subscription. */
@@ -88,6 +104,7 @@ export class WatchedSubscription {
 
   /** Notes that no consumer has acknowledged up to the last readings. */
   confirmMirror(): void {
+    this.wasActive = false;
     for (const history of this.histories.values()) history.isDisturbed = false;
   }
 
@@ -105,7 +122,7 @@ export class WatchedSubscription {
       return new Map();
     const hasEnded = isActive || this.isAcknowledging;
     if (!hasEnded && this.isDeclaredBy(activation)) return this.rolesFor(activation, 'declared');
-    const isKept = !hasEnded && mirror !== undefined && (mirror !== 'used' || hasOtherWriter);
+    const isKept = !hasEnded && !this.wasUsed && mirror !== undefined && (mirror !== 'used' || hasOtherWriter);
     return this.rolesFor(activation, !isKept ? 'own' : mirror === 'mirror' && !hasOtherWriter ? 'checked' : 'kept');
   }
 
@@ -115,11 +132,15 @@ export class WatchedSubscription {
     const roles = new Map<number, Role>();
     for (const [partition, { role, usage }] of this.shown) {
       const last = this.histories.get(partition)?.last;
+      const isChecked = usage.departed === role?.mirror?.departed;
       const checks = {
         own: undefined,
         declared: last && { newestLedger: last.newestLedger, departed: usage.departed },
-        // Only counters from before the cursor was read are known to be harmless.
-        checked: last && { newestLedger: last.newestLedger, departed: last.usage.departed },
+        // Only the stored counters, and those from before the cursor was read, are known to be harmless.
+        checked: last && {
+          newestLedger: last.newestLedger,
+          departed: isChecked ? usage.departed : last.usage.departed,
+        },
         kept: role?.mirror,
       };
       const wanted = { active, term, setting, isCreated, mirror: checks[kind] };

@@ -45,6 +45,7 @@ export class ClusterView {
   /** Undefined until the cluster has answered. */
   hasTopic: boolean | undefined;
   partitions: Partitions | undefined;
+  lacksPositions = false;
   /** Why the last request has failed. */
   failure: string | undefined;
   /** Rises when a partition has new entries or ledgers, or others have moved a cursor. */
@@ -91,6 +92,7 @@ export class ClusterView {
   /** Reads the cursors, and works out who has moved them. */
   refresh(needs: Needs): Promise<Partitions> {
     return this.steps.run(async () => {
+      this.lacksPositions = await this.noting(this.topic.lacksPositions());
       const partitions = await this.noting(this.read(needs));
       this.partitions = partitions;
       this.failure = undefined;

@@ -20,6 +20,8 @@ export type Planned = ClassicPlan & { readonly name: string; readonly partition:
 export interface Snapshot {
   readonly sources: Partitions;
   readonly earlier: ReadonlyMap<string, Partitions | undefined>;
+  /** See `ClassicSide`. */
+  readonly oldClusters: ReadonlySet<string>;
 }
 
 export class NotReplicated extends IsthmusError {}
@@ -47,13 +49,14 @@ export class StandbyDirection {
     await refresh(to);
     const earlier = new Map([to, ...others].map(({ cluster, partitions }) => [cluster, partitions]));
     const sources = await refresh(from);
-    if (from.sendsTo(to) || to.sendsTo(from)) return { sources, earlier };
+    const oldClusters = new Set([from, to, ...others].flatMap((one) => (one.lacksPositions ? one.cluster : [])));
+    if (from.sendsTo(to) || to.sendsTo(from)) return { sources, earlier, oldClusters };
     const what = `Pulsar does not replicate the topic between clusters with the names ${from.cluster} and ${to.cluster}`;
     throw new NotReplicated('invalidOperation', what);
   }
 
   /** Changes nothing, and leaves out a partition that a cluster does not report. It costs only what is new since the last call. */
-  async survey(names: readonly string[], { sources, earlier }: Snapshot): Promise<void> {
+  async survey(names: readonly string[], { sources, earlier, oldClusters }: Snapshot): Promise<void> {
     const { from, to, options, transfers: before } = this;
     // A transfer that fails halfway cannot continue.
     this.transfers = new Map();
@@ -71,8 +74,8 @@ export class StandbyDirection {
         const { processed = [] } = from.of(name).histories.get(id) ?? {};
         const { rewound = [], unstored = [] } = to.of(name).histories.get(id) ?? {};
         const { marks = {} } = to.of(name).shown.get(id) ?? {};
-        const source = { ...sideOf(from.cluster, name, here), ...facts, processed };
-        const destination = { ...sideOf(to.cluster, name, there), rewound, unstored, marks };
+        const source = { ...sideOf(from.cluster, name, here), ...facts, processed, oldClusters };
+        const destination = { ...sideOf(to.cluster, name, there), rewound, unstored, marks, oldClusters };
         transfers.set(
           name,
           before.get(id)?.get(name)?.with(source, destination) ?? new ClassicTransfer(source, destination),

@@ -98,7 +98,8 @@ export class ClassicFollower {
       );
       const isLookDue = count % LOOK_EVERY === 0 || (isLeading && isBlocked);
       const looking = isLookDue ? view.look().catch(ignore) : undefined;
-      if (isLeading && !isAttended) await Promise.all([looking, this.roles.refresh(view).catch(ignore)]);
+      if (isLeading && isBlocked) await looking;
+      if (isLeading && (isBlocked || !isAttended)) await Promise.all([looking, this.roles.refresh(view).catch(ignore)]);
       for (const one of own) if (one.direction.from === view) void one.start();
       await Promise.all([next, looking]);
     }

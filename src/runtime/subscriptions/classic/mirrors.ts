@@ -16,8 +16,9 @@ import type { Snapshot, StandbyDirection } from './direction.js';
 import { runReadings } from './reads.js';
 
 /**
- * Creates a subscription in the partitions of the destination that lack it. It is a mirror, unless its other partitions are none.
- * With `searched`, a mirror begins after the messages that are only retained. Returns false if no partition has lacked it.
+ * Creates a subscription in the partitions of the destination that lack it. It is a mirror, unless its other partitions are none,
+ * or its cluster has been the active one. With `searched`, a mirror begins after the messages that are only retained.
+ * Returns false if no partition has lacked it.
  */
 export async function createMissing(
   direction: StandbyDirection,
@@ -29,8 +30,8 @@ export async function createMissing(
   const { from, to, options } = direction;
   const { sources, earlier } = snapshot;
   const standby = to.of(name);
-  const isMirror = !standby.exists || standby.role?.mirror !== undefined;
-  const isCreated = !standby.exists || standby.role?.isCreated;
+  const isMirror = standby.exists ? standby.role?.mirror !== undefined : !standby.wasActive;
+  const isCreated = standby.exists ? standby.role?.isCreated : isMirror;
   const lacking = [...(earlier.get(to.cluster) ?? [])].filter(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
   );
@@ -55,7 +56,7 @@ export async function searchStart(
   { from, to, options }: StandbyDirection,
   name: string,
   id: number,
-  { sources, earlier }: Snapshot,
+  { sources, earlier, oldClusters }: Snapshot,
 ): Promise<SourcePosition | undefined> {
   const lagging = new Map<string, SourcePosition | undefined>();
   for (const [origin, partitions] of earlier) {
@@ -65,8 +66,8 @@ export async function searchStart(
       lagging.set(origin, prefixOf(passed ?? []));
   }
   const search = startOfMirror(
-    sideOf(from.cluster, name, sources.get(id)),
-    sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id)),
+    { ...sideOf(from.cluster, name, sources.get(id)), oldClusters },
+    { ...sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id)), oldClusters },
     lagging,
   );
   return (await runReadings([from.topic, to.topic], id, [search], options))[0];

@@ -67,8 +67,11 @@ export class Roles {
     return (name) => {
       const active = this.activeOf(view, name) ?? view;
       const needsEvidence = (other: ClusterView) => {
-        const { exists, mirror = 'used', hasConsumers } = other.of(name);
-        return other !== view && (other.hasTopic === undefined || (exists && (mirror === 'used' || hasConsumers)));
+        const { exists, mirror = 'used', hasConsumers, isVisited } = other.of(name);
+        return (
+          other !== view &&
+          (other.hasTopic === undefined || (exists && (mirror === 'used' || hasConsumers || isVisited)))
+        );
       };
       return {
         isCounted:
@@ -95,7 +98,10 @@ export class Roles {
     );
     // A cluster that is alone may later be linked with the one that has the consumers.
     const now = chosen && group.length === 1 ? { ...chosen, term: 0 } : chosen;
-    for (const one of group) this.known.set(keyOf(one, name), now);
+    for (const one of group) {
+      this.known.set(keyOf(one, name), now);
+      if (now?.term && now.active === one.cluster) one.of(name).wasActive = true;
+    }
     const isChanged = !before?.term || before.active !== now?.active;
     if (now?.term && isChanged && leads(now.active)) onActive(name, now.active);
   }

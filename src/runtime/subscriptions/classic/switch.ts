@@ -17,6 +17,8 @@ export interface ClassicSwitchOptions {
   /** The other clusters. */
   readonly others: readonly FollowedTopic[];
   readonly subscription: string;
+  /** The setting `active`. A switch stores it as applied, so that a follower which starts later does not undo the switch. */
+  readonly active?: string | undefined;
   /** If true, nothing is changed, nothing is awaited, and consumers may run. */
   readonly isDryRun: boolean;
   readonly isForced: boolean;
@@ -45,7 +47,15 @@ const PARTITIONS_AT_ONCE = 16;
 
 /** Carries the acknowledgements, makes `to` the active cluster, and `from` its mirror. */
 export function switchClassic(options: ClassicSwitchOptions): Promise<ClassicSwitchResult> {
-  return attempts(options, (one) => one.switch());
+  let hasBegun = false;
+  return attempts(options, async (one) => {
+    const result = await one.switch(() => {
+      hasBegun = true;
+    });
+    if (result.isApplied || !hasBegun) return result;
+    const what = `the switch was interrupted after it had begun to acknowledge on ${options.to.cluster}, and the backlogs have changed since`;
+    throw new IsthmusError('invalidOperation', `${what}. Run it again`);
+  });
 }
 
 /**
@@ -84,7 +94,7 @@ class Attempt {
     this.others = options.others.map(viewOf);
   }
 
-  async switch(): Promise<ClassicSwitchResult> {
+  async switch(onBegun: () => void): Promise<ClassicSwitchResult> {
     const { from, to, name } = this;
     const { isDryRun, isForced, storedRanges, confirm } = this.options;
     const partitions = await this.refuseRunning();
@@ -101,6 +111,7 @@ class Attempt {
     if (isApplied) {
       // The question can have taken any time.
       if (withoutEvidence > 0) await this.refuseRunning();
+      onBegun();
       if (await createMissing(direction, name, this.next(from), snapshot, 'earliest')) await to.look();
       await to.acknowledge(plans, 'stored');
       await direction.storeMarks(name, plans, ['forgotten']);
@@ -150,7 +161,11 @@ class Attempt {
   }
 
   private next({ cluster }: ClusterView) {
-    return { active: cluster, term: (this.latest?.term ?? 0) + 1, setting: this.latest?.setting };
+    return {
+      active: cluster,
+      term: (this.latest?.term ?? 0) + 1,
+      setting: this.options.active ?? this.latest?.setting,
+    };
   }
 
   private grant({ from, to }: StandbyDirection, isConfirmed: boolean) {
