@@ -29,7 +29,7 @@ it('a message whose payload is text and not bytes is refused', () => {
 it.each<[string, RegExp]>([
   [
     'lz4',
-    /^no codec for lz4: pass it in `codecs`, for example from `defaultCodecs\(\)`, which needs the package lz4-napi$/,
+    /^no codec for lz4: pass it in `codecs`, for example from `defaultCodecs\(\)`, which needs the package lz4-napi\. If your program is a bundle, install that package beside it$/,
   ],
   ['gzip', /^compression "gzip" is unknown: use none, lz4, zlib, zstd or snappy$/],
 ])('the error for a missing codec says what to do: %s', (compression, message) => {
