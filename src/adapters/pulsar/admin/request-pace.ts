@@ -17,7 +17,7 @@ export class RequestPace {
   }
 
   /** Resolves when a request may be sent. */
-  async turn(signal = new AbortController().signal): Promise<void> {
+  async turn(signal: AbortSignal = new AbortController().signal): Promise<void> {
     const nowMs = systemClock.now();
     const atMs = Math.max(nowMs, this.nextAtMs);
     this.nextAtMs = atMs + this.pauseMs;
