@@ -57,11 +57,12 @@ export interface FollowedTopic {
   /**
    * Locks consumers out while it acknowledges, and rejects if one is connected. A missing subscription is created at the first
    * entry. With `brief`, it holds the lock for one round trip, and does not know whether the acknowledgements are stored.
+   * `shared` is like `brief`, but admits Shared consumers, and takes no cumulative acknowledgement.
    */
   acknowledge(
     subscription: string,
     partition: number,
     acknowledgements: Iterable<Acknowledgement>,
-    way: 'brief' | 'stored',
+    way: 'brief' | 'shared' | 'stored',
   ): Promise<void>;
 }

@@ -273,6 +273,12 @@ describe('a subscription that is no mirror', () => {
   );
 });
 
+story('a standby that is no mirror is not locked against Shared consumers', {}, async (stage) => {
+  stage.west.subscribe();
+  await stopWithBacklog(stage);
+  expect([stage.west.open, stage.west.subscriptions.map(({ type }) => type)]).toEqual([FOUR, ['Shared', 'Shared']]);
+});
+
 story('a failback needs no confirmation if isthmus has watched the consumers', {}, async (stage) => {
   const { east, west, command } = stage;
   await stopWithBacklog(stage);

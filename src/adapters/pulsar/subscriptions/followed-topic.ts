@@ -18,6 +18,7 @@ import { parseStored, propertiesOf } from './stored-properties.js';
 
 const COUNTER = z.number().catch(0);
 const SUBSCRIPTION = z.object({
+  type: z.string().nullish(),
   isDurable: z.boolean().nullish(),
   consumers: z
     .array(z.object({ clientVersion: z.string().nullish(), msgOutCounter: COUNTER, lastAckedTimestamp: COUNTER }))
@@ -100,7 +101,10 @@ export class PulsarFollowedTopic implements FollowedTopic {
     const topic = this.nameOf(partition);
     const place = `${subscription} of ${topic} on ${this.cluster}`;
     const events = { onEntry: () => undefined, onClosed: () => undefined };
-    const result = await this.options.client.subscribe({ topic, subscription, durable: true }, events);
+    const result = await this.options.client.subscribe(
+      { topic, subscription, durable: true, isShared: way === 'shared' },
+      events,
+    );
     if (result.type !== 'subscribed') throw new Error(`${place}: ${reasonOf(result)}`);
     const { consumer } = result;
     try {
@@ -189,6 +193,7 @@ function usageOf(one: z.output<typeof SUBSCRIPTION>, published: number): Usage {
   const consumers = (one.consumers ?? []).filter(({ clientVersion }) => clientVersion !== CLIENT_VERSION);
   return {
     hasConsumers: consumers.length > 0,
+    isShared: one.type === 'Shared',
     delivered: one.msgOutCounter,
     departed: consumers.reduce((rest, { msgOutCounter }) => rest - msgOutCounter, one.msgOutCounter),
     expired: one.totalMsgExpired,

@@ -2,6 +2,8 @@
 export interface Usage {
   /** True if a consumer of an application is connected. */
   readonly hasConsumers: boolean;
+  /** True if the last consumers had the type Shared. */
+  readonly isShared: boolean;
   /** The messages that consumers have got, with redeliveries. */
   readonly delivered: number;
   /** The part of `delivered` that went to consumers which have left since. */
@@ -20,6 +22,7 @@ export interface Usage {
 
 export const UNUSED: Usage = {
   hasConsumers: false,
+  isShared: false,
   delivered: 0,
   departed: 0,
   expired: 0,

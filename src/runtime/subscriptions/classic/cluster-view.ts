@@ -103,13 +103,17 @@ export class ClusterView {
   }
 
   acknowledge(
-    plans: readonly (Pick<ClassicPlan, 'acknowledgements' | 'added'> & { name: string; partition: number })[],
+    plans: readonly (Pick<ClassicPlan, 'acknowledgements' | 'added'> & {
+      name: string;
+      partition: number;
+      isShared?: boolean;
+    })[],
     way: 'brief' | 'stored',
   ) {
-    const send = async ({ name, partition, acknowledgements, added }: (typeof plans)[number]) => {
+    const send = async ({ name, partition, acknowledgements, added, isShared }: (typeof plans)[number]) => {
       const history = this.of(name).histories.get(partition);
       history?.wrote([]);
-      await this.topic.acknowledge(name, partition, acknowledgements(), way);
+      await this.topic.acknowledge(name, partition, acknowledgements(), isShared && way === 'brief' ? 'shared' : way);
       history?.wrote(added);
       this.touchedAtMs.set(`${partition} ${name}`, this.options.clock.now());
     };

@@ -14,7 +14,7 @@ import type { ClassicPartition } from '../../../ports/index.js';
 import { type ClusterView, type Partitions, sideOf, type ViewOptions } from './cluster-view.js';
 import { runReadings } from './reads.js';
 
-export type Planned = ClassicPlan & { readonly name: string; readonly partition: number };
+export type Planned = ClassicPlan & { readonly name: string; readonly partition: number; readonly isShared: boolean };
 
 /** The partitions of the source, and by cluster those of the others, which were read before. */
 export interface Snapshot {
@@ -96,7 +96,9 @@ export class StandbyDirection {
   plan(name: string, grant: Grant): readonly Planned[] {
     return [...this.transfers].flatMap(([partition, transfers]) => {
       const plan = transfers.get(name)?.plan(grant);
-      return plan === undefined ? [] : { ...plan, name, partition };
+      // What consumers have processed needs no lock, so Shared consumers that arrive meanwhile need not be refused.
+      const isShared = grant === 'processed' && this.from.of(name).shown.get(partition)?.usage.isShared === true;
+      return plan === undefined ? [] : { ...plan, name, partition, isShared };
     });
   }
 
