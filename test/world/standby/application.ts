@@ -17,7 +17,8 @@ const ENTRIES_PER_POLL = 100;
 export class Application {
   /** Since when the consumers are on their cluster. */
   sinceMs: number;
-  hasMoved = false;
+  /** The cluster that the consumers have last left. */
+  former: Broker | undefined;
   lagEntries = 0;
   /** The number of people who keep the consumers stopped. */
   stops = 0;
@@ -116,8 +117,8 @@ export class Application {
     if (this.isStopped || !broker.isUp || broker === this.home) return;
     this.world.loop.trace(() => `the application of ${this.topic} moves from ${this.home.name} to ${broker.name}`);
     this.disconnect();
+    this.former = this.home;
     this.home = broker;
-    this.hasMoved = true;
     this.sinceMs = this.world.loop.nowMs;
     this.seen.downMs = this.sinceMs;
     this.connect();

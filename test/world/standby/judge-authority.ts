@@ -18,9 +18,9 @@ export function judgeAuthority(world: World, record: SubscriptionRecord, payload
   if ([record, ...others].some(({ processed }) => processed.has(payload))) {
     const rewoundAtMs = record.rewound.get(payload);
     if (getsEverything || rewoundAtMs === undefined) return;
-    // A cursor does not show a rewind, so a follower must have read it before.
+    // A cursor does not show a rewind, so a follower must have read it before. A switch is a new process.
     const seenAtMs = Math.max(record.acknowledged.get(payload)?.atMs ?? 0, world.calmAtMs) + ROUND_MS;
-    if (!world.mix.follows || rewoundAtMs < seenAtMs) return;
+    if (!world.mix.follows || rewoundAtMs < seenAtMs || others.some(({ declaring }) => declaring > 0)) return;
     if (!others.some(({ processed }) => (processed.get(payload) ?? 0) > rewoundAtMs))
       world.report('consumers: rewind undone', what);
     return;

@@ -16,6 +16,8 @@ const FOLLOW_MS = 10_000;
 const ENTRY_MS = 5;
 /** The longest time between two readings of a cursor. */
 export const ROUND_MS = 6_000;
+/** The manual: after an idle minute, isthmus asks a standby only every 15 s. */
+const IDLE_MS = { after: 60_000, lookEvery: 15_000 };
 /** How long isthmus may hold a subscription: when all is calm, and until a broker has dropped a silent connection. */
 const HOLD_MS = { calm: 2_000, disturbed: 65_000 };
 
@@ -54,7 +56,11 @@ export class ConsumerJudge {
     this.overdue.clear();
     for (const application of world.applications) {
       const { topic, home } = application;
-      const isWatched = world.mix.follows && application.isActive && world.loop.nowMs >= world.calmAtMs;
+      const isWatched =
+        world.mix.follows &&
+        application.isActive &&
+        !this.hasLeftIdle(application) &&
+        world.loop.nowMs >= world.calmAtMs;
       for (const standby of world.brokers) {
         const record = world.record(standby, topic);
         this.judgeHolds(standby, topic);
@@ -169,6 +175,12 @@ export class ConsumerJudge {
       const { by, atMs = 0 } = acknowledged.get(payload) ?? {};
       return by === CLIENT && atMs >= sinceMs && upsetAtMs.every((one) => Math.abs(one - atMs) > ROUND_MS);
     });
+  }
+
+  /** True just after the consumers have left a cluster on which nothing happens. */
+  private hasLeftIdle({ former, topic, sinceMs }: Application): boolean {
+    if (former === undefined || this.world.loop.nowMs - sinceMs > IDLE_MS.lookEvery) return false;
+    return former.disk.history.every((one) => one.topic !== topic || one.atMs < sinceMs - IDLE_MS.after);
   }
 
   private judgeHolds(broker: Broker, topic: string): void {

@@ -16,10 +16,11 @@ export class HarmJudge {
   judgeAcknowledgement(record: SubscriptionRecord, payload: string): void {
     const { world } = this;
     const { broker, topic, others } = record;
-    const { home, sinceMs, hasMoved } = world.application(topic);
+    const { home, sinceMs, former } = world.application(topic);
     // An application that has just come to a mirror has left its cluster, until it acknowledges on the new one.
     const isAtHome =
-      home === broker && (!hasMoved || record.licence === undefined || (record.usedAtMs.at(-1) ?? 0) >= sinceMs);
+      home === broker &&
+      (former === undefined || record.licence === undefined || (record.usedAtMs.at(-1) ?? 0) >= sinceMs);
     const hasStayed = isAtHome && others.every(({ dropped }) => (dropped.get(payload) ?? sinceMs) >= sinceMs);
     if (!hasStayed || record.isDeclared) return;
     if (others.some(({ processed }) => processed.has(payload))) return;

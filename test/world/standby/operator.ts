@@ -15,6 +15,9 @@ import { READER } from './product.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
+/** If it cannot read the dispatch rate, `verify` takes slow packets for a limit, and reads each direction at 50 messages a second. */
+const PATIENCE_MS = { least: 120_000, perEntry: 200 };
+
 interface Answers {
   readonly isForced: boolean;
   /** The answer if the command asks whether it may acknowledge messages without evidence. */
@@ -121,7 +124,9 @@ export class Operator extends Commands<World> {
       name = process;
       world.loop.trace(() => `${name} begins for ${topic} from ${names.join(' to ')}`);
       const options = this.optionsOf(process, topic, names, { ...flags, confirm });
-      return isRunning ? { isApplied: (await declareStandby(options)) !== undefined } : switchClassic(options);
+      return isRunning
+        ? { isApplied: (await declareStandby(options)) !== undefined, notDelivered: 0 }
+        : switchClassic(options);
     };
     from.declaring++;
     this.run('switch', work, (result, error) => {
@@ -132,7 +137,8 @@ export class Operator extends Commands<World> {
         from.licence = 'declared';
         to.mirrorSinceMs = undefined;
       }
-      if (result?.isApplied && !mayRefuse()) from.becomeMirror('declared');
+      // A switch that leaves messages behind makes no mirror.
+      if (result?.isApplied && result.notDelivered === 0 && !mayRefuse()) from.becomeMirror('declared');
       if (result?.isApplied) to.licence = undefined;
       if (hasWritten && (result?.isApplied === false || (flags.subscription ?? BILLING) !== BILLING))
         world.report('commands: a refused one changes', `${name} ends with ${show(error ?? result)}`);
@@ -150,6 +156,13 @@ export class Operator extends Commands<World> {
       partitionsOf(from.broker, from.topic).some(({ subscriptions }) => !subscriptions.has(BILLING));
     const wasUnfit = isUnfit();
     return () => wasUnfit || isUnfit() || [from, to].some(({ upsetAtMs }) => (upsetAtMs.at(-1) ?? 0) > startMs);
+  }
+
+  private get patienceMs(): number {
+    return this.world.applications.reduce(
+      (ms, { lagEntries }) => ms + lagEntries * PATIENCE_MS.perEntry,
+      PATIENCE_MS.least,
+    );
   }
 
   private optionsOf(process: string, topic: string, names: readonly string[], flags: object) {
@@ -173,10 +186,15 @@ export class Operator extends Commands<World> {
     mayRefuse?: () => boolean,
   ): void {
     const startMs = this.world.loop.nowMs;
-    this.run(command, work, (result, error) => {
-      if (result !== undefined) judge(result);
-      else if (!mayRefuse?.()) this.judgeFailure(command, startMs, error);
-    });
+    this.run(
+      command,
+      work,
+      (result, error) => {
+        if (result !== undefined) judge(result);
+        else if (!mayRefuse?.()) this.judgeFailure(command, startMs, error);
+      },
+      this.patienceMs,
+    );
   }
 
   /** A command may fail only if something has disturbed it, or if it had to wait for Pulsar's replicator. */
