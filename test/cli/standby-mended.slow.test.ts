@@ -200,3 +200,24 @@ story(
     expect([east.subscriptions.length, east.open]).toEqual([1, ['m1', 'm2']]);
   },
 );
+
+story(
+  'deliveries without an acknowledgement do not hide a skip from a restarted follower',
+  {},
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.publish('old', 1);
+    east.consume();
+    const program = run();
+    await wait(20);
+    await program.stop();
+    east.publish('skipped', 1);
+    east.clear();
+    east.publish('m', 2);
+    east.connect();
+    east.consume('m1');
+    run();
+    await wait(30);
+    expect(west.open).toContain('skipped0');
+  },
+);

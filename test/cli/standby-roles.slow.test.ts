@@ -244,6 +244,7 @@ describe('a subscription that is no mirror', () => {
       if (isDown) await wait(40).then(() => program.stop());
       for (const one of stage.west.subscriptions) one.seek(0);
       if (isDown) stage.run();
+      await wait(20);
       stage.east.consume();
       await wait(30);
       expect(stage.west.open).toEqual(['old0', 'old1']);

@@ -24,6 +24,8 @@ export class HarmJudge {
     const hasStayed = isAtHome && others.every(({ dropped }) => (dropped.get(payload) ?? sinceMs) >= sinceMs);
     if (!hasStayed || record.isDeclared) return;
     if (others.some(({ processed }) => processed.has(payload))) return;
+    // The application has got the message. A broker that crashes can lose its acknowledgement.
+    if (record.processed.has(payload) && !record.rewound.has(payload)) return;
     world.report('harm: message', `isthmus takes ${payload} of ${topic} from the application on ${broker.name}`);
   }
 

@@ -87,7 +87,11 @@ export class WatchedSubscription {
   *add(
     partition: number,
     { usage = UNUSED, ...cursor }: Omit<CursorReading, 'usage'> & { readonly usage: Usage | undefined },
-    circumstances: Omit<Circumstances, 'counted'> & { readonly isCounted: boolean; readonly atMs: number },
+    circumstances: Omit<Circumstances, 'counted'> & {
+      readonly isCounted: boolean;
+      readonly wasSynced: boolean;
+      readonly atMs: number;
+    },
   ): Reading<void> {
     const known = this.histories.get(partition);
     // After a restore, the same positions can name other entries.
@@ -96,7 +100,9 @@ export class WatchedSubscription {
     const stored = this.shown.get(partition);
     // The earlier acknowledgements of a standby include those of isthmus.
     const wasStandby = this.role !== undefined || stored?.marks.unproven !== undefined;
-    const counted = circumstances.isCounted && !(isFirst && wasStandby) ? stored?.usage : undefined;
+    // Over a long time, unacknowledged deliveries can hide a skip. Only the very first start takes that risk.
+    const isUnaccountable = isFirst && (wasStandby || circumstances.wasSynced);
+    const counted = circumstances.isCounted && !isUnaccountable ? stored?.usage : undefined;
     const isUsed = yield* history.add({ ...cursor, usage }, { ...circumstances, counted });
     this.histories.set(partition, history);
     if (isUsed && this.mirror !== 'mirror') this.usedAtMs = isFirst ? (this.usedAtMs ?? 0) : circumstances.atMs;

@@ -20,8 +20,11 @@ export interface ViewOptions extends ReadOptions {
   readonly turns: ConcurrencyLimit;
 }
 
-/** `isCounted`: it matters whether consumers have made the new acknowledgements of a subscription. */
-export type Needs = (name: string) => Readonly<Record<'isCounted' | 'hasOtherWriter', boolean>>;
+/**
+ * `isCounted`: it matters whether consumers have made the new acknowledgements of a subscription. `wasSynced`: a cluster may have
+ * stored a role for it.
+ */
+export type Needs = (name: string) => Readonly<Record<'isCounted' | 'hasOtherWriter' | 'wasSynced', boolean>>;
 
 export type Partitions = ReadonlyMap<number, ClassicPartition>;
 
@@ -197,8 +200,8 @@ export class ClusterView {
           usage,
           readUpTo: partition.readUpTo.get(name),
         };
-        const { isCounted, hasOtherWriter } = needs(name);
-        return [this.of(name).add(id, cursor, { isCounted: isCounted && isBusy, hasOtherWriter, isAfterOutage, atMs })];
+        const { isCounted, ...rest } = needs(name);
+        return [this.of(name).add(id, cursor, { isCounted: isCounted && isBusy, ...rest, isAfterOutage, atMs })];
       });
     if (moved.length > 0 || endsOf(partitions) !== endsOf(this.partitions)) this.changes++;
     const reader = this.reads.recording();

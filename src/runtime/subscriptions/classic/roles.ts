@@ -67,15 +67,16 @@ export class Roles {
     return (name) => {
       const active = this.activeOf(view, name) ?? view;
       const needsEvidence = (other: ClusterView) => {
-        const { exists, mirror = 'used', hasConsumers, isVisited } = other.of(name);
+        const { exists, mirror = 'used', hasConsumers, isVisited, wasActive } = other.of(name);
         return (
           other !== view &&
-          (other.hasTopic === undefined || (exists && (mirror === 'used' || hasConsumers || isVisited)))
+          (other.hasTopic === undefined || (exists ? mirror === 'used' || hasConsumers || isVisited : wasActive))
         );
       };
       return {
         isCounted:
           active !== view || view.of(name).role?.mirror !== undefined || this.groupOf(view, name).some(needsEvidence),
+        wasSynced: this.views.some((one) => one.hasTopic === undefined || one.of(name).role !== undefined),
         hasOtherWriter: active !== view && active.failure === undefined && !this.options.leads(active.cluster),
       };
     };
