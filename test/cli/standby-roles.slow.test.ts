@@ -280,6 +280,26 @@ story('a standby that is no mirror is not locked against Shared consumers', {}, 
   expect([stage.west.open, stage.west.subscriptions.map(({ type }) => type)]).toEqual([FOUR, ['Shared', 'Shared']]);
 });
 
+story(
+  'a skip that a crash has undone is not made again',
+  { partitions: 0, west: { checkMs: 3_000_000 } },
+  async (stage) => {
+    const { east, west } = stage;
+    west.subscribe();
+    await stopWithBacklog(stage);
+    east.clear();
+    // The broker stores only the first change of a second.
+    west.subscriptions[0]?.store();
+    west.clear();
+    await wait(7);
+    west.broker.end('killed');
+    await wait(10);
+    west.broker.start();
+    await wait(20);
+    expect(west.open).toEqual(FOUR);
+  },
+);
+
 story('a failback needs no confirmation if isthmus has watched the consumers', {}, async (stage) => {
   const { east, west, command } = stage;
   await stopWithBacklog(stage);

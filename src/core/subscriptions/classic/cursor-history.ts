@@ -78,7 +78,8 @@ export class CursorHistory {
     this.noteReopened(now, circumstances.isAfterOutage);
     if (this.hasAdvanced(now)) {
       this.isDisturbed = true;
-      if (this.last !== undefined) this.remember(fresh);
+      // A skip that a crash has undone must not be made again.
+      if (this.last !== undefined) this.remember(interval === undefined ? fresh : (accounted?.ranges ?? []));
     }
     this.known = now.acknowledged;
     this.last = now;
