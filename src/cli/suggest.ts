@@ -1,5 +1,4 @@
 /** Writes the commands that the program suggests, so that they can be pasted into a shell as they are. */
-import { shellWord } from '../platform/index.js';
 import { isCommand, optionsOf } from './command-table.js';
 
 /** A command without the name of the program, unquoted: `['resume', topic, 0, '--cluster', 'east']`. */
@@ -21,6 +20,11 @@ export function suggester(config?: string): Suggest {
     const rest = args.some((arg) => arg.startsWith('-')) ? [...flags, '--', ...args] : [...args, ...flags];
     return ['isthmus', String(command), ...rest].map(shellWord).join(' ');
   };
+}
+
+/** Quotes a word for a POSIX shell, unless it has only characters without a meaning there. */
+export function shellWord(word: string): string {
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 /** Separates the arguments of a command from its options. */

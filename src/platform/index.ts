@@ -14,7 +14,6 @@ export * from './promises.js';
 export * from './random-id.js';
 export * from './retry.js';
 export * from './scratch-file.js';
-export * from './shell.js';
 export * from './similar.js';
 export * from './split-hosts.js';
 export * from './tasks.js';

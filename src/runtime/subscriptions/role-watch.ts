@@ -9,10 +9,11 @@ import {
   NO_ROLES,
   withSetting,
 } from '../../core/subscriptions/index.js';
-import { allEnded, Sequence, shellWord } from '../../platform/index.js';
+import { allEnded, Sequence } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from './arrival.js';
 import { isSameRoles, loadRoles, sideOf, storeRoles } from './stored-roles.js';
+import { switchAdvice } from './switch-advice.js';
 
 interface WatchOptions {
   readonly topic: SubscriptionTopic;
@@ -74,9 +75,8 @@ export class RoleWatch {
       this.keptAtMs = clock.now();
     }
     if (failure !== undefined || this.allows.advance) return failure;
-    const names = [this.options.topicName ?? 'TOPIC', this.subscription].map(shellWord).join(' ');
     const remedy = this.roles?.declaredAtMs
-      ? `If the application belongs on ${from}, run: isthmus switch ${names} --from ${to} --to ${from}`
+      ? `If the application belongs on ${from}, ${switchAdvice(this.options.topicName ?? 'TOPIC', this.subscription, to, from)}`
       : "Set `active` to the application's cluster in the settings of the topic";
     return `the backlog on ${to} grows: it is not declared a standby, and nothing is acknowledged there without evidence. ${remedy}`;
   }

@@ -38,6 +38,7 @@ export async function declareMirror(
 }
 
 /** A host without roles promises that `observe` and its backlog show only what may be carried. */
-export async function sideOf({ cluster, roles }: SubscriptionCluster, name: string): Promise<RolesOfTransfer['to']> {
+export async function sideOf(side: SubscriptionCluster, name: string): Promise<RolesOfTransfer['to']> {
+  const { cluster, roles } = side;
   return { cluster, ...((await roles?.provenance(name)) ?? { isProcessed: true, isRewound: false }) };
 }

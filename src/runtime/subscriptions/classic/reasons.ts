@@ -1,5 +1,5 @@
 /** Says why a standby is not up to date, and what settles that. */
-import { shellWord } from '../../../platform/index.js';
+import { switchAdvice } from '../switch-advice.js';
 import { type Planned, sumOf } from './direction.js';
 
 export const LACKS_POSITIONS =
@@ -21,12 +21,8 @@ export function reasonOf(plans: readonly Planned[], partitions: number, place: P
 }
 
 function doubtOf({ topic, name, from, to }: Place): string {
-  const options = ['--from', to, '--to', from];
-  const words = [topic, name].some((one) => one.startsWith('-'))
-    ? [...options, '--', topic, name]
-    : [topic, name, ...options];
   const what = `messages stay unacknowledged on ${to}, because they were rewound there, or acknowledged on ${from} without evidence of a consumer`;
-  const remedy = `change the setting active to ${from}, or run: isthmus switch ${words.map(shellWord).join(' ')}`;
+  const remedy = `change the setting active to ${from}, or ${switchAdvice(topic, name, to, from)}`;
   return `${what}. If the application runs on ${from}, and ${to} is only its standby, ${remedy}`;
 }
 
