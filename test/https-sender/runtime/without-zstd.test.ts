@@ -1,8 +1,10 @@
-import { expect, it, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
+import * as codecs from '../../../src/platform/codecs.js';
 import { until } from '../../support/until.js';
 import { Stage } from './stage.js';
 
-vi.mock('../../../src/platform/zstd.js', () => ({ zstdCodec: async () => undefined }));
+// Test files share their modules, so each change must be undone.
+afterEach(() => void vi.restoreAllMocks());
 
 it.each([
   ['zstd', [[expect.stringContaining('Install @foxglove/wasm-zstd')]]],
@@ -10,7 +12,8 @@ it.each([
 ] as const)(
   'a sender without zstd sends to a remote with the compression %s, and warns only if it needs the codec',
   async (compression, warnings) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockClear().mockReturnValue();
+    vi.spyOn(codecs, 'defaultCodecs').mockResolvedValue({});
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const stage = await Stage.start({ draft: { limits: { compression } } });
     stage.parents.append(0, 'a=1');
     stage.link();
