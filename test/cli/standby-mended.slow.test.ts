@@ -193,6 +193,7 @@ story(
     east.publish('m', 3);
     await wait(20);
     for (const partition of east.partitions) partition.unsubscribe('billing');
+    west.connect();
     west.consume('m1', 'm2');
     await wait(20);
     west.clear();

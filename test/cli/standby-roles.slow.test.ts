@@ -88,6 +88,18 @@ describe('the backlog of a stopped application stays', () => {
     },
   );
 
+  story(
+    'if a console consumer acknowledges a part and leaves, and the standby is cleared at once',
+    {},
+    async (stage) => {
+      const program = await stopWithBacklog(stage);
+      stage.west.consume('m2', 'm3');
+      stage.west.clear();
+      await wait(30);
+      expect([stage.east.open, lineOf(program)?.failure]).toEqual([FOUR, expect.stringContaining('without evidence')]);
+    },
+  );
+
   story('if a switch has its clusters swapped, until that is confirmed', {}, async ({ east, west, command }) => {
     east.publish('m', 4);
     await wait(1);

@@ -220,6 +220,15 @@ describe('a follower of twins', () => {
     expect(await follower(east, west)()).toMatchObject({ messages: 3 });
   });
 
+  it('reports a skipped message although many markers follow it on the standby', async () => {
+    const [east, west] = threeLogs();
+    east.publish(1);
+    east.send(west);
+    for (let i = 0; i < 300; i++) west.addMarker();
+    acknowledge(west.open);
+    expect(await follower(east, west)()).toMatchObject({ skips: true });
+  });
+
   it('keeps a late copy that is deep in the backlog of the source', async () => {
     const [east, west] = threeLogs();
     west.publish(3);

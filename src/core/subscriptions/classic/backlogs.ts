@@ -86,9 +86,9 @@ export function* hasPassedOpen(
     ]);
     return open.some(({ cluster, position }) => hasReached(gone.get(cluster), position));
   }
-  const before = withoutRanges(destination.acknowledged.slice(0, 1), allBefore(destination, prefix, SAMPLE_ENTRIES));
-  const passed = prefix === undefined ? [] : yield* sample(destination, before);
   const next = yield* sample(destination, withoutRanges(allOf(destination), prefix ? [[undefined, prefix]] : []));
+  const unseen = open.filter(({ cluster }) => !next.some((one) => one.cluster === cluster));
+  const passed = yield* lastPassed(destination, new Set(unseen.map(({ cluster }) => cluster)));
   return open.some(({ cluster, position, publishTimeMs }) => {
     // After a restore, a new message can have a lower position than an old one.
     const isLater = (one: Identity) => one.cluster === cluster && publishTimeMs <= one.publishTimeMs + DISORDER_MS;
@@ -96,4 +96,21 @@ export function* hasPassedOpen(
     if (first !== undefined && !isAfter(first.position, position)) return false;
     return [...passed, ...(first ? [first] : [])].some((one) => isLater(one) && hasReached(one.position, position));
   });
+}
+
+const MAX_PASSED = 16 * SAMPLE_ENTRIES;
+
+/** The last messages before the mark-delete position. Markers and other origins can hide a `wanted` one, so it then goes further back. */
+function* lastPassed(side: ClassicSide, wanted: Set<string>): Reading<readonly Identity[]> {
+  const prefix = prefixOf(side.acknowledged);
+  const found: Identity[] = [];
+  let rest = allBefore(side, prefix, 0);
+  for (let count = SAMPLE_ENTRIES; count <= MAX_PASSED; count *= 4) {
+    const older = allBefore(side, prefix, count);
+    yield* readRanges(side, withoutRanges(rest, older), (one) => one === undefined || found.push(one) > 0);
+    for (const { cluster } of found) wanted.delete(cluster);
+    if (wanted.size === 0) break;
+    rest = older;
+  }
+  return found;
 }

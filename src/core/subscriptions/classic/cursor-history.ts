@@ -16,7 +16,7 @@ export interface CursorReading extends ClassicSide {
   readonly usage: Usage;
 }
 
-export interface Circumstances {
+export interface Circumstances extends Pick<Interval, 'isStandby'> {
   /** The counters from after the cursor was read. Without them, no acknowledgement counts as processed. */
   readonly counted: Usage | undefined;
   /** True if another process of isthmus may have acknowledged here since the last reading. */
@@ -87,18 +87,26 @@ export class CursorHistory {
     return accounted !== undefined;
   }
 
-  private intervalTo(now: CursorReading, { counted: to, ...rest }: Circumstances): Interval | undefined {
+  private intervalTo(now: CursorReading, { counted: to, isStandby, ...rest }: Circumstances): Interval | undefined {
     if (to === undefined) return undefined;
     const { last } = this;
     const needsWitness = this.hasWritten || rest.hasOtherWriter || rest.isAfterOutage;
-    const sinceLoad = { from: UNUSED, to, spent: 0, readUpTo: undefined, needsWitness, isSinceLoad: true };
+    const sinceLoad = { from: UNUSED, to, spent: 0, readUpTo: undefined, needsWitness, isStandby, isSinceLoad: true };
     if (last === undefined) {
       // The deliveries of deleted entries would account for others.
       const isComplete = now.added <= entriesIn(now, allOf(now));
       return isComplete && entriesIn(now, now.acknowledged) <= MAX_FIRST_ENTRIES ? sinceLoad : undefined;
     }
     if (this.isReset(to)) return sinceLoad;
-    return { from: last.usage, to, spent: this.spent, readUpTo: last.readUpTo, needsWitness, isSinceLoad: false };
+    return {
+      from: last.usage,
+      to,
+      spent: this.spent,
+      readUpTo: last.readUpTo,
+      needsWitness,
+      isStandby,
+      isSinceLoad: false,
+    };
   }
 
   /** A reset that goes unnoticed only makes the number of deliveries too low. */

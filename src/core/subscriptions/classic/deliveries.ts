@@ -15,6 +15,8 @@ export interface Interval {
   readonly readUpTo: SourcePosition | undefined;
   /** If true, only a consumer that is still connected counts, because the traces of one that has left can be misleading. */
   readonly needsWitness: boolean;
+  /** True if another cluster is the active one, so that a consumer which has already left was probably only a visitor. */
+  readonly isStandby: boolean;
   /** True if the interval began when the broker loaded the topic. */
   readonly isSinceLoad: boolean;
 }
@@ -42,6 +44,8 @@ export function* accountFor(
   const all = hasAdvanced ? yield* count(side, fresh, interval) : undefined;
   // An expiry, an eviction and a skip move only the mark-delete position, so the acknowledgements after it are tried alone.
   const prefix = side.acknowledged.slice(0, 1).filter(([after]) => after === undefined);
+  // A visitor that has acknowledged a part, with a skip of the rest, leaves the same counters as one that has acknowledged all.
+  if (all !== undefined && interval.isStandby && !isWitnessed) return { ...all, ranges: withoutRanges(fresh, prefix) };
   return all ?? (yield* count(side, withoutRanges(fresh, prefix), interval));
 }
 

@@ -87,7 +87,7 @@ export class WatchedSubscription {
   *add(
     partition: number,
     { usage = UNUSED, ...cursor }: Omit<CursorReading, 'usage'> & { readonly usage: Usage | undefined },
-    circumstances: Omit<Circumstances, 'counted'> & {
+    circumstances: Omit<Circumstances, 'counted' | 'isStandby'> & {
       readonly isCounted: boolean;
       readonly wasSynced: boolean;
       readonly atMs: number;
@@ -103,7 +103,8 @@ export class WatchedSubscription {
     // Over a long time, unacknowledged deliveries can hide a skip. Only the very first start takes that risk.
     const isUnaccountable = isFirst && (wasStandby || circumstances.wasSynced);
     const counted = circumstances.isCounted && !isUnaccountable ? stored?.usage : undefined;
-    const isUsed = yield* history.add({ ...cursor, usage }, { ...circumstances, counted });
+    const isStandby = this.role !== undefined && this.role.active !== this.cluster;
+    const isUsed = yield* history.add({ ...cursor, usage }, { ...circumstances, counted, isStandby });
     this.histories.set(partition, history);
     if (isUsed && this.mirror !== 'mirror') this.usedAtMs = isFirst ? (this.usedAtMs ?? 0) : circumstances.atMs;
   }
