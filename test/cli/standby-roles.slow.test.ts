@@ -312,6 +312,34 @@ story(
   },
 );
 
+story(
+  'a switch asks for cleared messages that were delivered seconds after the last acknowledgement',
+  {},
+  async ({ east, west, command }) => {
+    west.subscribe();
+    east.publish('old', 2);
+    east.consume();
+    await wait(3);
+    east.publish('m', 4);
+    await east.look();
+    east.clear();
+    expect((await command(`${TOPIC} billing --from east --to west`)).said).toEqual([
+      expect.stringContaining('without evidence'),
+    ]);
+  },
+);
+
+story('a mirror whose counters may hide a consumer still gets what consumers process', {}, async (stage) => {
+  const { east, west } = stage;
+  await stopWithBacklog(stage);
+  west.subscriptions[0]?.skip(1);
+  west.unload();
+  await wait(10);
+  east.consume('m3');
+  await wait(7);
+  expect(west.open).toEqual(['m3']);
+});
+
 story('a failback needs no confirmation if isthmus has watched the consumers', {}, async (stage) => {
   const { east, west, command } = stage;
   await stopWithBacklog(stage);

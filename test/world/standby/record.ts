@@ -41,6 +41,8 @@ export class SubscriptionRecord {
   declaring = 0;
   /** The consumers of people that are connected. */
   visitors = 0;
+  /** An operator declares a cluster, so that also holds for the subscription that isthmus creates in place of a deleted one. */
+  private wasDeclared = false;
 
   constructor(
     private readonly world: World,
@@ -67,7 +69,7 @@ export class SubscriptionRecord {
 
   becomeMirror(licence: Licence): void {
     this.isCreated ||= licence === 'created';
-    if (this.licence !== 'declared') this.licence = licence;
+    if (this.licence !== 'declared') this.licence = this.wasDeclared ? 'declared' : licence;
     // A subscription that replaces that of an application is no mirror.
     if (licence === 'declared' || !this.hadConsumers) this.mirrorSinceMs = this.world.loop.nowMs;
   }
@@ -99,6 +101,7 @@ export class SubscriptionRecord {
     const hasRole = partitions.some(({ stored }) =>
       Object.hasOwn(stored.subscriptionProperties?.get(BILLING) ?? {}, 'isthmus.role'),
     );
+    this.wasDeclared = false;
     if (hasRole || !this.isDeclaredBySetting) this.licence = undefined;
     this.mirrorSinceMs = undefined;
   }
@@ -109,6 +112,7 @@ export class SubscriptionRecord {
 
   /** The subscription is deleted, or replaced by that of a backup, which has the licence of its time. */
   onLost(licence?: Licence): void {
+    this.wasDeclared ||= this.licence === 'declared';
     this.licence = this.isDeclaredBySetting ? 'declared' : licence;
     this.mirrorSinceMs = undefined;
     this.rewound.clear();

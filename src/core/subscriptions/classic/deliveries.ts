@@ -1,8 +1,11 @@
 /** Decides whether the deliveries of a broker account for new acknowledgements. Only then do they count as processed by consumers. */
 import { isAfter, positionBefore, type SourcePosition } from '../../entry/index.js';
 import { type PositionRanges, type Range, unionOf, withoutRanges } from '../position-ranges.js';
-import { type ClassicSide, DISORDER_MS, type Reading, readRanges } from './twins.js';
+import { type ClassicSide, type Reading, readRanges } from './twins.js';
 import type { Usage } from './usage.js';
+
+/** A producer whose clock is further ahead than this only causes a doubt. */
+const CLOCK_SKEW_MS = 1_000;
 
 /** The time between two readings of a cursor. */
 export interface Interval {
@@ -64,7 +67,8 @@ function* count(side: ClassicSide, ranges: PositionRanges, interval: Interval): 
       if (isAfter(at, readUpTo)) newlyRead += numMessagesInBatch;
       covered.set(at.ledgerId, [positionBefore({ ...at, entryId: 0n }), at]);
       // Redeliveries add up over a long time, and could hide a backlog that was cleared after the consumers had stopped.
-      const isLate = isSinceLoad && publishTimeMs > lastAckMs + DISORDER_MS && !isAfter(at, side.acknowledged[0]?.[1]);
+      const isLate =
+        isSinceLoad && publishTimeMs > lastAckMs + CLOCK_SKEW_MS && !isAfter(at, side.acknowledged[0]?.[1]);
       return !isLate && messages <= to.delivered - spent && newlyRead <= to.delivered - from.delivered;
     },
   );

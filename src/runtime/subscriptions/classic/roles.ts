@@ -67,10 +67,10 @@ export class Roles {
     return (name) => {
       const active = this.activeOf(view, name) ?? view;
       const needsEvidence = (other: ClusterView) => {
-        const { exists, mirror = 'used', hasConsumers, isVisited, wasActive } = other.of(name);
+        const { exists, mirror, hasConsumers, isVisited, wasActive } = other.of(name);
         return (
           other !== view &&
-          (other.hasTopic === undefined || (exists ? mirror === 'used' || hasConsumers || isVisited : wasActive))
+          (other.hasTopic === undefined || (exists ? mirror !== 'mirror' || hasConsumers || isVisited : wasActive))
         );
       };
       return {
