@@ -66,6 +66,19 @@ it('the standby of an idle topic is asked in one of five rounds', () =>
     expect(fetches.mock.contexts.filter((one) => (one as PulsarFollowedTopic).cluster === 'west')).toHaveLength(4);
   }));
 
+it('a slow round does not make the follower ask the brokers more often', () =>
+  onStage({}, async ({ east, run }) => {
+    east.connect();
+    run();
+    await wait(20);
+    vi.spyOn(PulsarFollowedTopic.prototype, 'read').mockReturnValue(new Promise(() => undefined));
+    east.publish('m', 2);
+    await wait(6);
+    const fetches = vi.spyOn(PulsarFollowedTopic.prototype, 'partitions');
+    await wait(30);
+    expect(fetches.mock.calls.length).toBeLessThanOrEqual(4);
+  }));
+
 it('the partitions are asked one by one if their cursors do not fit into one answer', () =>
   onStage({}, async ({ east, west, run }) => {
     const { read } = PulsarAdmin.prototype;

@@ -90,8 +90,10 @@ export class ClassicFollower {
     for (let count = first; !this.stopping.signal.aborted; count++) {
       const next = this.pause(ROUND_MS);
       const isLeading = this.roles.views.some(({ cluster }) => leads(cluster));
-      const isAttended =
-        view.failure === undefined && own.some(({ attendedAtMs }) => clock.now() - attendedAtMs < 1.5 * ROUND_MS);
+      // A slow round counts too, most of the time, because more requests would slow busy brokers further.
+      const attends = ({ attendedAtMs, isRunning }: Rounds) =>
+        clock.now() - attendedAtMs < 1.5 * ROUND_MS || (isRunning && count % LOOK_EVERY > 0);
+      const isAttended = view.failure === undefined && own.some(attends);
       // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
       const isBlocked = this.roles.views.some((one) =>
         subscriptions.some((name) => one.of(name).hasConsumers && this.roles.activeOf(one, name) !== one),

@@ -33,6 +33,7 @@ interface Line extends Partial<Pick<FollowedSubscription, 'repeats' | 'failure'>
 export class Rounds {
   /** When a round has last looked after both clusters. */
   attendedAtMs = Number.NEGATIVE_INFINITY;
+  isRunning = false;
   private readonly known = new Map<string, Line>();
   /** The running round, and those that wait for it. */
   private due = 0;
@@ -69,10 +70,12 @@ export class Rounds {
       if (names.length === 0) this.quiet.state = '';
       if (this.known.size === 0) this.direction.reset();
       if (names.length === 0) continue;
+      this.isRunning = true;
       await this.round(names, atMs).catch((error: unknown) => {
         this.quiet.state = '';
         for (const name of names) this.note(name, messageOf(error));
       });
+      this.isRunning = false;
     }
   }
 
@@ -154,7 +157,7 @@ export class Rounds {
     let all = planAll();
     // A switch changes roles, which only the statistics show. It needs stopped consumers, so a steady flow can do without them.
     const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !this.known.get(name)?.isFlowing);
-    const isOld = this.options.clock.now() - atMs > 2 * ROUND_MS;
+    const isOld = this.options.clock.now() - atMs > LATE_MS;
     if (isOld) await roles.refresh(to);
     if (isOld || (resumes && to.lookedAtMs < atMs)) {
       await to.look();
