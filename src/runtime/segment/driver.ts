@@ -66,6 +66,8 @@ export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, 
   readonly error?: unknown;
   /** True if a layout change has just created the segment, and its lag is not measured yet. @internal */
   readonly isNew?: boolean;
+  /** Its sends wait for their turn on a link that answers, or its next read waits for the memory budget. @internal */
+  readonly limitedBy?: 'link' | 'memory';
 }
 
 /**
