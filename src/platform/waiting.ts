@@ -1,6 +1,6 @@
 import type { Clock } from '../ports/index.js';
 import { after } from './timer.js';
-import { withSignals } from './with-signals.js';
+import { sharedAbortController, withSignals } from './with-signals.js';
 
 /** Returns the result of `work`, or `late` after `ms` milliseconds. Then its signal aborts. Rejects if `ending` aborts first. */
 export function within<Result>(
@@ -24,9 +24,9 @@ export function withTimeLimit<Result>(
   work: (signal: AbortSignal) => Promise<Result>,
   ...ending: readonly AbortSignal[]
 ): Promise<Result> {
-  const timeout = new AbortController();
+  const timeout = sharedAbortController();
   const cancel = after(clock, ms, () => timeout.abort(new Error(`no answer within ${ms / 1_000} s`)));
-  return withSignals([...ending, timeout.signal], work).finally(cancel);
+  return withSignals(ending, work, timeout).finally(cancel);
 }
 
 /** Waits for `ms` milliseconds, or until the signal aborts. Never rejects. */

@@ -18,8 +18,8 @@ const ENDED = new Error('the call has ended');
 export async function withSignals<T>(
   signals: readonly AbortSignal[],
   run: (signal: AbortSignal) => Promise<T>,
+  ending = sharedAbortController(),
 ): Promise<T> {
-  const ending = sharedAbortController();
   const stops = signals.map((signal) => {
     const stop = () => ending.abort(signal.reason);
     if (signal.aborted) stop();

@@ -66,6 +66,25 @@ it('the standby of an idle topic is asked in one of five rounds', () =>
     expect(fetches.mock.contexts.filter((one) => (one as PulsarFollowedTopic).cluster === 'west')).toHaveLength(4);
   }));
 
+it('a steady flow to a mirror costs one reading of each cluster in a round, and reads each entry once on each', () =>
+  onStage({}, async ({ east, west, run }) => {
+    const flow = async (prefix: string) => {
+      for (let i = 0; i < 20; i++, await wait(3)) {
+        east.publish(`${prefix}${i}.`, 2);
+        east.consume('first0.0');
+      }
+    };
+    east.connect();
+    run();
+    await flow('first');
+    const count = countReads();
+    const cursors = vi.spyOn(PulsarFollowedTopic.prototype, 'partitions');
+    const statistics = vi.spyOn(PulsarFollowedTopic.prototype, 'subscriptions');
+    await flow('second');
+    expect([cursors.mock.calls.length, statistics.mock.calls.length, count.entries]).toEqual([40, 8, 80]);
+    expect(west.open).toEqual(['first0.0']);
+  }));
+
 it('a slow round does not make the follower ask the brokers more often', () =>
   onStage({}, async ({ east, run }) => {
     east.connect();

@@ -37,7 +37,10 @@ export function appendRange(ranges: Range[], range: Range): void {
 
 export function unionOf(a: PositionRanges, b: PositionRanges): PositionRanges {
   const all: Range[] = [];
-  const sorted = [...a, ...b].sort(([x], [y]) => Number(hasReached(x, y)) - Number(hasReached(y, x)));
+  const sorted = a.concat(b);
+  // Most lists are short and in order already, and each call of `sort` allocates much.
+  if (sorted.some(([after], index) => index > 0 && !hasReached(after, sorted[index - 1]?.[0])))
+    sorted.sort(([x], [y]) => Number(hasReached(x, y)) - Number(hasReached(y, x)));
   for (const range of sorted) appendRange(all, range);
   return all;
 }

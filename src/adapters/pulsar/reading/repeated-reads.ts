@@ -39,7 +39,7 @@ export class RepeatedReads {
     const read = async (reading: AbortSignal) => {
       for (let at: SourcePosition | undefined = after; at !== undefined && isAfter(through, at); ) {
         const limits = { maxEntries: Number(through.entryId - at.entryId), maxBytes: BUFFER.bufferBytes };
-        const { entries } = await feed.read(at, { ...limits, through, onHeldBack, signal: reading });
+        const { entries } = await feed.read(at, { through, onHeldBack, signal: reading, ...limits });
         const goesOn = entries.every((entry) => !isAfter(entry.position, through) && visit(entry));
         at = goesOn ? entries.at(-1)?.position : undefined;
       }

@@ -56,6 +56,7 @@ export function parseProgress(value: unknown): Omit<ClassicPartition, keyof Curs
 
 /** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */
 function decoded(name: string): string {
+  if (!/[%+]/.test(name)) return name;
   return new URLSearchParams(`name=${name.replaceAll('&', '%26')}`).get('name') ?? name;
 }
 

@@ -62,7 +62,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
         if (one.isDurable === false || name === COMPACTION) continue;
         const stored = parseStored(this.cluster, one.subscriptionProperties ?? {});
         const usage = usageOf(one, COUNTER.parse(statistics.msgInCounter));
-        getOrCreate(found, name, () => new Map()).set(partition, { ...stored, usage });
+        getOrCreate(found, name, () => new Map()).set(partition, { usage, ...stored });
       }
     }
     return found;
@@ -177,7 +177,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
       this.created.set(partition, { ledgerId, atMs });
       return atMs;
     };
-    return [partition, { ...cursors, ...parseProgress(statistics), createdAtMs }];
+    return [partition, { createdAtMs, ...cursors, ...parseProgress(statistics) }];
   }
 
   private nameOf(partition: number): string {

@@ -87,10 +87,11 @@ export class CursorHistory {
     return accounted !== undefined;
   }
 
-  private intervalTo(now: CursorReading, { counted: to, isStandby, ...rest }: Circumstances): Interval | undefined {
+  private intervalTo(now: CursorReading, circumstances: Circumstances): Interval | undefined {
+    const { counted: to, isStandby, hasOtherWriter, isAfterOutage } = circumstances;
     if (to === undefined) return undefined;
     const { last } = this;
-    const needsWitness = this.hasWritten || rest.hasOtherWriter || rest.isAfterOutage;
+    const needsWitness = this.hasWritten || hasOtherWriter || isAfterOutage;
     const sinceLoad = { from: UNUSED, to, spent: 0, readUpTo: undefined, needsWitness, isStandby, isSinceLoad: true };
     if (last === undefined) {
       // The deliveries of deleted entries would account for others.

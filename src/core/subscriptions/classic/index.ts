@@ -11,5 +11,5 @@ export * from './roles.js';
 export * from './start.js';
 export * from './transfer.js';
 export { type ClassicRead, type ClassicSide, entriesIn, type Marks, MIN_SKIPPED, type Reading } from './twins.js';
-export type { Usage } from './usage.js';
+export { UNUSED, type Usage } from './usage.js';
 export * from './watched-subscription.js';

@@ -5,7 +5,7 @@
  */
 import { originOf } from '../../comparison/index.js';
 import { type Entry, hasReached, later, parseEntry, positionBefore, type SourcePosition } from '../../entry/index.js';
-import { continuity, type Fact, type StoredEntry } from '../../replication/index.js';
+import type { Fact, StoredEntry } from '../../replication/index.js';
 import { allButLast } from '../backlog-search.js';
 import type { Identity } from '../entry-set.js';
 import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRanges } from '../position-ranges.js';
@@ -87,7 +87,7 @@ export function positionFact({ ledgers, acknowledged }: ClassicSide, position: S
 
 /** False if the partition has lost entries other than by the deletion of old ledgers. */
 export function keepsLedgers(before: ClassicSide, now: ClassicSide): boolean {
-  return before.ledgers.every((end) => continuity({ entry: positionFact(now, end) }).answer === 'continues');
+  return before.ledgers.every((end) => positionFact(now, end) !== 'gone');
 }
 
 export function openOn(side: ClassicSide): PositionRanges {

@@ -2,7 +2,7 @@
 import { type Circumstances, CursorHistory, type CursorReading } from './cursor-history.js';
 import { type Activation, latestOf, type MirrorState, mirrorState, type Role } from './roles.js';
 import { type ClassicSide, keepsLedgers, type Marks, type Reading } from './twins.js';
-import { UNUSED, type Usage } from './usage.js';
+import type { Usage } from './usage.js';
 
 /** What is stored with a subscription in one partition. */
 export interface Stored {
@@ -19,9 +19,21 @@ export function hasConsumers(subscription: ClassicSubscription | undefined): boo
   return [...(subscription?.values() ?? [])].some(({ usage }) => usage.hasConsumers);
 }
 
+/** Each round asks for these many times, and they change only with the statistics. */
+function summaryOf(shown: ClassicSubscription) {
+  const partitions = [...shown.values()];
+  const roles = partitions.map(({ role }) => role);
+  const latest = latestOf(roles);
+  return {
+    shown,
+    hasConsumers: hasConsumers(shown),
+    isVisited: partitions.some(({ role, usage }) => usage.delivered !== role?.mirror?.departed),
+    isAcknowledging: partitions.some(({ usage }) => usage.acknowledgedAtMs > 0),
+    role: roles.find((role) => role?.term === latest?.term && role?.mirror === undefined) ?? latest,
+  };
+}
+
 export class WatchedSubscription {
-  /** The latest statistics. */
-  shown: ClassicSubscription = new Map();
   readonly histories = new Map<number, CursorHistory>();
   /** See `Candidate`. */
   usedAtMs: number | undefined;
@@ -29,42 +41,53 @@ export class WatchedSubscription {
   wasActive = false;
   /** The term of a mirror on which a consumer has acknowledged. Its broker can lose the counters before the end is stored. */
   private usedInTerm: number | undefined;
+  private summary = summaryOf(new Map());
 
   constructor(readonly cluster: string) {}
+
+  /** The latest statistics. */
+  get shown(): ClassicSubscription {
+    return this.summary.shown;
+  }
+
+  set shown(shown: ClassicSubscription) {
+    this.summary = summaryOf(shown);
+  }
 
   get exists(): boolean {
     return this.shown.size > 0;
   }
 
   get hasConsumers(): boolean {
-    return hasConsumers(this.shown);
+    return this.summary.hasConsumers;
   }
 
   /** True if consumers have got messages from a mirror since its last check. The next reading of its cursor can end it. */
   get isVisited(): boolean {
-    return [...this.shown.values()].some(({ role, usage }) => usage.delivered !== role?.mirror?.departed);
+    return this.summary.isVisited;
   }
 
   get isAcknowledging(): boolean {
-    return [...this.shown.values()].some(({ usage }) => usage.acknowledgedAtMs > 0);
+    return this.summary.isAcknowledging;
   }
 
   /** A new partition has the role of the others. If one partition has stored the end of a mirror, that holds for all. */
   get role(): Role | undefined {
-    const roles = [...this.shown.values()].flatMap(({ role }) => role ?? []);
-    const latest = latestOf(roles);
-    return roles.find(({ term, mirror }) => term === latest?.term && mirror === undefined) ?? latest;
+    return this.summary.role;
   }
 
   /** Undefined unless the stored role is that of a mirror. */
   get mirror(): MirrorState | undefined {
     if (this.role?.mirror === undefined) return undefined;
     if (this.wasUsed) return 'used';
-    const states = Array.from(this.shown, ([partition, { role, usage }]) => {
+    let worst: MirrorState = 'mirror';
+    for (const [partition, { role, usage }] of this.shown) {
       const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
-      return mirrorState(role?.mirror, { usage, isDisturbed, newestLedger: last?.newestLedger });
-    });
-    return (['used', 'unsure'] as const).find((state) => states.includes(state)) ?? 'mirror';
+      const state = mirrorState(role?.mirror, { usage, isDisturbed, newestLedger: last?.newestLedger });
+      if (state === 'used') return state;
+      if (state === 'unsure') worst = state;
+    }
+    return worst;
   }
 
   private get wasUsed(): boolean {
@@ -86,7 +109,7 @@ export class WatchedSubscription {
 
   *add(
     partition: number,
-    { usage = UNUSED, ...cursor }: Omit<CursorReading, 'usage'> & { readonly usage: Usage | undefined },
+    cursor: CursorReading,
     circumstances: Omit<Circumstances, 'counted' | 'isStandby'> & {
       readonly isCounted: boolean;
       readonly wasSynced: boolean;
@@ -104,7 +127,8 @@ export class WatchedSubscription {
     const isUnaccountable = isFirst && (wasStandby || circumstances.wasSynced);
     const counted = circumstances.isCounted && !isUnaccountable ? stored?.usage : undefined;
     const isStandby = this.role !== undefined && this.role.active !== this.cluster;
-    const isUsed = yield* history.add({ ...cursor, usage }, { ...circumstances, counted, isStandby });
+    const { hasOtherWriter, isAfterOutage } = circumstances;
+    const isUsed = yield* history.add(cursor, { hasOtherWriter, isAfterOutage, counted, isStandby });
     this.histories.set(partition, history);
     if (isUsed && this.mirror !== 'mirror') this.usedAtMs = isFirst ? (this.usedAtMs ?? 0) : circumstances.atMs;
   }
@@ -151,13 +175,18 @@ export class WatchedSubscription {
         kept: role?.mirror,
       };
       const wanted = { active, term, setting, isCreated, mirror: checks[kind] };
-      if ((kind === 'own' || wanted.mirror !== undefined) && keyOf(wanted) !== (role && keyOf(role)))
-        roles.set(partition, wanted);
+      if ((kind === 'own' || wanted.mirror !== undefined) && !isSame(wanted, role)) roles.set(partition, wanted);
     }
     return roles;
   }
 }
 
-function keyOf({ active, term, setting, mirror }: Role): string {
-  return [active, term, setting, mirror?.newestLedger, mirror?.departed].join();
+function isSame(a: Role, b: Role | undefined): boolean {
+  return (
+    a.active === b?.active &&
+    a.term === b.term &&
+    a.setting === b.setting &&
+    a.mirror?.newestLedger === b.mirror?.newestLedger &&
+    a.mirror?.departed === b.mirror?.departed
+  );
 }

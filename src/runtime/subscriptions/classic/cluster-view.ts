@@ -1,10 +1,12 @@
 /** Reads the subscriptions of one topic on one cluster, and makes all changes to them. It asks for statistics only when it needs them. */
+import { hasReached } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import {
   type ClassicPlan,
   type ClassicSide,
   commonRanges,
   type Stored,
+  UNUSED,
   unionOf,
   WatchedSubscription,
 } from '../../../core/subscriptions/index.js';
@@ -34,12 +36,14 @@ const TIMES = { reusedMs: 120_000, outageMs: 30_000 };
 
 export function sideOf(cluster: string, name: string, partition: ClassicPartition | undefined): ClassicSide {
   const { ledgers = [], deleted = [] } = partition ?? {};
+  const acknowledged = partition?.acknowledged.get(name) ?? deleted;
+  if (hasReached(ledgers.at(-1), acknowledged.at(-1)?.[1])) return { cluster, ledgers, acknowledged };
   // A cursor can be newer than the list of ledgers in the same answer.
   const existing = unionOf(
     deleted,
     ledgers.slice(-1).map((end) => [undefined, end]),
   );
-  return { cluster, ledgers, acknowledged: commonRanges(partition?.acknowledged.get(name) ?? deleted, existing) };
+  return { cluster, ledgers, acknowledged: commonRanges(acknowledged, existing) };
 }
 
 export class ClusterView {
@@ -72,12 +76,18 @@ export class ClusterView {
     this.reads = new RememberedReads(topic);
   }
 
+  /** When the last reading of the cursors has ended. */
+  get checkedAtMs(): number {
+    return this.last.checkedAtMs;
+  }
+
   of(name: string): WatchedSubscription {
     return getOrCreate(this.watched, name, () => new WatchedSubscription(this.cluster));
   }
 
   sendsTo({ cluster }: ClusterView): boolean {
-    return [...(this.partitions?.values() ?? [])].some(({ replicated }) => replicated.has(cluster));
+    for (const { replicated } of this.partitions?.values() ?? []) if (replicated.has(cluster)) return true;
+    return false;
   }
 
   /** Reads the statistics. */
@@ -185,23 +195,25 @@ export class ClusterView {
     if (isBusy && !looks) return this.read(needs, true);
     if (isBusy) await this.look();
     const isAfterOutage = this.wasDown || atMs - this.last.checkedAtMs > TIMES.outageMs;
+    const all = subscriptions.map((name) => {
+      const { isCounted, hasOtherWriter, wasSynced } = needs(name);
+      return {
+        name,
+        circumstances: { isCounted: isCounted && isBusy, hasOtherWriter, wasSynced, isAfterOutage, atMs },
+      };
+    });
     const readingsOf = (id: number, partition: ClassicPartition) =>
-      subscriptions.flatMap((name) => {
+      all.flatMap(({ name, circumstances }) => {
         if (!partition.acknowledged.has(name)) {
           this.of(name).histories.delete(id);
           return [];
         }
         const { newestLedger, added } = partition;
-        const usage = before.get(name)?.get(id)?.usage;
-        const cursor = {
-          ...sideOf(this.cluster, name, partition),
-          newestLedger,
-          added,
-          usage,
-          readUpTo: partition.readUpTo.get(name),
-        };
-        const { isCounted, ...rest } = needs(name);
-        return [this.of(name).add(id, cursor, { isCounted: isCounted && isBusy, ...rest, isAfterOutage, atMs })];
+        const { cluster, ledgers, acknowledged } = sideOf(this.cluster, name, partition);
+        const usage = before.get(name)?.get(id)?.usage ?? UNUSED;
+        const readUpTo = partition.readUpTo.get(name);
+        const cursor = { cluster, ledgers, acknowledged, newestLedger, added, usage, readUpTo };
+        return [this.of(name).add(id, cursor, circumstances)];
       });
     if (moved.length > 0 || endsOf(partitions) !== endsOf(this.partitions)) this.changes++;
     const reader = this.reads.recording();

@@ -74,8 +74,9 @@ export class StandbyDirection {
         const { processed = [] } = from.of(name).histories.get(id) ?? {};
         const { rewound = [], unstored = [] } = to.of(name).histories.get(id) ?? {};
         const { marks = {} } = to.of(name).shown.get(id) ?? {};
-        const source = { ...sideOf(from.cluster, name, here), ...facts, processed, oldClusters };
-        const destination = { ...sideOf(to.cluster, name, there), rewound, unstored, marks, oldClusters };
+        // The spreads come last, because V8 creates a new hidden class each time that a literal begins with one and adds to it.
+        const source = { processed, oldClusters, ...facts, ...sideOf(from.cluster, name, here) };
+        const destination = { rewound, unstored, marks, oldClusters, ...sideOf(to.cluster, name, there) };
         transfers.set(
           name,
           before.get(id)?.get(name)?.with(source, destination) ?? new ClassicTransfer(source, destination),
@@ -98,7 +99,7 @@ export class StandbyDirection {
       const plan = transfers.get(name)?.plan(grant);
       // What consumers have processed needs no lock, so Shared consumers that arrive meanwhile need not be refused.
       const isShared = grant === 'processed' && this.from.of(name).shown.get(partition)?.usage.isShared === true;
-      return plan === undefined ? [] : { ...plan, name, partition, isShared };
+      return plan === undefined ? [] : { name, partition, isShared, ...plan };
     });
   }
 

@@ -90,9 +90,10 @@ export class ClassicFollower {
     for (let count = first; !this.stopping.signal.aborted; count++) {
       const next = this.pause(ROUND_MS);
       const isLeading = this.roles.views.some(({ cluster }) => leads(cluster));
-      // A slow round counts too, most of the time, because more requests would slow busy brokers further.
+      // A slow round counts too for a while, because more requests would slow busy brokers further.
+      const isRecent = clock.now() - view.checkedAtMs < LOOK_EVERY * ROUND_MS;
       const attends = ({ attendedAtMs, isRunning }: Rounds) =>
-        clock.now() - attendedAtMs < 1.5 * ROUND_MS || (isRunning && count % LOOK_EVERY > 0);
+        clock.now() - attendedAtMs < 1.5 * ROUND_MS || (isRunning && isRecent);
       const isAttended = view.failure === undefined && own.some(attends);
       // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
       const isBlocked = this.roles.views.some((one) =>
