@@ -1,4 +1,5 @@
 /** Runs a command on one topic or on many: the dry run, the question before data is destroyed, the summary, and the JSON. */
+import { type Coverage, verdictOf } from '../core/comparison/index.js';
 import { messageOf } from '../core/errors.js';
 import { ConcurrencyLimit } from '../platform/index.js';
 import type { Invocation } from './invocation.js';
@@ -99,9 +100,13 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
     const items = results.map(({ job: { topic, subscription }, ...rest }) => ({ topic, subscription, ...rest }));
     print.log(JSON.stringify({ command: call.command, isDryRun, leftOut: batch.leftOut, items }));
   }
-  const has = (outcome: Outcome) => results.some((result) => result.outcome === outcome);
-  if (has('different')) return 1;
-  return has('failed') || has('cannotTell') || batch.leftOut.length > 0 ? (batch.failureCode ?? 1) : 0;
+  const unknown = batch.leftOut.map((reason): Coverage => ({ type: 'notChecked', reason }));
+  return verdictOf([...results.map(coverageOf), ...unknown], batch.failureCode).exitCode;
+}
+
+function coverageOf({ outcome, failure }: Result): Coverage {
+  if (outcome === 'done' || outcome === 'different') return { type: 'checked', hasFault: outcome === 'different' };
+  return { type: outcome === 'unchanged' ? 'notApplicable' : 'notChecked', reason: failure ?? OUTCOMES[outcome] };
 }
 
 function runAll(

@@ -26,10 +26,13 @@ export interface ClassicPartition extends PartitionCursors {
 /** The subscriptions of a topic that the brokers replicate themselves, on one cluster. Failures are rejections. */
 export interface FollowedTopic {
   readonly cluster: string;
-  /** The durable subscriptions. Undefined if the cluster does not have the topic. */
-  subscriptions(): Promise<ReadonlyMap<string, ClassicSubscription> | undefined>;
-  /** Leaves out the partitions that the brokers do not report. The other calls take only the partitions that this has returned. */
-  partitions(): Promise<ReadonlyMap<number, ClassicPartition>>;
+  /** The durable subscriptions. Undefined if the cluster does not have the topic. `onOmitted` is as in `partitions`. */
+  subscriptions(onOmitted?: (reason: string) => void): Promise<ReadonlyMap<string, ClassicSubscription> | undefined>;
+  /**
+   * Rejects if a partition exists and cannot be read. With `onOmitted`, it leaves such a partition out. The other calls take only
+   * the partitions that this has returned.
+   */
+  partitions(onOmitted?: (reason: string) => void): Promise<ReadonlyMap<number, ClassicPartition>>;
   /** Replaces all that is stored with a subscription. */
   store(subscription: string, partition: number, stored: Stored): Promise<void>;
   /** Creates a subscription that begins after a position. It leaves one that exists as it is. */

@@ -1,7 +1,9 @@
 /** Finds the classic topics that the clusters replicate themselves, and their directions. Changes nothing, and never rejects. */
+import { type ExpectedDirection, expectedDirections, type TopicSigns } from '../core/comparison/index.js';
 import { messageOf } from '../core/errors.js';
 import { isPattern, matches, namespaceOf } from '../core/selection/index.js';
 import type { ReplicatedTopics, Replication } from '../ports/index.js';
+import { keepersOf } from './audit/index.js';
 
 type Clusters = ReadonlyMap<string, ReplicatedTopics>;
 /** By cluster: why it cannot be read. */
@@ -44,6 +46,29 @@ export async function replicationOf(clusters: Clusters, topic: string): Promise<
     names.filter((to) => to !== from && facts.get(from)?.cursors.has(to)).map((to) => ({ from, to })),
   );
   return { facts, directions, failures };
+}
+
+/** Each direction between the named clusters. `more` adds what the caller has read of a cluster beyond its cursors. */
+export function expectedOf(
+  clusters: Iterable<string>,
+  { facts, failures }: Pick<ReplicatedTopic, 'facts' | 'failures'>,
+  more?: (cluster: string) => Pick<TopicSigns & { type: 'present' }, 'policy' | 'origins'>,
+): readonly ExpectedDirection[] {
+  const names = [...clusters];
+  const signsOf = (name: string): TopicSigns => {
+    const reason = failures.get(name);
+    if (reason !== undefined) return { type: 'unread', reason };
+    const found = facts.get(name);
+    if (found === undefined) return { type: 'absent' };
+    return {
+      type: 'present',
+      cursors: [...found.cursors.keys()],
+      auditedTo: names.filter((to) => found.keepers.has(keepersOf({ from: name, to }).source)),
+      auditedFrom: names.filter((from) => found.keepers.has(keepersOf({ from, to: name }).destination)),
+      ...more?.(name),
+    };
+  };
+  return expectedDirections(new Map(names.map((name) => [name, signsOf(name)])));
 }
 
 async function onEach(clusters: Clusters, read: (cluster: ReplicatedTopics, name: string) => Promise<void>) {

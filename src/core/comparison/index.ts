@@ -5,6 +5,8 @@ export { BrokerCopies } from './broker-copies.js';
 export * from './comparison.js';
 export { eachMessage } from './copies.js';
 export * from './copy-marks.js';
+export * from './coverage.js';
+export * from './expected-directions.js';
 export type { NotCompared, NotComparedReason } from './left-out.js';
 export * from './message-differences.js';
 export * from './observer-costs.js';

@@ -23,6 +23,16 @@ export const COUNT: z.ZodType<number> = z.int().min(0);
 export const texts: (value: unknown) => readonly string[] = reader(z.array(z.string()));
 export const objectOf = reader(z.custom<Record<string, unknown>>(isRecord, 'must be an object'));
 
+/** True if a broker refuses a request because its namespace does not allow this cluster, as on a shared configuration store. */
+export function isOfOtherCluster(result: AdminResult<unknown>): boolean {
+  return result.type === 'refused' && result.reason.includes('missing local cluster name');
+}
+
+/** True if the cluster lacks what was asked for, or does not serve its namespace. */
+export function isAbsent(result: AdminResult<unknown>): boolean {
+  return result.type === 'notFound' || isOfOtherCluster(result);
+}
+
 /** Throws if the call has failed. */
 export function resultOf<T>(result: AdminResult<T>): T {
   if (result.type !== 'ok') throw new Error(result.reason);

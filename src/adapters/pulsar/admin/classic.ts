@@ -5,8 +5,9 @@ import { checkInteger } from '../../../core/errors.js';
 import { type Layout, parseLayout } from '../../../core/layout/index.js';
 import { getOrCreate, onNextTurn } from '../../../platform/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
-import { byName, COUNT, objectOf, reader, texts } from './answers.js';
+import { COUNT, objectOf, reader, texts } from './answers.js';
 import { TOO_LARGE } from './exchange.js';
+import { byPartition, withOmitted } from './partitioned.js';
 import { namespacePath, persistentPath } from './paths.js';
 import { partitionIn } from './statistics.js';
 import type { AdminCall, AdminResult, TopicSubscription } from './types.js';
@@ -24,12 +25,11 @@ export interface ClassicStatistics {
   readonly count: number;
   /** True for a topic that is not partitioned. */
   readonly isWhole?: true;
-  /** By partition. Lacks those that a broker has deleted for being idle, or cannot read now. */
+  /** By partition. Lacks those that a broker has deleted for being idle. */
   readonly partitions: ReadonlyMap<number, Statistics>;
 }
 
 const PARTITIONS = z.object({ partitions: COUNT });
-const partitionsIn = reader(z.object({ metadata: PARTITIONS, partitions: byName(z.unknown().transform(objectOf)) }));
 
 const STATISTICS = 'getPreciseBacklog=true&subscriptionBacklogSize=false';
 /** The position before the first message of a classic topic. */
@@ -103,8 +103,19 @@ export class ClassicAdmin {
     );
   }
 
-  /** Calls in one turn of the event loop share a request, because its answer can have many megabytes. It is newer than each call. */
-  statistics(topic: string): Reply<ClassicStatistics> {
+  /** Fails if a partition exists and cannot be read. With `onOmitted`, it leaves such a partition out. */
+  async statistics(topic: string, onOmitted?: (reason: string) => void): Reply<ClassicStatistics> {
+    const reported = await this.reportedStatistics(topic);
+    if (reported.type !== 'ok') return reported;
+    const all = await withOmitted(reported.value, (id) => this.ofPartition(`${topic}-partition-${id}`), onOmitted);
+    return all.type === 'ok' ? { type: 'ok', value: { ...reported.value, partitions: all.value } } : all;
+  }
+
+  /**
+   * Can lack any partition. Calls in one turn of the event loop share a request, because its answer can have many megabytes. It is
+   * newer than each call.
+   */
+  reportedStatistics(topic: string): Reply<ClassicStatistics> {
     return getOrCreate(this.nextStatistics, topic, async () => {
       await new Promise<void>(onNextTurn);
       this.nextStatistics.delete(topic);
@@ -116,14 +127,7 @@ export class ClassicAdmin {
     if (this.large.has(topic)) return this.ofEachPartition(topic);
     const all = await this.requests.read(
       `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,
-      (value) => {
-        const { metadata, partitions } = partitionsIn(value);
-        const known = [...partitions].flatMap(([name, one]) => {
-          const [, index] = /-partition-(\d+)$/.exec(name) ?? [];
-          return index === undefined ? [] : [[Number(index), one] as const];
-        });
-        return { count: metadata.partitions, partitions: new Map(known) };
-      },
+      byPartition,
     );
     if (all.type === 'unavailable' && all.reason.includes(TOO_LARGE)) {
       this.large.add(topic);

@@ -1,6 +1,6 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
-export { objectOf, reader, resultOf, texts } from './answers.js';
+export { isAbsent, isOfOtherCluster, objectOf, reader, resultOf, texts } from './answers.js';
 export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { TOO_LARGE } from './exchange.js';
@@ -18,6 +18,7 @@ export {
   type Values,
   valuesOf,
 } from './limits.js';
+export { byPartition, withOmitted } from './partitioned.js';
 export {
   nameObstacle,
   namespacePath,

@@ -9,7 +9,7 @@ import {
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { ClassicTopics } from '../../../ports/index.js';
 import type { PulsarAdmin } from './admin.js';
-import { resultOf, texts } from './answers.js';
+import { isAbsent, resultOf, texts } from './answers.js';
 import { namespacePath, plainName, SYSTEM_TOPIC, topicPath } from './paths.js';
 import { quotaOf } from './quotas.js';
 import { dispatchRateOf, trafficIn } from './rates.js';
@@ -40,7 +40,7 @@ export function classicTopics(
     async limits(topic) {
       const name = `persistent://${topic}`;
       const statistics = await admin.classic.statistics(name);
-      if (statistics.type === 'notFound') return undefined;
+      if (isAbsent(statistics)) return undefined;
       const partitions = [...resultOf(statistics).partitions.values()];
       const most = (key: 'msgRateIn' | 'msgThroughputIn') =>
         Math.max(0, ...partitions.map((one) => trafficIn(one)[key]));
@@ -66,7 +66,7 @@ async function shapesOf(
 ): ReturnType<ClassicTopics['shapes']> {
   // A partitioned topic is created before its partitions, so this order never shows them without it.
   const stored = await admin.persistentTopics(namespace);
-  if (stored.type === 'notFound') return undefined;
+  if (isAbsent(stored)) return undefined;
   const list = async (domain: string) =>
     resultOf(await admin.read(`${domain}/${namespacePath(namespace)}/partitioned`, texts, undefined, 'layout'));
   const partitioned = new Set((await Promise.all(['persistent', 'non-persistent'].map(list))).flat().map(plainName));

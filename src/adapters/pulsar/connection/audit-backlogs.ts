@@ -1,7 +1,15 @@
 /** Measures and clears the backlogs of the audit's subscriptions on a classic topic. */
 import { type AuditBacklog, hasQuota } from '../../../core/comparison/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
-import { backlogsIn, type PulsarAdmin, persistentPath, quotaOf, resultOf, subscriptionInPath } from '../admin/index.js';
+import {
+  backlogsIn,
+  isAbsent,
+  type PulsarAdmin,
+  persistentPath,
+  quotaOf,
+  resultOf,
+  subscriptionInPath,
+} from '../admin/index.js';
 
 export async function auditBacklogs(
   admin: PulsarAdmin,
@@ -9,8 +17,8 @@ export async function auditBacklogs(
   prefix: string,
 ): Promise<readonly AuditBacklog[]> {
   const name = `persistent://${topic}`;
-  const all = await admin.classic.statistics(name);
-  if (all.type === 'notFound') return [];
+  const all = await admin.classic.reportedStatistics(name);
+  if (isAbsent(all)) return [];
   const { count, partitions, isWhole } = resultOf(all);
   const ownIn = ({ subscriptions }: ReturnType<typeof backlogsIn>) =>
     [...subscriptions].filter(([subscription]) => subscription.startsWith(prefix));

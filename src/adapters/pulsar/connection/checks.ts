@@ -1,7 +1,7 @@
 /** Checks whether a cluster, a namespace or a topic can be replicated, without changing anything. */
 import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { type AdminResult, nameObstacle } from '../admin/index.js';
+import { isOfOtherCluster, nameObstacle } from '../admin/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { prepareState } from '../state/index.js';
 import type { PulsarConnection } from './connection.js';
@@ -69,11 +69,6 @@ export async function checkAccess(namespace: string, { name, admin }: PulsarConn
 function missingNamespace(namespace: string, cluster: string): Finding {
   const what = `namespace ${namespace} does not exist`;
   return { severity: 'fault', where: `cluster ${cluster}`, what, remedy: 'create it, or correct its name' };
-}
-
-/** True if a broker refuses a request because its namespace does not allow this cluster. */
-function isOfOtherCluster(result: AdminResult<unknown>): boolean {
-  return result.type === 'refused' && result.reason.includes('missing local cluster name');
 }
 
 /** Checks whether a namespace may be used on a cluster, and whether the brokers that serve it can be reached. */

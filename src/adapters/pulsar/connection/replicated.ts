@@ -5,7 +5,7 @@ import { prefixOf } from '../../../core/subscriptions/index.js';
 import { splitPartitionName } from '../../../core/topic-creation/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { ReplicatedTopics, Replication } from '../../../ports/index.js';
-import { persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
+import { isAbsent, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, lastOfLedger } from '../reading/index.js';
 import { parseCursors } from '../subscriptions/index.js';
@@ -21,7 +21,7 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
   return {
     async names(namespace) {
       const stored = await admin.persistentTopics(namespace);
-      const names = stored.type === 'notFound' ? [] : resultOf(stored).filter((one) => one.startsWith('persistent:'));
+      const names = isAbsent(stored) ? [] : resultOf(stored).filter((one) => one.startsWith('persistent:'));
       const topics = names.map(plainName).map((name) => splitPartitionName(name)?.base ?? name);
       return [...new Set(topics)].filter((topic) => !SYSTEM_TOPIC.test(topic));
     },
@@ -64,7 +64,7 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
 
 async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: string): Promise<Replication | undefined> {
   const found = await admin.layout(`persistent://${topic}`);
-  if (found.type === 'notFound') return undefined;
+  if (isAbsent(found)) return undefined;
   const layout = resultOf(found);
   const cursors = new Map<string, Map<number, SourcePosition | undefined>>();
   const floors = new Map<number, SourcePosition | undefined>();

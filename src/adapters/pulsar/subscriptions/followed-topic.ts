@@ -5,7 +5,17 @@ import { namespaceOf } from '../../../core/selection/index.js';
 import type { Stored, Usage } from '../../../core/subscriptions/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../../ports/index.js';
-import { COMPACTION, EARLIEST, objectOf, persistentPath, subscriptionInPath, TOO_LARGE } from '../admin/index.js';
+import {
+  byPartition,
+  COMPACTION,
+  EARLIEST,
+  isAbsent,
+  objectOf,
+  persistentPath,
+  subscriptionInPath,
+  TOO_LARGE,
+  withOmitted,
+} from '../admin/index.js';
 import { CLIENT_VERSION, reasonOf } from '../protocol/index.js';
 import { RepeatedReads } from '../reading/index.js';
 import { required } from '../topic/index.js';
@@ -30,6 +40,7 @@ const SUBSCRIPTION = z.object({
   subscriptionProperties: z.record(z.string(), z.string()).nullish(),
 });
 
+type OnOmitted = Parameters<FollowedTopic['partitions']>[0];
 type Connection = Omit<PositionOptions, 'cluster' | 'topic'> & Record<'name' | 'subscriptionPrefix', string>;
 
 /** Makes no request when it is created, and has nothing to close. */
@@ -52,9 +63,9 @@ export class PulsarFollowedTopic implements FollowedTopic {
     this.cluster = options.name;
   }
 
-  async subscriptions(): ReturnType<FollowedTopic['subscriptions']> {
-    const read = await this.options.admin.classic.statistics(this.topic);
-    if (read.type === 'notFound') return undefined;
+  async subscriptions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['subscriptions']> {
+    const read = await this.options.admin.classic.statistics(this.topic, onOmitted);
+    if (isAbsent(read)) return undefined;
     const found = new Map<string, Map<number, Stored & { readonly usage: Usage }>>();
     for (const [partition, statistics] of required(read, this.cluster).partitions) {
       for (const [name, given] of Object.entries(objectOf(statistics.subscriptions ?? {}))) {
@@ -68,22 +79,15 @@ export class PulsarFollowedTopic implements FollowedTopic {
     return found;
   }
 
-  async partitions(): ReturnType<FollowedTopic['partitions']> {
-    const { admin } = this.options;
-    if (this.isLarge) return this.eachPartition();
-    const path = persistentPath(this.topic);
-    const all = await admin.read(`${path}/partitioned-internalStats`, (value) =>
-      Object.entries(objectOf(objectOf(value).partitions)).map(([name, one]) =>
-        this.partitionOf(Number(name.split('-').at(-1)), one),
-      ),
-    );
-    this.isLarge = all.type === 'unavailable' && all.reason.includes(TOO_LARGE);
-    if (this.isLarge) return this.eachPartition();
-    this.isPartitioned = all.type !== 'notFound';
-    if (this.isPartitioned) return new Map(required(all, this.cluster));
-    return new Map([
-      required(await admin.read(`${path}/internalStats`, (one) => this.partitionOf(0, one)), this.cluster),
-    ]);
+  async partitions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['partitions']> {
+    const read = (id: number) => this.options.admin.read(`${persistentPath(this.nameOf(id))}/internalStats`, objectOf);
+    const reported = await this.reportedPartitions();
+    this.isPartitioned = reported !== undefined;
+    const all =
+      reported === undefined
+        ? new Map([[0, required(await read(0), this.cluster)]])
+        : required(await withOmitted(reported, read, onOmitted), this.cluster);
+    return new Map(Array.from(all, ([id, one]) => this.partitionOf(id, one)));
   }
 
   read(...[partition, range, visit, signal]: Parameters<FollowedTopic['read']>): Promise<void> {
@@ -153,17 +157,16 @@ export class PulsarFollowedTopic implements FollowedTopic {
     return minutes === 'unknown' ? undefined : minutes * 60_000 || Number.POSITIVE_INFINITY;
   }
 
-  private async eachPartition(): ReturnType<FollowedTopic['partitions']> {
+  /** Undefined if the topic is not partitioned. */
+  private async reportedPartitions(): Promise<ReturnType<typeof byPartition> | undefined> {
     const { admin } = this.options;
-    const count = required(await admin.classic.partitionCount(this.topic), this.cluster);
-    const found: (readonly [number, ClassicPartition])[] = [];
-    for (let id = 0; id < count; id++) {
-      const one = await admin.read(`${persistentPath(this.nameOf(id))}/internalStats`, (value) =>
-        this.partitionOf(id, value),
-      );
-      if (one.type !== 'notFound') found.push(required(one, this.cluster));
+    if (!this.isLarge) {
+      const all = await admin.read(`${persistentPath(this.topic)}/partitioned-internalStats`, byPartition);
+      this.isLarge = all.type === 'unavailable' && all.reason.includes(TOO_LARGE);
+      if (!this.isLarge) return all.type === 'notFound' ? undefined : required(all, this.cluster);
     }
-    return new Map(found);
+    const count = required(await admin.classic.partitionCount(this.topic), this.cluster);
+    return count === 0 ? undefined : { count, partitions: new Map() };
   }
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, ClassicPartition] {

@@ -55,6 +55,8 @@ export class ClusterView {
   lacksPositions = false;
   /** Why the last request has failed. */
   failure: string | undefined;
+  /** Why the last reading lacks a partition that exists. */
+  omission: string | undefined;
   /** Rises when a partition has new entries or ledgers, or others have moved a cursor. */
   changes = 0;
   lookedAtMs = Number.NEGATIVE_INFINITY;
@@ -95,7 +97,7 @@ export class ClusterView {
     const atMs = this.options.clock.now();
     const request = ++this.requests.begun;
     this.lookedAtMs = atMs;
-    const all = await this.noting(this.topic.subscriptions());
+    const all = await this.noting(this.topic.subscriptions(this.tolerating([])));
     if (request < this.requests.shown) return;
     this.requests.shown = request;
     this.hasTopic = all !== undefined;
@@ -188,7 +190,9 @@ export class ClusterView {
     const isSame =
       isLarge && !this.wasDown && counters === this.last.counters && atMs - this.last.readAtMs < TIMES.reusedMs;
     if (isSame && this.partitions !== undefined) return this.partitions;
-    const partitions: Partitions = this.hasTopic ? await this.topic.partitions() : new Map();
+    const omissions: string[] = [];
+    const partitions: Partitions = this.hasTopic ? await this.topic.partitions(this.tolerating(omissions)) : new Map();
+    this.omission = omissions[0];
     const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
     const isBusy = moved.some((name) => needs(name).isCounted || this.isOutdated(name, partitions));
     // The counters must enclose the reading closely, or a consumer's earlier acknowledgement would vouch for a later skip.
@@ -224,6 +228,11 @@ export class ClusterView {
     );
     this.last = { ...this.last, isBusy, counters, readAtMs: atMs };
     return partitions;
+  }
+
+  /** The follower goes on with the partitions that answer. A switch needs all. */
+  private tolerating(omissions: string[]) {
+    return this.options.isImpatient ? (reason: string) => void omissions.push(`${this.cluster}: ${reason}`) : undefined;
   }
 
   private hasMoved(name: string, partitions: Partitions): boolean {

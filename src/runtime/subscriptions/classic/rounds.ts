@@ -57,7 +57,7 @@ export class Rounds {
       const ageMs = this.options.clock.now() - atMs;
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
       const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs };
-      return this.isWanted(subscription) ? { ...line, failure: from.failure ?? failure ?? late } : [];
+      return this.isWanted(subscription) ? { ...line, failure: from.failure ?? from.omission ?? failure ?? late } : [];
     });
   }
 

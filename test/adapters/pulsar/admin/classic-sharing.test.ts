@@ -18,9 +18,9 @@ it('calls for statistics share a request only until it is sent', async () => {
     await new Promise<void>((resolve) => answers.push(resolve));
     return { metadata: { partitions }, partitions: {} };
   });
-  const calls = [admin.statistics(TOPIC), admin.statistics(TOPIC)];
+  const calls = [admin.reportedStatistics(TOPIC), admin.reportedStatistics(TOPIC)];
   await expect.poll(() => answers.length).toBe(1);
-  calls.push(admin.statistics(TOPIC));
+  calls.push(admin.reportedStatistics(TOPIC));
   await expect.poll(() => answers.length).toBe(2);
   for (const answer of answers) answer();
   expect(await Promise.all(calls)).toMatchObject([1, 1, 2].map((count) => ({ value: { count } })));
