@@ -222,3 +222,21 @@ story(
     expect(west.open).toContain('skipped0');
   },
 );
+
+story(
+  'a skipped message is reported although many later entries of another origin hide it',
+  { partitions: 0 },
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.connect();
+    east.publish('skipped', 1);
+    await wait(5);
+    west.publish('local', 150);
+    await wait(5);
+    east.consume('skipped0');
+    west.clear();
+    const program = run();
+    await wait(30);
+    expect(lineOf(program)?.failure).toContain('would skip');
+  },
+);
