@@ -18,6 +18,17 @@ export interface CursorStore {
   load(): Promise<ReadonlyMap<number, CursorRecord>>;
   /** Like `load`, but may lack the records that others have written after the last finished `write` of this store. @internal */
   loadAsWritten?(): Promise<ReadonlyMap<number, CursorRecord>>;
+  /** Lets segments with thin traffic store their progress in one write. @internal */
+  readonly shared?:
+    | {
+        /** Says that a segment has progress which may be shared. */
+        offer(segmentId: number): void;
+        /** True while sharing is possible and worthwhile. */
+        isActive(): boolean;
+        /** Stores the `CursorProgress` of a record. The store must have a record of the same session. */
+        write(segmentId: number, record: CursorRecord): Promise<CursorWrite>;
+      }
+    | undefined;
   /**
    * Writes all given records or none; undefined removes a record. If a stored record has a higher session number than the new
    * one, the whole write is refused. Removals are never refused.

@@ -114,9 +114,15 @@ export interface EntrySource {
   readonly notes?:
     | {
         load(): Promise<SourceNotes>;
-        write(segmentId: number, record: CursorRecord, before: CursorRecord): Promise<void>;
+        /** Returns the notes without a request. They are at least as new as the last `load`, or absent. */
+        known?(): SourceNotes;
+        write(segmentId: number, record: CursorRecord, before: CursorRecord, isShared?: boolean): Promise<void>;
       }
     | undefined;
+  /** @internal True if the limits of both clusters leave room for the later acknowledgements of shared cursor writes. */
+  hasBacklogRoom?(segmentId: number): boolean;
+  /** @internal The last position that a reader can get now. Cheaper than `backlog`, but blind to entries after an open transaction. */
+  lastReadable?(segmentId: number): Promise<SourcePosition | undefined>;
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */
   backlog(segmentId: number): Promise<number>;
   /**

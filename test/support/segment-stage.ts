@@ -533,13 +533,15 @@ export class Process {
     this.later({ type: 'result', laneId, result });
   }
 
-  private async write(label: string): Promise<void> {
+  private async write(label: string, isShared = false): Promise<void> {
     const { record } = this;
     if (record === undefined) return;
     this.record = undefined;
     const result = await this.stage.cursors.write(new Map([[this.stage.segment.segmentId, record]]));
     this.say(`${label}: ${result.type}`);
-    this.later(result.type === 'written' ? { type: 'written' } : { type: 'writeFenced', session: result.session });
+    this.later(
+      result.type === 'written' ? { type: 'written', isShared } : { type: 'writeFenced', session: result.session },
+    );
   }
 
   private translate({ version, bytes }: Effect<'translate'>, label: string): void {
@@ -594,13 +596,13 @@ export class Process {
     await this.tellLater();
   }
 
-  async written(reason?: string): Promise<void> {
+  async written(reason?: string, isShared = false): Promise<void> {
     if (this.record === undefined) throw new Error('no cursor write is in progress');
     if (reason !== undefined) {
       this.record = undefined;
       return this.tell({ type: 'writeFailed', reason });
     }
-    await this.write('the write');
+    await this.write('the write', isShared);
     await this.tellLater();
   }
 

@@ -26,6 +26,7 @@ export * from './cursor/gc-gate.js';
 export * from './cursor/losses.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
 export * from './cursor/reset.js';
+export * from './cursor/sharing.js';
 export * from './cursor/step-backs.js';
 export * from './lanes/failures.js';
 export { Fifo } from './lanes/fifo.js';

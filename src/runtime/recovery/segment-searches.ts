@@ -43,7 +43,10 @@ export interface SearchOwner {
   readonly identity: SegmentIdentity;
   /** The cursor with which this session began. */
   readonly record: CursorRecord;
-  readonly machine: Pick<SegmentReplicator, 'report'> & { followed(): readonly FollowedSegment[] };
+  readonly machine: Pick<SegmentReplicator, 'report'> & {
+    readonly sharing: { readonly entries: number };
+    followed(): readonly FollowedSegment[];
+  };
   /** True if lanes close while no entry needs them. */
   readonly mayRest: boolean;
   /** Aborts when replication of the segment has ended. */
@@ -71,6 +74,8 @@ export class SegmentSearches {
    * segment would hold back the pin, and the remote could not delete those entries. `endOf` must remember its answers.
    */
   async followEnds(record: CursorRecord | undefined, endOf: RemotePin['end']): Promise<void> {
+    // The checkpoints follow the segment's own copies then, and a full write comes within a minute.
+    if (this.owner.machine.sharing.entries > 0 && this.sendsToAll(record)) return;
     // Ends that arrive together share a write of the cursor. Each write has all checkpoints, and every process reads it.
     const all = this.owner.ending.aborted ? [] : this.owner.machine.followed();
     await Promise.allSettled(all.map(({ segmentId }) => endOf(segmentId)));
@@ -88,6 +93,16 @@ export class SegmentSearches {
           until: await this.context.source.lastPosition(this.owner.identity.segmentId),
         });
     }
+  }
+
+  /** True if the checkpoint of each followed segment is after the stored one. */
+  private sendsToAll(record: CursorRecord | undefined): boolean {
+    return this.owner.machine
+      .followed()
+      .every(
+        ({ segmentId, checkpoint, mustSearch }) =>
+          !mustSearch && !hasReached(record?.checkpoints.get(segmentId), checkpoint),
+      );
   }
 
   /** Searches a remote segment up to its current end, without a producer. */

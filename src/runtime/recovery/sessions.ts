@@ -97,11 +97,13 @@ export class ConfirmedCursors {
   ) {}
 
   /** Returns the session of a later process, if there is one. This process must then stop. */
-  async write(record: CursorRecord): Promise<number | undefined> {
+  async write(record: CursorRecord, isShared = false): Promise<number | undefined> {
     const { readBack, checkpoints, session } = record;
     // A successor that loads such a record ignores its checkpoints, so the next ones are new to it.
     if (readBack === 'nothing') this.confirmed.clear();
-    const result = await this.cursors.write(new Map([[this.segmentId, record]]));
+    const shared = isShared ? this.cursors.shared : undefined;
+    const result = await (shared?.write(this.segmentId, record) ??
+      this.cursors.write(new Map([[this.segmentId, record]])));
     if (result.type === 'fenced') return result.session;
     const isReliedOn = readBack === undefined ? this.mayRest : readBack === 'checkpoints';
     if (!isReliedOn || [...checkpoints.keys()].every((id) => this.confirmed.has(id))) return undefined;

@@ -4,6 +4,7 @@ import type { Clock, EntrySource } from '../../ports/index.js';
 
 /** An idle topic is polled up to this many times less often. */
 const IDLE_FACTOR = 60;
+const TICK_MS = 1_000;
 
 export class Pacing {
   private readonly activity = new Notifier();
@@ -14,6 +15,8 @@ export class Pacing {
     private readonly clock: Clock,
     /** Returns true if all entries are replicated, and no segment waits for another process. */
     readonly isIdle: () => boolean,
+    /** Returns true while many topics have thin traffic. They then poll at the same moments, and so share requests. */
+    private readonly isTogether = () => false,
   ) {}
 
   /** Call this on traffic or a new layout. It ends the longer waits. */
@@ -41,6 +44,8 @@ export class Pacing {
         Promise.race([this.activity.changed(idle), orUndefined(async () => port.whileIdle?.(idle))]);
       await withSignals([signal], wait);
     }
-    await this.clock.sleep(ms, signal);
+    const endMs = this.clock.now() + ms;
+    const shiftMs = ms >= TICK_MS && this.isTogether() ? Math.round(endMs / TICK_MS) * TICK_MS - endMs : 0;
+    await this.clock.sleep(ms + shiftMs, signal);
   }
 }

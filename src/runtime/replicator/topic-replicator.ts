@@ -88,7 +88,7 @@ export class TopicReplicator implements Run {
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new Tasks();
-    this.pacing = new Pacing(clock, () => this.isIdle);
+    this.pacing = new Pacing(clock, () => this.isIdle, ports.cursors.shared?.isActive);
     this.host = {
       source,
       clock,

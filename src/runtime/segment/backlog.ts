@@ -30,6 +30,9 @@ const UNKNOWN_ENTRIES = 2 ** 40;
 /** How long the watch waits for the entry whose age it needs, in milliseconds. */
 const PEEK_MS = 2_000;
 
+/** An entry counts as fresh for this time after its publish time, in milliseconds. */
+const FRESH_MS = 5_000;
+
 /** The view that the watch has of the replication of its segment. */
 export interface WatchedSegment {
   readonly segmentId: number;
@@ -40,6 +43,10 @@ export interface WatchedSegment {
   report(): SegmentReport;
   /** The number of entries that were read, and that the cursor has passed. */
   passedEntries(): number;
+  /** How many of them are not acknowledged yet, because only shared cursor writes cover them. */
+  sharedEntries(): number;
+  /** The latest publish time that a read has ended with. */
+  publishedUpToMs(): number | undefined;
   /** True if everything that was read is settled, and the segment waits for new entries. */
   isIdle(): boolean;
   /** Returns the last entry read. Rejects if the source has lost it, because a position could then acknowledge an unread entry. */
@@ -51,7 +58,7 @@ export interface WatchedSegment {
 }
 
 export class BacklogWatch {
-  /** The number of unacknowledged entries; undefined if unknown. */
+  /** The number of unacknowledged entries, without those of shared cursor writes; undefined if unknown. */
   entries: number | undefined;
   /** True if the segment is fully replicated, and the source does not keep any of its entries for this replicator. */
   isAcknowledged = false;
@@ -67,7 +74,7 @@ export class BacklogWatch {
   /** The position of the subscription at the start, if acknowledged entries had to be sent again. */
   private resendsUpTo: SourcePosition | undefined;
   /** True until those entries are replicated. The backlog does not count them. */
-  private isResending = false;
+  isResending = false;
   private age = new BacklogAge();
   /** The publish time of the entry that was read last. It is kept only until the backlog from before the start is replicated. */
   private readPublishedAtMs: number | undefined;
@@ -159,6 +166,7 @@ export class BacklogWatch {
     // the stored cursor, and the next replicator process would report that gap as lost entries.
     if (this.isAcknowledged || (this.segment.ending.aborted && !isFinal)) return;
     if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
+    else if (this.segment.sharedEntries() > 0 && (await this.countFresh())) return;
     await this.count();
     this.isAcknowledged = isFinal && this.entries === 0;
     if (this.isAcknowledged) this.segment.onAcknowledged();
@@ -170,16 +178,39 @@ export class BacklogWatch {
   async isEmptyNow(): Promise<boolean> {
     const { query } = this;
     await this.refresh();
+    if (this.segment.sharedEntries() > 0) return false;
     return (
       this.isAcknowledged || (this.answeredQuery > query && this.entries === 0 && this.unacknowledged === undefined)
     );
+  }
+
+  /**
+   * Counts by positions, because the statistics of a thin topic cost more than its messages. Returns false if they are needed. An open
+   * transaction can hide entries, but only those after the last one read. So the result holds for the time of that entry.
+   */
+  private async countFresh(): Promise<boolean> {
+    const { segment, clock } = this;
+    const ageMs = timeOfDay(clock) - (segment.publishedUpToMs() ?? 0);
+    if (Math.abs(ageMs) > FRESH_MS) return false;
+    const query = ++this.query;
+    const atMs = clock.now() - Math.max(0, ageMs);
+    const last = await orUndefined(async () => this.source.lastReadable?.(segment.segmentId));
+    if (query !== this.query) return true;
+    const { settled } = segment.report();
+    if (last === undefined || last.ledgerId !== settled?.ledgerId || last.entryId < settled.entryId) return false;
+    this.entries = Number(last.entryId - settled.entryId);
+    this.failure = undefined;
+    this.wrongSinceMs = undefined;
+    this.age.measured(this.entries, segment.passedEntries(), atMs, clock.now());
+    return true;
   }
 
   private async count(): Promise<void> {
     const query = ++this.query;
     const askedAtMs = this.clock.now();
     try {
-      const reported = await this.source.backlog(this.segment.segmentId);
+      const unacknowledged = await this.source.backlog(this.segment.segmentId);
+      const reported = Math.max(0, unacknowledged - this.segment.sharedEntries());
       if (query === this.query && this.isStillResending()) {
         [this.entries, this.failure] = [reported + Math.max(1, this.segment.report().unsettledEntries), undefined];
         return this.age.measured(UNKNOWN_ENTRIES, this.segment.passedEntries(), askedAtMs, this.clock.now());

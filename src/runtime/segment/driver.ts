@@ -4,9 +4,10 @@
  */
 
 import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import {
+  isOnlyProgress,
   type ReplicatorCounters,
   readFromOf,
   type SegmentEffect,
@@ -26,6 +27,7 @@ import { type SearchContext, SegmentSearches } from '../recovery/segment-searche
 import { ConfirmedCursors } from '../recovery/sessions.js';
 import type { SharedLimit } from '../shared-limit.js';
 import { type CheckerContext, StepBackChecker } from '../step-backs/checker.js';
+import { sharedPosition } from '../step-backs/shared-notes.js';
 import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
@@ -151,6 +153,8 @@ export class SegmentDriver {
       skipsMarkers: segment.legacy && source.watchMarkers !== undefined,
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
+      sharedEntries: () => this.machine.sharing.entries,
+      publishedUpToMs: () => this.checker.evidence.lastRead?.publishedUpToMs,
       isIdle: () => this.isIdle,
       checkSource: () => this.checker.checkSource().then(() => this.checker.evidence.lastRead),
       onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
@@ -294,11 +298,13 @@ export class SegmentDriver {
       ]);
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
+      const known = later(acknowledged, readFromOf(record));
+      const shared = record.noted && (await sharedPosition(context.source, segment.segmentId, record, known));
       const { event, resendsUpTo, skipsTo, wentBack } = await segmentStart(
         context,
         segment,
         record,
-        acknowledged,
+        shared ?? acknowledged,
         signal,
       );
       if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
@@ -459,19 +465,29 @@ export class SegmentDriver {
     return { ...record, caughtUpAtMs: Math.floor(atMs) };
   }
 
+  private mayShare(record: CursorRecord): boolean {
+    const { cursors, source } = this.context;
+    const { segmentId } = this.segment;
+    if (cursors.shared === undefined || !this.machine.sharing.isAllowed || this.backlog.isResending) return false;
+    cursors.shared.offer(segmentId);
+    if (!cursors.shared.isActive() || source.hasBacklogRoom?.(segmentId) !== true) return false;
+    return isOnlyProgress(this.latestRecord, record);
+  }
+
   private async write(given: CursorRecord): Promise<void> {
     const { segmentId } = this.segment;
     try {
       if (given.drained) await this.checker.checkDrained(given);
       else if (this.failing.has('write')) await this.checker.checkUnstored();
-      const record = this.context.source.notes === undefined ? given : await this.checker.noted(given);
+      const isShared = this.mayShare(given);
+      const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;
-      const later = await this.cursors.write(record);
-      if (later !== undefined) return this.dispatch({ type: 'writeFenced', session: later });
+      const session = await this.cursors.write(record, isShared);
+      if (session !== undefined) return this.dispatch({ type: 'writeFenced', session });
       this.failing.delete('write');
-      this.latestRecord = record;
-      this.context.written(segmentId, record);
-      this.dispatch({ type: 'written' });
+      this.latestRecord = isShared ? { ...record, checkpoints: this.latestRecord.checkpoints } : record;
+      this.context.written(segmentId, this.latestRecord);
+      this.dispatch({ type: 'written', isShared });
     } catch (error) {
       if (this.ending.signal.aborted) return;
       this.failed('write', error);

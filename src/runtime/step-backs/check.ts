@@ -31,6 +31,7 @@ import { decided } from './ask.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
+import { sharedPosition } from './shared-notes.js';
 
 export interface CheckPorts extends CopyPorts {
   sourceLayout(): Layout | undefined;
@@ -183,7 +184,9 @@ export class StepBackCheck {
   private async fromSubscription(record: CursorRecord): Promise<CursorRecord> {
     const { source, remote } = this.ports;
     const reached = this.evidence.lastRead?.position ?? readFromOf(record);
-    const acknowledged = await source.acknowledged(this.segment.segmentId, { isStart: true });
+    const { segmentId } = this.segment;
+    const subscription = await source.acknowledged(segmentId, { isStart: true });
+    const acknowledged = (await sharedPosition(source, segmentId, record, subscription)) ?? subscription;
     // A subscription that has passed the lost entry has passed new entries too.
     const hasPassedNew = hasReached(acknowledged, reached) || (await this.isNewerThanCursor(acknowledged));
     const hasWindows = remote.supports.dedup === 'window';

@@ -77,10 +77,10 @@ export class StepBackChecker {
   }
 
   /** Notes a cursor on the source before it is stored. If the source does not answer in time, the last note has to do. */
-  async noted(record: CursorRecord): Promise<CursorRecord> {
+  async noted(record: CursorRecord, isShared: boolean): Promise<CursorRecord> {
     const { source, clock } = this.context;
     if (source.notes === undefined) return record;
-    const write = async () => source.notes?.write(this.segment.segmentId, record, this.record());
+    const write = async () => source.notes?.write(this.segment.segmentId, record, this.record(), isShared);
     const result = await within(clock, NOTE_MS, write, this.ending).catch(() => 'late');
     const noted = result === 'late' ? earliest(this.record().noted, record.settled) : record.settled;
     return noted === undefined ? record : { ...record, noted };

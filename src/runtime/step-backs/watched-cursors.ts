@@ -3,6 +3,8 @@ import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
 import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';
 
+type Changes = ReadonlyMap<number, CursorRecord | undefined>;
+
 interface Loaded {
   readonly records: ReadonlyMap<number, CursorRecord>;
   readonly hasGoneBack: boolean;
@@ -15,13 +17,20 @@ export class WatchedCursors implements CursorStore {
   private loaded: ReadonlyMap<number, CursorRecord> = new Map();
   /** True from a failed write until the next load. */
   private isDoubted = false;
+  readonly shared: CursorStore['shared'];
 
   constructor(
     private readonly store: CursorStore,
     /** True for a segment that the source still has. Other processes remove the cursors of the others. */
     private readonly exists: (segmentId: number) => boolean,
     private readonly onWentBack: () => void,
-  ) {}
+  ) {
+    const { shared } = store;
+    this.shared = shared && {
+      ...shared,
+      write: (id, record) => this.watchedWrite(new Map([[id, record]]), () => shared.write(id, record)),
+    };
+  }
 
   async load(): Promise<ReadonlyMap<number, CursorRecord>> {
     return (await this.watched(() => this.store.load())).records;
@@ -50,13 +59,17 @@ export class WatchedCursors implements CursorStore {
     return { records, hasGoneBack };
   }
 
-  async write(changes: ReadonlyMap<number, CursorRecord | undefined>): Promise<CursorWrite> {
+  write(changes: Changes): Promise<CursorWrite> {
+    return this.watchedWrite(changes, () => this.store.write(changes));
+  }
+
+  private async watchedWrite(changes: Changes, write: () => Promise<CursorWrite>): Promise<CursorWrite> {
     // The failure can come from a restore. A repeated write could then replace a cursor that the backup has brought.
     if (this.isDoubted && (await this.watched(() => this.store.load())).hasGoneBack)
       throw new Error('the cursor store has gone back in time');
     for (const [id, record] of changes) if (record === undefined) this.confirmed.delete(id);
     try {
-      const result = await this.store.write(changes);
+      const result = await write();
       for (const [id, record] of changes) if (record && result.type === 'written') this.confirmed.set(id, record);
       return result;
     } catch (error) {

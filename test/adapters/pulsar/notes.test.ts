@@ -10,7 +10,7 @@ it('a note that has waited for the state topic does not replace a later one', as
     sync: () => synced.promise,
     append: async (_key: string, value: object) => void appended.push(value),
   };
-  const notes = new StateNotes('orders', log as never, { store: () => ({}) } as never);
+  const notes = new StateNotes('orders', log as never, { store: () => ({}) } as never, {} as never);
   const note = { segmentId: 1, session: 7, createdAtMs: 0 };
   const first = notes.write(note);
   log.isFollowing = true;

@@ -281,6 +281,7 @@ class Story {
       case 'asked':
         return this.process.recovered(Number(first), second === '' ? undefined : 'the story says so');
       case 'written':
+        if (first === 'shared') return this.process.written(undefined, true);
         return this.process.written(first === '' ? undefined : 'the story says so');
       case 'read':
         if (first === 'gap') return this.process.endReadInGap(parseSourcePosition(second), words[2]);

@@ -6,6 +6,7 @@ import { pulsarRemote } from '../remote/index.js';
 import { discardRulesOf, pulsarSource } from '../source/index.js';
 import type { DirectionNames } from '../topic/index.js';
 import { SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
+import { backlogRoom } from './backlog-room.js';
 import type { PulsarConnection } from './connection.js';
 
 const WAITING_MS = 5_000;
@@ -29,6 +30,7 @@ export async function connectTopics(
   const limit = await to.client.maxMessageBytes();
   const members = to.state.join(store, { from: from.name, to: to.name, nearCluster });
   const refusals = new Map<number, string>();
+  const rooms = [backlogRoom(from.admin, topic), backlogRoom(to.admin, destination.topic)];
   const source = pulsarSource({
     client: from.client,
     cluster: origin,
@@ -37,6 +39,7 @@ export async function connectTopics(
     requests: topicRequests(from.admin, topic),
     layouts,
     members,
+    hasBacklogRoom: () => rooms.every((hasRoom) => hasRoom()),
     watched: from.watched.get(store.topic),
     notes: from.state.notes(store),
     discardRules: () => discardRulesOf(from.admin, store.topic, timeOfDay(systemClock)),

@@ -48,7 +48,12 @@ export function withCompactedView(
   };
   const passed = new Set<number>();
 
-  const own: Pick<EntrySource, 'read' | 'acknowledge' | 'acknowledged' | 'lastPosition' | 'backlog'> = {
+  const own: Pick<
+    EntrySource,
+    'read' | 'acknowledge' | 'acknowledged' | 'lastPosition' | 'backlog' | 'hasBacklogRoom'
+  > = {
+    // The entries of shared cursor writes are subtracted from the backlog, which does not have those of the view.
+    hasBacklogRoom: (segmentId) => !views.has(segmentId) && log.hasBacklogRoom?.(segmentId) === true,
     async read(segmentId, after, options) {
       const view = views.get(segmentId);
       if (view === undefined || !isAfter(view.end, after)) return log.read(segmentId, after, options);

@@ -46,6 +46,7 @@ export class Feed {
   private mayHaveEnded = false;
   /** The position of the last entry returned to the caller; undefined once it is acknowledged. */
   private unacknowledged: SourcePosition | undefined;
+  private defersAcknowledgements = false;
   private readonly end: SealedEnd;
   private endPolls = 0;
   /** Since when a read is known to wait for something that the broker has stored. */
@@ -419,10 +420,16 @@ export class Feed {
     return entries;
   }
 
+  /** Saves a command for each entry of thin traffic. Meanwhile, the broker does not signal the end of the segment. */
+  deferAcknowledgements(defers: boolean): void {
+    if (this.defersAcknowledgements && !defers) this.acknowledge();
+    this.defersAcknowledgements = defers;
+  }
+
   private acknowledgeSoon(position: SourcePosition): void {
     const isWaiting = this.unacknowledged !== undefined;
     this.unacknowledged = position;
-    if (isWaiting) return;
+    if (isWaiting || this.defersAcknowledgements) return;
     void this.options.clock.sleep(ACK_MS, this.closing.signal).then(
       () => this.acknowledge(),
       () => undefined,

@@ -104,6 +104,12 @@ export class SegmentLock implements GapFinder {
     return later(later(this.feed.newest, cursor), last);
   }
 
+  /** See `EntrySource.lastReadable`. */
+  async lastReadable(): Promise<SourcePosition | undefined> {
+    const answer = await this.consumer.lastMessageId();
+    return answer.type === 'answered' ? entryAt(answer.last) : undefined;
+  }
+
   /** See `EntrySource.readAhead`. After a failure, the read opens the reader again. */
   readAhead(after: SourcePosition | undefined): void {
     if (this.ahead !== undefined) return;

@@ -49,6 +49,8 @@ export interface PulsarSourceOptions {
   readonly watched?: ReadonlyMap<number, Emptiness> | undefined;
   /** @internal */
   readonly notes?: StateNotes | undefined;
+  /** @internal */
+  readonly hasBacklogRoom?: () => boolean;
   readonly clock?: Clock;
 }
 
@@ -115,9 +117,20 @@ class TopicSource implements PulsarSource {
     this.subscription = new SourceSubscription({ ...options, topics: this.topics });
     this.notes = notes && {
       load: () => notes.load(),
-      write: (segmentId, { session, createdAtMs = 0, settled: last, lastRead }, { settled: stored }) => {
-        const first = this.claims.lock(segmentId)?.first;
-        return notes.write({ segmentId, session, createdAtMs, first, stored, last, lastRead });
+      known: () => notes.known(),
+      write: (segmentId, { session, createdAtMs = 0, settled: last, lastRead }, { settled: stored }, isShared) => {
+        const { first, feed } = this.claims.lock(segmentId) ?? {};
+        feed?.deferAcknowledgements(isShared === true && this.kindOf(segmentId) === 'active');
+        return notes.write({
+          segmentId,
+          session,
+          createdAtMs,
+          first,
+          stored,
+          last,
+          lastRead,
+          isShared: isShared || undefined,
+        });
       },
     };
     this.claims = new Claims({
@@ -160,6 +173,7 @@ class TopicSource implements PulsarSource {
     // A segment that has just been pruned is still to be judged.
     for (const id of this.known.keys()) if (!segments.has(id) && !before?.segments.has(id)) this.known.delete(id);
     this.options.notes?.sweep(layout);
+    for (const { segmentId } of before?.active ?? []) this.claims.lock(segmentId)?.feed.deferAcknowledgements(false);
     const added = [...segments.values()].filter(({ segmentId }) => before?.segments.has(segmentId) === false);
     // Segments were sealed. The broker would prune them unread if the subscription had been deleted.
     if (added.length > 0) this.subscription.renew();
@@ -229,6 +243,15 @@ class TopicSource implements PulsarSource {
     const backlog = await this.options.requests.backlog(this.options.subscription, segmentId);
     lock?.sawBacklog(this.layout?.segments.get(segmentId)?.state === 'sealed', backlog);
     return backlog;
+  }
+
+  hasBacklogRoom(): boolean {
+    return this.options.hasBacklogRoom?.() === true;
+  }
+
+  async lastReadable(segmentId: number): Promise<SourcePosition | undefined> {
+    this.subscription.retryRenewal();
+    return (await this.lock(segmentId)).lastReadable();
   }
 
   watchMarkers(segmentId: number, onMarkers: (position: SourcePosition) => void, signal: AbortSignal): void {

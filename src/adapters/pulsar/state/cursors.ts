@@ -4,11 +4,18 @@
  * that either all or none of them take effect. Then each segment gets its own record, and the bundle is deleted. If the process
  * dies before that, another one finishes the work.
  */
-import { formatCursor, hasCopy, isEarlierRecord, resetSessionOf } from '../../../core/replication/index.js';
+import {
+  CURSOR_PROGRESS,
+  formatCursor,
+  hasCopy,
+  isEarlierRecord,
+  resetSessionOf,
+} from '../../../core/replication/index.js';
 import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { bundleKey, cursorKey, formatBundle } from './records.js';
+import type { SharedWrites } from './shared-writes.js';
 import { keptCopy, type OpenBundle, type StoreFold } from './store-fold.js';
 
 /** A multi-segment cursor update that is unfinished after this time is presumed abandoned, and another process completes it. */
@@ -34,7 +41,16 @@ export class StateCursors implements CursorStore {
     private readonly log: StateLog<CursorWrite>,
     private readonly fold: StateFold,
     private readonly clock: Clock,
+    private readonly sharedWrites: SharedWrites,
   ) {}
+
+  get shared(): CursorStore['shared'] {
+    return {
+      offer: (segmentId) => this.sharedWrites.offer(`${this.store}|${segmentId}`),
+      isActive: () => this.sharedWrites.isActive,
+      write: (segmentId, record) => this.writeSingle(segmentId, record, (key) => this.share(key, segmentId, record)),
+    };
+  }
 
   async load(): Promise<ReadonlyMap<number, CursorRecord>> {
     await this.log.sync();
@@ -52,14 +68,19 @@ export class StateCursors implements CursorStore {
     const [segmentId, record] = only;
     if (another !== undefined || record === undefined) return this.writeWhole(changes);
     // Serialise the cursor now, because the caller may mutate it before the asynchronous write runs.
-    return this.writeSingle(segmentId, keptCopy(record), formatCursor(record));
+    const value = formatCursor(record);
+    return this.writeSingle(segmentId, keptCopy(record), (key) => this.log.append(key, value));
   }
 
   private get present(): StoreFold {
     return this.fold.store(this.store);
   }
 
-  private async writeSingle(segmentId: number, record: CursorRecord, value: object): Promise<CursorWrite> {
+  private async writeSingle(
+    segmentId: number,
+    record: CursorRecord,
+    append: (key: string) => Promise<CursorWrite>,
+  ): Promise<CursorWrite> {
     const { session } = record;
     const before = this.whole;
     const writing = (async () => {
@@ -67,13 +88,21 @@ export class StateCursors implements CursorStore {
       if (!this.log.isFollowing) await this.log.sync();
       this.checkLastWrite(segmentId, record);
       this.checkConnection(segmentId, record);
-      const verdict = await this.log.append(cursorKey(this.store, segmentId, session), value);
+      const verdict = await append(cursorKey(this.store, segmentId, session));
       if (verdict.type === 'written') this.written.set(segmentId, record);
       this.sweep(segmentId);
       return verdict;
     })();
     this.singles.add(writing);
     return writing.finally(() => this.singles.delete(writing));
+  }
+
+  private async share(key: string, segmentId: number, record: CursorRecord): Promise<CursorWrite> {
+    await this.sharedWrites.add(key, CURSOR_PROGRESS.format(record) as object);
+    const stored = this.present.records().get(segmentId);
+    if (stored !== undefined && stored.session > record.session) return { type: 'fenced', session: stored.session };
+    if (isEarlierRecord(stored, record)) throw new Error('the state topic lacks the cursor that was to be advanced');
+    return { type: 'written' };
   }
 
   /** A state topic goes back in time together with the copies. A further write of the same session would hide that. */

@@ -5,7 +5,7 @@
  * later version, affects only the topic and remote in its key.
  */
 import { IsthmusError } from '../../../core/errors.js';
-import { parseCursor } from '../../../core/replication/index.js';
+import { CURSOR_PROGRESS, parseCursor } from '../../../core/replication/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateCalls } from './calls.js';
@@ -17,12 +17,14 @@ import {
   parseCall,
   parseHeartbeat,
   parseKey,
+  parseShared,
   parseStoreKey,
   parseSubscription,
   parseValue,
   type RecordKey,
   type StoreName,
 } from './records.js';
+import { SharedRecords } from './shared-records.js';
 import { StoreFold, withEntry } from './store-fold.js';
 
 /** A record of the state topic that this process cannot read. */
@@ -37,7 +39,7 @@ const WRITTEN: CursorWrite = { type: 'written' };
 /** The longest interval between heartbeats that a process can have, in milliseconds. */
 const LONGEST_HEARTBEAT_MS = 60_000;
 
-export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls'> {
+export interface LiveMember extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls' | 'readsShared'> {
   /** Stays the same object for as long as the heartbeats of the process are equal. */
   readonly groups: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;
@@ -59,6 +61,7 @@ export class StateFold implements LogFollower<CursorWrite> {
   readonly roles = new Map<string, ReadonlyMap<string, unknown>>();
   /** How often the state was cleared for a replay of the state topic. */
   resets = 0;
+  shared = new SharedRecords();
   private readonly stores = new Map<string, StoreFold>();
   private readonly refused = new Map<string, UnreadableRecord>();
   /** The last readable heartbeat of each process. It lists all topics of the process, so an equal one is not parsed again. */
@@ -87,6 +90,7 @@ export class StateFold implements LogFollower<CursorWrite> {
 
   reset(): void {
     this.resets++;
+    this.shared = new SharedRecords();
     this.stores.clear();
     this.members.clear();
     this.scalings.clear();
@@ -100,6 +104,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     const name = cursorStoreOf(text);
     const store = name === undefined ? undefined : this.store(name);
     this.refused.delete(text);
+    this.shared.replace(text);
     if (store !== undefined) store.blockers = withEntry(store.blockers, text, undefined);
     let key: RecordKey | undefined;
     try {
@@ -151,6 +156,12 @@ export class StateFold implements LogFollower<CursorWrite> {
       this.calls.fold(text, value === undefined ? undefined : parseCall(value));
       return WRITTEN;
     }
+    if (key.type === 'shared') {
+      if (value === undefined) return WRITTEN;
+      const applied = [...parseShared(value).updates].flatMap(([of, update]) => (this.update(of, update) ? of : []));
+      this.shared.put(text, applied, this.clock.now());
+      return WRITTEN;
+    }
     const store = this.store(key.store);
     if (key.type === 'audit') {
       store.audit = value;
@@ -189,6 +200,16 @@ export class StateFold implements LogFollower<CursorWrite> {
     }
     store.bundles = withEntry(store.bundles, text, undefined);
     return WRITTEN;
+  }
+
+  /** Applies one update of a shared record. Returns false if its key has no record. */
+  private update(text: string, update: object): boolean {
+    const key = parseKey(text);
+    if (key?.type === 'cursor')
+      return this.store(key.store).advance(key.segmentId, key.session, CURSOR_PROGRESS.parse(update, text));
+    if (key?.type !== 'note' || !this.store(key.store).notes?.has(key.kind)) return false;
+    this.apply(text, key, update);
+    return true;
   }
 
   /** Replaces the earlier value of a key whose record cannot be read, in the way that is safe for its kind. */

@@ -4,7 +4,7 @@
  */
 
 import { earliest, hasReached, isSameEntry, later } from '../../../core/entry/index.js';
-import { integer, optional, position, record, versioned } from '../../../core/forms/index.js';
+import { flag, integer, optional, position, record, versioned } from '../../../core/forms/index.js';
 import type { Layout } from '../../../core/layout/index.js';
 import {
   type Evidence,
@@ -17,6 +17,7 @@ import { orUndefined } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
+import type { SharedWrites } from './shared-writes.js';
 
 type Stored = SourceNote & { readonly segmentId: number; readonly session: number };
 
@@ -27,6 +28,7 @@ const NOTE = versioned(
     ...{ segmentId: integer, session: integer, createdAtMs: integer },
     ...{ first: optional(position), stored: optional(position), last: optional(position) },
     lastRead: optional(record({ position, checksum: optional(integer) })),
+    isShared: optional(flag),
   }),
 );
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
@@ -40,6 +42,7 @@ export class StateNotes {
     private readonly store: string,
     private readonly log: StateLog<CursorWrite>,
     private readonly fold: StateFold,
+    private readonly sharedWrites: SharedWrites,
   ) {}
 
   async load(): Promise<SourceNotes> {
@@ -68,12 +71,18 @@ export class StateNotes {
     this.waiting.delete(segmentId);
     const others = this.known(`${segmentId}.`);
     const known = noteOf(others, segmentId, note.createdAtMs);
-    if (known !== undefined && hasReached(known.last, note.last)) return;
+    // Earlier releases do not see a shared note, so it cannot stand for another one.
+    if (known !== undefined && !known.isShared && hasReached(known.last, note.last)) return;
     const first = known?.first && note.first ? earliest(known.first, note.first) : (known?.first ?? note.first);
-    await this.append(
-      keyOf(note),
-      NOTE.format({ ...note, first, stored: later(known?.stored, note.stored), last: later(known?.last, note.last) }),
-    );
+    const value = NOTE.format({
+      ...note,
+      first,
+      stored: later(known?.stored, note.stored),
+      last: later(known?.last, note.last),
+    });
+    const name = keyOf(note);
+    if (note.isShared && this.stored.has(name)) await this.sharedWrites.add(this.keyFor(name), value);
+    else await this.append(name, value);
     this.deleteSoon(others.filter((one) => one.session < session));
   }
 
@@ -110,7 +119,8 @@ export class StateNotes {
     return this.fold.store(this.store).notes ?? new Map();
   }
 
-  private known(prefix = ''): Stored[] {
+  /** The notes as far as this process has read them. */
+  known(prefix = ''): Stored[] {
     const names = [...this.stored.keys()].filter((name) => name !== 'missing' && name.startsWith(prefix));
     return names.map((name) => NOTE.parse(this.stored.get(name)));
   }
@@ -120,7 +130,11 @@ export class StateNotes {
   }
 
   private append(name: string, value: object | undefined): Promise<unknown> {
-    return this.log.append(`note|${this.store}|${name}`, value);
+    return this.log.append(this.keyFor(name), value);
+  }
+
+  private keyFor(name: string): string {
+    return `note|${this.store}|${name}`;
   }
 }
 

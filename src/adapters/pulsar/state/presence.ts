@@ -177,6 +177,7 @@ export class Presence {
     const heartbeat: Heartbeat = {
       groups,
       intervalMs: this.intervalMs,
+      readsShared: true,
       ...(notice?.key !== undefined && { divides: notice.key, calls: notice.calls }),
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),

@@ -10,6 +10,7 @@ import {
   integer,
   list,
   type Members,
+  map,
   object,
   optional,
   plain,
@@ -48,6 +49,8 @@ export type RecordKey =
   | { readonly type: 'scaling'; readonly topic: string }
   /** The active cluster of a subscription, and its mirrors. */
   | { readonly type: 'roles'; readonly topic: string; readonly subscription: string }
+  /** Updates of many cursors or notes, see shared-records.ts. */
+  | { readonly type: 'shared' }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -89,6 +92,8 @@ export interface Heartbeat {
   readonly divides?: string;
   /** The topics that it wants all processes to run. */
   readonly calls?: readonly string[];
+  /** Absent for a process of an earlier release, which ignores shared records. */
+  readonly readsShared?: true;
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -136,6 +141,10 @@ export function rolesKey(topic: string, subscription: string): string {
   return `roles|${quote(topic)}|${quote(subscription)}`;
 }
 
+export function sharedKey(id: string): string {
+  return `shared|${id}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -155,13 +164,14 @@ export function parseKey(key: string): RecordKey | undefined {
     move: 4,
     note: 4,
     call: 2,
+    shared: 2,
     scaling: 2,
     roles: 3,
   };
   const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
-  if (type === 'call') return { type };
+  if (type === 'call' || type === 'shared') return { type };
   if (type === 'scaling') return { type, topic: unquote(first) };
   if (type === 'roles') return { type, topic: unquote(first), subscription: unquote(second) };
   if (type === 'audit') return { type, store };
@@ -218,7 +228,13 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   refused: optional(list(text)),
   divides: plain((json) => (typeof json === 'string' ? json : undefined)),
   calls: optional(list(text)),
+  readsShared: plain((json) => json === true || undefined),
 });
+
+export const { format: formatShared, parse: parseShared } = stored<{ readonly updates: ReadonlyMap<string, object> }>(
+  'a shared record',
+  { updates: map<string, object>(text, object) },
+);
 
 export const { parse: parseCall } = stored<CallRecord>('a call', {
   question: optional(object),

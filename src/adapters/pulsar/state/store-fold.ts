@@ -1,6 +1,6 @@
 /** The current records of one topic and remote in a state topic. */
 import { IsthmusError } from '../../../core/errors.js';
-import { formatCursor } from '../../../core/replication/index.js';
+import { type CursorProgress, formatCursor } from '../../../core/replication/index.js';
 import type { CursorRecord, CursorWrite } from '../../../ports/index.js';
 import { type Bundle, cursorKey, type SubscriptionRecord } from './records.js';
 
@@ -100,6 +100,14 @@ export class StoreFold {
     // Keep the cursors of superseded sessions too. Otherwise, the in-memory state would depend on the order of deletions.
     this.set(segmentId, record.session, record);
     return verdict;
+  }
+
+  /** Applies a shared write. Returns false if the session has no cursor that can move. */
+  advance(segmentId: number, session: number, progress: CursorProgress): boolean {
+    const known = this.cursors[this.indexOf(segmentId, session)];
+    if (known === undefined || known.record instanceof IsthmusError || known.record.drained) return false;
+    known.record = Object.assign({}, known.record, progress);
+    return true;
   }
 
   putUnreadable(segmentId: number, session: number, error: IsthmusError): void {

@@ -36,6 +36,7 @@ import {
   storeKey,
   subscriptionKey,
 } from './records.js';
+import { SharedWrites } from './shared-writes.js';
 
 /** How a process connects to the state topic of a cluster. */
 export interface StateTopicOptions {
@@ -63,6 +64,7 @@ export class StateTopic {
   private readonly log: StateLog<CursorWrite>;
   private readonly fold: StateFold;
   private readonly calls: StateCalls;
+  private readonly sharedWrites: SharedWrites;
   private readonly stores = new Map<string, StateCursors>();
   private readonly presence: Presence;
   private readonly closing = sharedAbortController();
@@ -87,7 +89,9 @@ export class StateTopic {
     };
     this.fold = new StateFold(clock, onChange, this.calls);
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
+    this.sharedWrites = new SharedWrites(this.log, this.fold, clock);
     const onBeat = () => {
+      this.sharedWrites.sweep();
       this.calls.answerAll();
       this.calls.sweep();
     };
@@ -109,13 +113,13 @@ export class StateTopic {
   cursors(name: StoreName): CursorStore {
     const key = storeKey(name);
     return getOrCreate(this.stores, key, () => {
-      return new StateCursors(key, this.process, this.log, this.fold, this.clock);
+      return new StateCursors(key, this.process, this.log, this.fold, this.clock, this.sharedWrites);
     });
   }
 
   /** @internal The notes of a direction from this cluster. */
   notes(name: StoreName): StateNotes {
-    return new StateNotes(storeKey(name), this.log, this.fold);
+    return new StateNotes(storeKey(name), this.log, this.fold, this.sharedWrites);
   }
 
   /** Returns the store for the progress of the continuous audit of one topic and remote. */

@@ -102,6 +102,8 @@ export interface SourceNote {
   readonly stored?: SourcePosition | undefined;
   /** The entry that was read last. */
   readonly lastRead?: Evidence | undefined;
+  /** True if the note belongs to a shared cursor write, after which the source is not acknowledged. */
+  readonly isShared?: boolean | undefined;
 }
 
 /** A segment id can have several notes, of several processes or topics. */

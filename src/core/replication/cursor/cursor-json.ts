@@ -5,6 +5,7 @@ import {
   flag,
   integer,
   list,
+  type Members,
   optional,
   plain,
   position,
@@ -13,6 +14,7 @@ import {
 } from '../../forms/index.js';
 import type { CursorRecord, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
+import type { CursorProgress } from './sharing.js';
 
 /** Records without a version were written by isthmus 0.1. */
 const VERSION = 1;
@@ -29,21 +31,33 @@ const timeBySegment = converted(
   (times) => Object.fromEntries(times),
 );
 
+const PROGRESS: Members<CursorProgress> = {
+  settled: optional(position),
+  settledAtMs: optional(integer),
+  caughtUpAtMs: optional(integer),
+  lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
+  noted: optional(position),
+  lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence }))),
+};
+
+/** @internal */
+export const CURSOR_PROGRESS = record(PROGRESS);
+
 const CURSOR = versioned(
   'a stored cursor',
   VERSION,
   record<CursorRecord>({
     session: integer,
     createdAtMs: optional(integer),
-    settled: optional(position),
-    settledAtMs: optional(integer),
+    settled: PROGRESS.settled,
+    settledAtMs: PROGRESS.settledAtMs,
     drained: flag,
     skipped: list(position),
     incompleteUpTo: optional(position),
     checkpoints: bySegment(position),
     searchedTo: optional(bySegment(position)),
     emptyUpTo: optional(position),
-    caughtUpAtMs: optional(integer),
+    caughtUpAtMs: PROGRESS.caughtUpAtMs,
     losses: optional(
       list(
         record<SourceLoss>({
@@ -57,10 +71,10 @@ const CURSOR = versioned(
     // An unknown value is dropped, because searching everything is always safe.
     readBack: plain((json) => (json === 'checkpoints' || json === 'nothing' ? json : undefined)),
     firstNewSegmentId: optional(integer),
-    lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
-    noted: optional(position),
+    lastRead: PROGRESS.lastRead,
+    noted: PROGRESS.noted,
     beganAtMs: optional(integer),
-    lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence }))),
+    lastCopies: PROGRESS.lastCopies,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),
     earlierStepBacks: optional(stepBack),

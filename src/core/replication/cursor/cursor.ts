@@ -11,6 +11,7 @@ import { createdAtMsOf } from '../continuity/facts.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
 import type { CursorRecord } from './cursor-record.js';
 import { isAlarming, type SourceLoss, withLoss } from './losses.js';
+import { Sharing } from './sharing.js';
 
 /** The fields of a cursor record that describe its checkpoints in the remote segments. */
 export type Checkpoints = Pick<CursorRecord, 'checkpoints' | 'searchedTo' | 'remoteCreatedAtMs' | 'readBack'>;
@@ -74,6 +75,7 @@ export class Cursor {
   losses: readonly SourceLoss[] | undefined;
   /** See `CursorRecord.caughtUpAtMs`. It is stored with the next write. */
   caughtUpAtMs: number | undefined;
+  readonly sharing: Sharing;
   private emptyUpTo: SourcePosition | undefined;
   /** The last entry before `emptyUpTo` that was unsettled, and the value to store until the cursor has passed that entry. */
   private beforeEmpty: { readonly entry: SourcePosition; readonly emptyUpTo: SourcePosition | undefined } | undefined;
@@ -96,6 +98,7 @@ export class Cursor {
     record: CursorRecord,
     private readonly options: Pick<ResolvedOptions, 'cursorEntries' | 'cursorDelayMs'>,
   ) {
+    this.sharing = new Sharing(options.cursorEntries);
     this.settled = record.settled;
     this.settledAtMs = record.settledAtMs;
     const { session, createdAtMs, firstNewSegmentId } = record;
@@ -196,14 +199,15 @@ export class Cursor {
 
   /** Discards cursor progress that is not persisted yet. The segment's next owner resumes from the last persisted cursor. */
   abandon(): void {
+    this.sharing.entries = 0;
     this.out = undefined;
     this.unwritten = 0;
     this.isUrgent = false;
   }
 
-  /** True if the current position of the cursor is stored. */
+  /** True if the current position of the cursor is stored by a full write. */
   get isClean(): boolean {
-    return this.unwritten === 0 && !this.isUrgent && this.out === undefined;
+    return this.unwritten === 0 && !this.isUrgent && this.out === undefined && this.sharing.entries === 0;
   }
 
   get isWriting(): boolean {
@@ -211,12 +215,11 @@ export class Cursor {
   }
 
   /** Returns the cursor record to store now. Undefined if it is too early, or if another write is in progress. */
-  due(nowMs: number, checkpoints: { current(): Checkpoints }): CursorRecord | undefined {
+  due(nowMs: number, checkpoints: { current(): Checkpoints }, passedBytes = 0): CursorRecord | undefined {
     if (this.out !== undefined || (this.retryAtMs !== undefined && this.retryAtMs > nowMs)) return undefined;
-    const { cursorEntries, cursorDelayMs } = this.options;
-    const isDue =
-      this.isUrgent || this.unwritten >= cursorEntries || (this.unwritten > 0 && nowMs - this.sinceMs >= cursorDelayMs);
-    if (!isDue) return undefined;
+    const { dueAtMs = Number.POSITIVE_INFINITY } = this;
+    if (!this.isUrgent && this.unwritten < this.options.cursorEntries && nowMs < dueAtMs) return undefined;
+    this.sharing.begin(this.isUrgent, this.unwritten, passedBytes, nowMs);
     const { settled, settledAtMs, identity, storableEmptyUpTo: emptyUpTo, caughtUpAtMs, losses } = this;
     const passed = this.skipped.length - positionsAfter(settled, this.skipped).length;
     this.omit(this.skipped[passed - KEPT_SKIPS - 1]);
@@ -240,8 +243,9 @@ export class Cursor {
   }
 
   /** Call this when the cursor record was stored. Returns that record. */
-  written(): CursorRecord | undefined {
+  written(isShared = false): CursorRecord | undefined {
     const { out } = this;
+    if (out !== undefined) this.sharing.written(isShared);
     if (out !== undefined) this.durableSkips = positionsAfter(out.settled, out.skipped);
     this.out = undefined;
     this.failures = 0;
@@ -264,7 +268,11 @@ export class Cursor {
   /** The time at which the cursor has to be stored next. */
   get nextAtMs(): number | undefined {
     if (this.out !== undefined) return undefined;
-    if (this.retryAtMs !== undefined) return this.retryAtMs;
-    return this.unwritten > 0 ? this.sinceMs + this.options.cursorDelayMs : undefined;
+    return this.retryAtMs ?? this.dueAtMs;
+  }
+
+  private get dueAtMs(): number | undefined {
+    const { sharing } = this;
+    return this.unwritten > 0 ? sharing.dueAtMs(this.sinceMs, this.options.cursorDelayMs) : sharing.fullAtMs;
   }
 }

@@ -16,6 +16,8 @@ export class EntryWindow {
   /** How many entries still have to be stored on the remote, and their total size in bytes. */
   unsettledEntries = 0;
   unsettledBytes = 0;
+  /** The total size of the entries that have left the buffer. */
+  passedBytes = 0;
 
   get size(): number {
     return this.records.length - this.head;
@@ -90,6 +92,7 @@ export class EntryWindow {
     while (this.head < this.records.length && this.records[this.head]?.settled) {
       last = this.records[this.head] as EntryRecord;
       passed?.(last.position);
+      this.passedBytes += last.length;
       this.head++;
       this.firstIndex++;
     }

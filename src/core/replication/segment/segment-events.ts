@@ -213,7 +213,11 @@ export type SegmentEvent =
   /** The runtime has tried to read a remote segment without a producer, but the entries after the checkpoint are deleted. */
   | { readonly type: 'searchLost'; readonly segmentId: number; readonly reason: string }
   | { readonly type: 'granted' }
-  | { readonly type: 'written' }
+  | {
+      readonly type: 'written';
+      /** @internal True if only the progress was stored, in a write that many segments share. */
+      readonly isShared?: boolean;
+    }
   | { readonly type: 'writeFailed'; readonly reason: string }
   | { readonly type: 'writeFenced'; readonly session: number }
   | { readonly type: 'translated'; readonly version: string; readonly translation: SchemaTranslation }

@@ -1,5 +1,6 @@
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
+import type { Sharing } from '../cursor/sharing.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
 import { Planner } from '../planning/planner.js';
@@ -92,6 +93,11 @@ export class SegmentReplicator {
     return this.planner.prepared;
   }
 
+  /** @internal */
+  get sharing(): Readonly<Pick<Sharing, 'isAllowed' | 'entries'>> {
+    return this.state.cursor.sharing;
+  }
+
   flush(): readonly SegmentEffect[] {
     if (this.hasNews && !this.isAtRest) this.advance();
     this.hasNews = false;
@@ -147,7 +153,7 @@ export class SegmentReplicator {
       case 'granted':
         return this.planner.granted();
       case 'written':
-        return this.takeWritten();
+        return this.takeWritten(event.isShared === true);
       case 'writeFailed':
         return this.state.phase === 'stopping'
           ? this.state.cursor.abandon()
@@ -235,9 +241,9 @@ export class SegmentReplicator {
     if (!isRefused) this.state.stopReason = undefined;
   }
 
-  private takeWritten(): void {
-    const record = this.state.cursor.written();
-    if (record === undefined) return;
+  private takeWritten(isShared: boolean): void {
+    const record = this.state.cursor.written(isShared);
+    if (record === undefined || isShared) return;
     this.lanes.copies.written?.(record);
     if (record.settled !== undefined) this.state.emit({ type: 'acknowledge', position: record.settled });
     for (const held of this.state.held) if (this.state.cursor.isSkipped(held.position)) this.state.release(held);
@@ -331,7 +337,7 @@ export class SegmentReplicator {
     this.isClear = isClear;
     const isWaiting = window.size === 0 && !isPaused && this.hasRead && this.reading.retryReason === undefined;
     if (start.notesCatchUp && isWaiting) cursor.caughtUpAtMs = Math.floor(this.state.timeOfDayMs);
-    const record = this.state.cursor.due(this.state.nowMs, this.lanes.copies);
+    const record = this.state.cursor.due(this.state.nowMs, this.lanes.copies, window.passedBytes);
     if (record !== undefined) this.state.emit({ type: 'write', record });
   }
 

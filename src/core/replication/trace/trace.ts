@@ -160,7 +160,7 @@ export class SegmentTrace implements Wording {
       case 'acknowledged':
         return [`> acknowledged ${positionText(event.position)}`];
       case 'written':
-        return ['> written', 'the write: written'];
+        return [event.isShared ? '> written shared' : '> written', 'the write: written'];
       case 'writeFailed':
         return ['> written fails'];
       case 'writeFenced':
