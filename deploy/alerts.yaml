@@ -55,6 +55,7 @@ groups:
         labels: { severity: critical }
         annotations: *problem
 
+      # A slow link raises only this warning. A catch-up of many topics is one alert, without the label `topic`.
       - alert: IsthmusLagging
         expr: >-
           max by (code, namespace, topic, cluster, remote_cluster)

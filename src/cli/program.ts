@@ -150,7 +150,7 @@ export class Program {
 
   status(page?: TopicPage): StatusDocument {
     const { config, supervisor } = this;
-    const { topics, obstacles, problems, lags, audits, totals } = supervisor.status(page);
+    const { topics, obstacles, problems, lags, audits, catchUps, totals } = supervisor.status(page);
     const atMs = Date.now();
     return statusDocument(
       {
@@ -161,6 +161,7 @@ export class Program {
         problems,
         lags,
         audits,
+        ...(catchUps && { catchUps }),
         ...(totals && { totals }),
         topics: topics.filter(({ directions, isAsleep, isClassic }) => isAsleep || isClassic || directions.length > 0),
         obstacles,

@@ -44,3 +44,12 @@ export const systemClock: Clock = {
 export function timeOfDay(clock: Clock): number {
   return clock.timeOfDay?.() ?? clock.now();
 }
+
+/** The total time for which the event loop has not been idle, in milliseconds. 0 on a runtime that does not measure it. */
+export function busyMs(): number {
+  try {
+    return performance.eventLoopUtilization().active;
+  } catch {
+    return 0;
+  }
+}

@@ -52,7 +52,7 @@ class Thin extends World {
       new Process(this.loop, 'other').after(0, () => {
         const client = createPulsarClient({ serviceUrls: [serviceUrlOf('b')] });
         const fold = new StateFold(systemClock, () => undefined, { fold: () => undefined, reset: () => undefined });
-        const log = new StateLog(
+        const log = new StateLog<unknown>(
           { client, topic: STATE, process: 'other', clock: systemClock, timeoutMs: 9_000 },
           fold,
         );
@@ -162,3 +162,16 @@ for (const cluster of ['a', 'b']) {
     expect(step?.from?.entryId).toBeGreaterThan(15n);
   });
 }
+
+thin('a burst on thin topics shows as a lag, and then as one catch-up with one warning', async (world) => {
+  const dispatchRate = { dispatchThrottlingRateInMsg: 1, ratePeriodInSecond: 1 };
+  Object.assign(world.broker('a').disk.namespaces.get('shop/eu') ?? {}, { dispatchRate });
+  for (const topic of TOPICS) world.producer('a').send(topic, 150, 100);
+  await world.loop.run(25_000);
+  expect((await world.status()).lags.map(({ state }) => state)).toEqual(TOPICS.map(() => 'behind'));
+  await world.loop.run(65_000);
+  expect(await world.status()).toMatchObject({
+    problems: [{ code: 'lagging', place: { from: 'a', to: 'b' } }],
+    catchUps: [{ limitedBy: 'source', remainingMs: expect.any(Number) }],
+  });
+});

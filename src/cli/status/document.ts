@@ -113,6 +113,8 @@ export interface StatusDocument {
   readonly lags?: readonly DirectionLag[];
   /** The continuous comparison of each direction that has one. */
   readonly audits?: readonly DirectionAudit[];
+  /** For each pair of clusters, the sum of the directions that are behind although nothing blocks them. Absent if there is none. */
+  readonly catchUps?: NonNullable<Health['catchUps']>;
   /** Present with `sleepAfterSeconds`: the numbers of all topics and directions, and of the sleeping ones that are not listed. */
   readonly totals?: NonNullable<Health['totals']>;
   /** The limits on re-batching, and their use. */

@@ -7,6 +7,7 @@ import {
   problemKey,
   problemOf,
 } from '../../core/health/index.js';
+import { joinCatchUps } from './catch-up.js';
 import type { StatusDocument } from './document.js';
 import { type Group, grouped } from './grouped.js';
 
@@ -23,6 +24,7 @@ export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[
     ...joinTotals(all, lags.length),
     problems: [...grouped(reported, problemKey).map(([first]) => first), ...silent(joined, all)].sort(compareProblems),
     lags,
+    ...joinCatchUps(all),
     audits: grouped(audits, keyOf).map((same) => ({
       ...same.find(({ failure }) => failure !== undefined),
       ...same[0],

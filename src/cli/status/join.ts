@@ -1,5 +1,5 @@
 /** Merges the status documents of several isthmus processes into one. */
-import type { Problem } from '../../core/health/index.js';
+import { type Problem, pairKey } from '../../core/health/index.js';
 import type { ReplicatorCounters } from '../../core/index.js';
 import { matches, namespaceOf } from '../../core/selection/index.js';
 import { type ClusterLine, type DirectionLine, lagOf, type StatusDocument, type TopicLine } from './document.js';
@@ -54,12 +54,23 @@ export function statusOf(
   if (namespaces.length + obstacles.length === 0) return undefined;
   const own = <T extends { readonly topic: string }>(lines: readonly T[]) =>
     lines.filter(({ topic }) => selects(topic));
+  const behind = new Set(
+    own(lags)
+      .filter(({ state }) => state === 'behind')
+      .map(pairKey),
+  );
+  const isOfOthers = ({ code, place }: Problem) => code === 'lagging' && !place.topic && !behind.has(pairKey(place));
+  const catchUps = status.catchUps?.filter((one) => behind.has(pairKey(one)));
   // A problem of a cluster or of a process concerns every topic.
   const concerns = ({ place: { topic, namespace } }: Problem) =>
     topic === undefined ? namespace === undefined || namespaces.some((one) => matches(namespace, one)) : selects(topic);
-  const health = status.problems && { problems: problems.filter(concerns), lags: own(lags), audits: own(audits) };
+  const health = status.problems && {
+    problems: problems.filter((one) => concerns(one) && !isOfOthers(one)),
+    lags: own(lags),
+    audits: own(audits),
+  };
   const { totals: _, ...rest } = status;
-  return { ...rest, topics: own(status.topics), obstacles, ...health };
+  return { ...rest, topics: own(status.topics), obstacles, ...health, ...(catchUps && { catchUps }) };
 }
 
 function joinTopic(same: Group<TopicLine>): TopicLine {

@@ -1,6 +1,7 @@
 /** The status as text for a terminal. */
 import type { DirectionLag } from '../../core/health/index.js';
 import { type Suggest, suggester } from '../suggest.js';
+import { catchUpLines } from './catch-up.js';
 import type { Convergence } from './compare.js';
 import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument, SubscriptionLine } from './document.js';
 import { grouped } from './grouped.js';
@@ -24,6 +25,7 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
   const rows = topicRows(status);
   return [
     summaryLine(status),
+    ...catchUpLines(status),
     ...problemLines(status, suggest, isShort),
     '',
     ...status.members.map(({ name, version, uptimeMs }) => {

@@ -223,11 +223,12 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   paused: warning('resume replication; the backlog grows until then'),
   /**
-   * The oldest message that the destination lacks is more than a minute old.
-   * Do: The cause says what the segment waits for. If it waits for results, compare the rate of replication with that of the
-   * applications. If isthmus itself is at its limit, start more processes.
+   * The oldest message that the destination lacks is more than a minute old. If more than three topics catch up between two clusters,
+   * they are one problem, without a topic.
+   * Do: The cause says what the segment waits for. In a catch-up, `isthmus status` shows the time that remains, and what limits the
+   * rate. More processes help only if that is the CPU.
    */
-  lagging: warning('remove the cause; if isthmus itself is at its limit, start more processes', {
+  lagging: warning('remove the cause, or wait if the status shows a catch-up whose backlog shrinks', {
     ...EFFECT,
     afterMs: 10_000,
   }),

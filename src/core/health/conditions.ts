@@ -1,4 +1,5 @@
-import { directionConditions } from './direction-conditions.js';
+import { catchUpConditions, pairKey } from './catch-up.js';
+import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
 import { conditionOfObstacle } from './findings.js';
 import { commandFor } from './remedies.js';
@@ -14,8 +15,20 @@ export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
     const cause = 'it has not passed its checks since the start';
     if (!isReady) yield { code: 'clusterUnreachable', place: { cluster }, cause };
   }
-  for (const direction of facts.directions) yield* directionConditions(direction, facts.nowMs);
+  yield* conditionsOfDirections(facts);
   for (const topic of facts.topics) yield* topicConditions(topic);
+}
+
+function* conditionsOfDirections({ directions, catchUps = [], nowMs }: HealthFacts): Iterable<Condition> {
+  const pairs = new Map(catchUps.map((catchUp) => [pairKey(catchUp), { catchUp, lagging: [] as Condition[] }]));
+  for (const direction of directions) {
+    const pair = isOnlySlow(direction) ? pairs.get(pairKey(direction)) : undefined;
+    for (const condition of directionConditions(direction, nowMs, Boolean(pair?.catchUp.bytesPerSecond))) {
+      if (pair !== undefined && condition.code === 'lagging') pair.lagging.push(condition);
+      else yield condition;
+    }
+  }
+  for (const { catchUp, lagging } of pairs.values()) yield* catchUpConditions(catchUp, lagging);
 }
 
 /** True if the facts of a topic and of its directions show any condition. A judgement needs no other topics. */

@@ -1,6 +1,7 @@
 /** Finds what is wrong with one direction of a topic. */
 import { messageOf } from '../errors.js';
 import type { DirectionFacts, SegmentFacts } from './facts.js';
+import { BEHIND_MS } from './lag.js';
 import { lossConditions } from './loss-conditions.js';
 import { remedyForStop } from './remedies.js';
 import type { Condition } from './types.js';
@@ -10,10 +11,35 @@ const LAGGING_MS = 60_000;
 const STALLED_MS = 90_000;
 /** The process that has an idle segment needs up to five minutes to notice a backlog of markers, and to pass it. */
 const STALLED_ELSEWHERE_MS = 360_000;
+/** With thousands of segments on a slow link, a turn can take many minutes. */
+const STALLED_IN_TURN_MS = 30 * 60_000;
 /** A failure explains a backlog only if nothing was replicated for this time, because a queue keeps its last failure. */
 const FAILING_MS = 5_000;
 
-export function* directionConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
+const ORDINARY_WAITS = new Set<SegmentFacts['waitingFor']['for']>([
+  'entries',
+  'results',
+  'rateLimit',
+  'budget',
+  'parents',
+  'remoteSegment',
+  'cursor',
+]);
+
+/** True if a direction is behind, and none of its late segments is blocked. */
+export function isOnlySlow({ lag, isPaused, failure, segments }: DirectionFacts): boolean {
+  if (lag?.state !== 'behind' || isPaused || failure !== undefined) return false;
+  const late = segments.filter(({ lagMs = 0 }) => lagMs > BEHIND_MS);
+  const isSlow = (one: SegmentFacts) =>
+    ORDINARY_WAITS.has(one.waitingFor.for) &&
+    (one.error ?? one.readingBack) === undefined &&
+    !isRefused(one) &&
+    !isStalled(one, true);
+  return late.length > 0 && late.every(isSlow);
+}
+
+/** `isMoving` is true if the direction is part of a catch-up that makes progress. */
+export function* directionConditions(direction: DirectionFacts, nowMs: number, isMoving = false): Iterable<Condition> {
   const { topic, from, to, isPaused, failure, refusal, detour, segments } = direction;
   const place = { topic, from, to };
   yield* lossConditions(direction, nowMs);
@@ -43,13 +69,13 @@ export function* directionConditions(direction: DirectionFacts, nowMs: number): 
       yield { code: 'sourceUnreadable', place, cause: causeOf(segment) };
     else if (isRefused(segment)) yield { code: 'destinationUnwritable', place, cause: causeOf(segment) };
   }
-  yield* lateness(direction);
+  yield* lateness(direction, isMoving);
 }
 
 /** These conditions rest on the figures of the source alone. So they also cover causes that no other condition knows. */
-function* lateness({ topic, from, to, lag, segments }: DirectionFacts): Iterable<Condition> {
+function* lateness({ topic, from, to, lag, segments }: DirectionFacts, isMoving: boolean): Iterable<Condition> {
   const place = { topic, from, to };
-  const stalled = segments.find(isStalled);
+  const stalled = segments.find((segment) => isStalled(segment, isMoving));
   if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
   // A possible loss makes the state unknown too, but has a problem of its own.
   if (lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined) && !lacksOnlyNew(segments)) {
@@ -80,12 +106,15 @@ function lacksOnlyNew(segments: readonly SegmentFacts[]): boolean {
   );
 }
 
-function isStalled({ stillMs = 0, waitingFor }: SegmentFacts): boolean {
+function isStalled({ stillMs = 0, waitingFor, limitedBy }: SegmentFacts, isMoving: boolean): boolean {
   if (waitingFor.for === 'parents' || waitingFor.for === 'operator') return false;
+  const waitsInTurn = limitedBy !== undefined || waitingFor.for === 'rateLimit' || waitingFor.for === 'budget';
+  if (isMoving && waitsInTurn) return stillMs >= STALLED_IN_TURN_MS;
   return stillMs >= (waitingFor.for === 'claim' ? STALLED_ELSEWHERE_MS : STALLED_MS);
 }
 
-function isRefused({ waitingFor, lanes, stillMs = 0 }: SegmentFacts): boolean {
+function isRefused({ waitingFor, lanes, stillMs = 0, limitedBy }: SegmentFacts): boolean {
+  if (limitedBy !== undefined && lanes.every(({ state }) => state === 'open')) return false;
   const isWaiting = waitingFor.for === 'remoteSegment' || stillMs >= FAILING_MS;
   return isWaiting && lanes.some(({ failure }) => failure !== undefined);
 }
@@ -103,6 +132,8 @@ function causeOf(segment: SegmentFacts): string {
   const isQuiet = waitingFor.for === 'entries' || waitingFor.for === 'cursor';
   if (failure !== undefined && isQuiet) return `segment ${segmentId}: ${failure}`;
   if (waitingFor.for === 'claim') return `no process makes progress on segment ${segmentId}`;
+  if (segment.limitedBy !== undefined && (isQuiet || waitingFor.for === 'results'))
+    return `segment ${segmentId} waits for its share of the ${segment.limitedBy}`;
   if (waitingFor.for === 'entries') {
     return `the source delivers segment ${segmentId} slowly or not at all, as under a dispatch rate or an open transaction`;
   }

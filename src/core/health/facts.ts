@@ -2,7 +2,7 @@
 import type { ControllerStatus } from '../convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ObstacleFacts } from './findings.js';
-import type { Condition, DirectionAudit, DirectionLag } from './types.js';
+import type { Condition, DirectionAudit, DirectionLag, Health } from './types.js';
 
 export interface HealthFacts {
   /** The time of day, in milliseconds since the epoch. */
@@ -10,6 +10,7 @@ export interface HealthFacts {
   readonly clusters: readonly { readonly cluster: string; readonly isReady: boolean }[];
   readonly obstacles: readonly ObstacleFacts[];
   readonly directions: readonly DirectionFacts[];
+  readonly catchUps?: Health['catchUps'];
   readonly topics: readonly TopicFacts[];
   /** The conditions that adapters and the host have found themselves. */
   readonly reported: readonly Condition[];
@@ -22,6 +23,8 @@ export interface DirectionFacts {
   /** Undefined if other processes replicate all segments. */
   readonly lag: DirectionLag | undefined;
   readonly isPaused: boolean;
+  /** What the running replicator has stored on the destination. */
+  readonly copied?: { readonly entries: number; readonly bytes: number } | undefined;
   /** Why no segment can continue. */
   readonly failure?: string | undefined;
   /** Why the source refuses to let this process claim a segment. */
@@ -50,6 +53,8 @@ export interface SegmentFacts
   readonly completeBeforeMs?: number;
   /** True if a layout change has just created the segment, and its lag is not measured yet. @internal */
   readonly isNew?: boolean;
+  /** What the segment waits for in turn with others. @internal */
+  readonly limitedBy?: 'link' | 'memory';
   readonly error?: unknown;
 }
 

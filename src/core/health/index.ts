@@ -1,5 +1,6 @@
 /** Judges the state of replication: measures the lag, and turns facts into one list of problems with stable codes. */
 export * from './backlog-age.js';
+export * from './catch-up.js';
 export * from './codes.js';
 export { auditConditions, hasConditions } from './conditions.js';
 export type * from './facts.js';

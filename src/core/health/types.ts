@@ -38,6 +38,21 @@ export interface Health {
   /** The lag of each direction of which the process replicates a segment, or should. */
   readonly lags: readonly DirectionLag[];
   readonly audits: readonly DirectionAudit[];
+  /** One for each pair of clusters with directions that are behind although nothing blocks them. Absent if there is none. */
+  readonly catchUps?: readonly {
+    readonly from: string;
+    readonly to: string;
+    /** The number of entries that are left. Absent if unknown. */
+    readonly backlog?: number;
+    /** Their size, estimated from the entries of the last minute. */
+    readonly backlogBytes?: number;
+    /** The rate of the last minute. Absent in the first seconds. */
+    readonly bytesPerSecond?: number;
+    /** The estimated time until the backlog is gone. Absent unless it shrinks. */
+    readonly remainingMs?: number;
+    /** What most segments wait for. `link` can also be a slow destination. */
+    readonly limitedBy: 'link' | 'rate' | 'memory' | 'rebatching' | 'cpu' | 'source';
+  }[];
   /** Present if topics can sleep. */
   readonly totals?: {
     /** The numbers of replicated topics and of their directions, in all processes. */

@@ -1,5 +1,6 @@
 /** Collects the facts of a supervisor, has them judged, and reports each problem when it begins and when it ends. */
 import {
+  CatchUpMeter,
   type Condition,
   type DirectionFacts,
   type Health,
@@ -10,7 +11,7 @@ import {
   lagWithLosses,
   type Problem,
 } from '../../core/health/index.js';
-import { callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
+import { busyMs, callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { Context } from './context.js';
 import { StandbyGauges } from './standby-gauges.js';
 import type { Topics } from './topics.js';
@@ -31,6 +32,8 @@ export type SupervisorFacts = Omit<SupervisorStatus, keyof Health | 'topics'>;
 export class HealthMonitor {
   private state: HealthState = new Map();
   private problems: readonly Problem[] = [];
+  private readonly meter = new CatchUpMeter();
+  private catchUps: Pick<Health, 'catchUps'> = {};
   private isRunning = false;
   private hasNews = false;
   private judgements = 0;
@@ -85,7 +88,14 @@ export class HealthMonitor {
     if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
     const directions = topics.flatMap((topic) => this.directionsOf(topic));
     const problems = this.judge(facts, topics, directions);
-    const status = { problems, lags: directions.flatMap(({ lag }) => lag ?? []), audits, topics, ...facts };
+    const status = {
+      problems,
+      ...this.catchUps,
+      lags: directions.flatMap(({ lag }) => lag ?? []),
+      audits,
+      topics,
+      ...facts,
+    };
     const asleep = this.topics.sleeping?.page(page);
     if (asleep === undefined) return status;
     return {
@@ -112,7 +122,7 @@ export class HealthMonitor {
       if (stopping.aborted || this.judgements !== judgements) return;
       const status = topic.status();
       const own = this.directionsOf(status);
-      if (!hasConditions(status, own, nowMs)) continue;
+      if (!hasConditions(status, own, nowMs) && !own.some((one) => this.meter.needs(one))) continue;
       topics.push(status);
       directions.push(...own);
     }
@@ -128,7 +138,9 @@ export class HealthMonitor {
     this.judgements++;
     this.gauges.sweep();
     const topics = [...awake, ...(this.topics.sleeping?.incomplete() ?? [])];
-    const all = { ...facts, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
+    const catchUps = this.meter.measure(directions, clock.now(), busyMs());
+    this.catchUps = catchUps.length === 0 ? {} : { catchUps };
+    const all = { ...facts, catchUps, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
     const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
     [this.state, this.problems] = [state, problems];
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
@@ -171,6 +183,10 @@ export class HealthMonitor {
         to,
         lag,
         isPaused: status?.state === 'paused',
+        copied: status && {
+          entries: status.counters.verbatimEntries + status.counters.rebatchedEntries,
+          bytes: status.counters.verbatimBytes + status.counters.rebatchedBytes,
+        },
         failure,
         refusal,
         detour: topic?.detour(from, to),

@@ -242,8 +242,8 @@ class RunningSupervisor implements Supervisor {
   }
 
   health(): ReturnType<Supervisor['health']> {
-    const { problems, lags, audits, totals } = this.status({ limit: 0 });
-    return { problems, lags, audits, ...(totals && { totals }) };
+    const { problems, lags, audits, catchUps, totals } = this.status({ limit: 0 });
+    return { problems, lags, audits, ...(catchUps && { catchUps }), ...(totals && { totals }) };
   }
 
   private facts(): SupervisorFacts {

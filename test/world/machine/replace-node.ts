@@ -38,6 +38,8 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
   // The half keeps the sum of both numbers from being rounded down to the millisecond before.
   const { timeOrigin } = performance;
   replace(performance, 'now', ({ loop }) => loop.nowMs + 0.5 - timeOrigin);
+  // Simulated work takes no time.
+  replace(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }));
   replace(globalThis, 'setTimeout', (process, run: () => void, ms: number) => process.after(delayOf(ms), run));
   replace(globalThis, 'setImmediate', (process, run: () => void) => process.after(0, run));
   replace(globalThis, 'clearTimeout', cancel);
