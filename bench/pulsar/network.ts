@@ -25,6 +25,11 @@ export class Network {
     await this.ask({ type: 'delay', roundTripMs });
   }
 
+  /** Sets the bandwidth that all relays share, or lifts the limit. Resolves when the bytes that wait now have left. */
+  async setBandwidth(bytesPerSecond?: number): Promise<void> {
+    await this.ask({ type: 'bandwidth', bytesPerSecond });
+  }
+
   /** Returns the bytes that all relays have carried, in both directions. */
   carriedBytes(): Promise<number> {
     return this.ask({ type: 'count' });

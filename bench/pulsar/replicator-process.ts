@@ -80,8 +80,8 @@ export class ReplicatorProcess {
   }
 
   /** Resolves when a condition holds for the status. `what` describes the condition for the error after a time limit. */
-  async until(what: string, holds: (status: StatusDocument) => boolean): Promise<void> {
-    for (const endMs = performance.now() + START_MS; ; await sleep(250)) {
+  async until(what: string, holds: (status: StatusDocument) => boolean, limitMs = START_MS): Promise<void> {
+    for (const endMs = performance.now() + limitMs; ; await sleep(Math.min(2_000, limitMs / 240))) {
       const status = await this.status().catch(() => undefined);
       if (status !== undefined && holds(status)) return;
       if (this.hasEnded || performance.now() > endMs) throw new Error(`expected that ${what}:\n${this.output}`);
@@ -107,10 +107,10 @@ export class ReplicatorProcess {
     return this.output;
   }
 
-  async stop(): Promise<void> {
+  async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     if (!this.hasEnded) {
       const ended = once(this.child, 'exit');
-      this.child.kill('SIGTERM');
+      this.child.kill(signal);
       const limit = setTimeout(() => this.child.kill('SIGKILL'), STOP_MS);
       await ended;
       clearTimeout(limit);

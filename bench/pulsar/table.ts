@@ -91,15 +91,20 @@ function quotient(ours: Value, theirs: Value): Value {
   return ours === undefined || theirs === undefined ? undefined : ours / theirs;
 }
 
-function shown(value: Value): string {
+export function shown(value: Value): string {
   if (value === undefined) return 'unknown';
   if (!Number.isFinite(value)) return '-';
   return value >= 100 ? value.toFixed(0) : value.toFixed(2);
 }
 
 /** Aligns the first `texts` columns to the left, and the others to the right. */
-function aligned(lines: readonly (readonly string[])[], texts: number): string {
+export function aligned(lines: readonly (readonly string[])[], texts: number): string {
   const widths = lines[0]?.map((_, i) => Math.max(...lines.map((line) => line[i]?.length ?? 0))) ?? [];
   const pad = (cell: string, i: number) => (i < texts ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0));
   return lines.map((line) => line.map(pad).join('  ').trimEnd()).join('\n');
+}
+
+/** Takes the figures of each round, and returns the median of each figure. */
+export function columnMedians(rounds: readonly (readonly number[])[]): readonly number[] {
+  return (rounds[0] ?? []).map((_, i) => middle(rounds.map((round) => round[i])) ?? Number.NaN);
 }

@@ -41,24 +41,33 @@ export class Testbed {
     /** The destination that the source reaches over the link. */
     readonly far: Site,
     /** The destination that the source reaches directly. */
-    readonly near: Site,
+    private readonly direct: Site | undefined,
     readonly network: Network,
     private readonly closers: Closers,
   ) {}
 
-  static async start(closers: Closers): Promise<Testbed> {
+  get near(): Site {
+    if (this.direct === undefined) throw new Error('the testbed was started without the near cluster');
+    return this.direct;
+  }
+
+  static async start(closers: Closers, hasNear = true): Promise<Testbed> {
     const network = new Network();
     closers.push(() => network.stop());
     const { listener } = await freePorts('listener');
-    const brokers = await startBrokers(3, (i) => ({
+    const brokers = await startBrokers(hasNear ? 3 : 2, (i) => ({
       optimised: true,
       settings: SETTINGS,
       ...(i === 1 && { listeners: { [LISTENER]: listener } }),
     }));
     closers.push(() => brokers.stop());
-    const [a, b, c] = brokers.all as [Broker, Broker, Broker];
-    const sites = [await siteOf(a, network), await siteOf(b, network, listener), await siteOf(c, network)] as const;
-    closers.push(...sites.map((site) => () => site.client.close()));
+    const [a, b, c] = brokers.all as [Broker, Broker, Broker?];
+    const sites = [
+      await siteOf(a, network),
+      await siteOf(b, network, listener),
+      c && (await siteOf(c, network)),
+    ] as const;
+    closers.push(...sites.map((site) => async () => site?.client.close()));
     await registerDestinations(...sites);
     return new Testbed(...sites, network, closers);
   }
@@ -90,18 +99,22 @@ async function siteOf(broker: Broker, network: Network, serviceRelay?: number): 
 }
 
 /** Tells the broker of the source where its own replicator finds the destinations. */
-async function registerDestinations({ broker }: Site, far: Site, near: Site): Promise<void> {
+async function registerDestinations({ broker }: Site, far: Site, near: Site | undefined): Promise<void> {
   const relayed = (url: string) => url.replace(/\d+$/, String(far.routes[portOf(url)]));
   await rest(broker, 'PUT', `clusters/${far.name}`, {
     serviceUrl: relayed(far.broker.adminUrl),
     brokerServiceUrl: relayed(far.broker.serviceUrl),
     listenerName: LISTENER,
   });
-  await rest(broker, 'PUT', `clusters/${near.name}`, {
-    serviceUrl: near.broker.adminUrl,
-    brokerServiceUrl: near.broker.serviceUrl,
+  if (near !== undefined)
+    await rest(broker, 'PUT', `clusters/${near.name}`, {
+      serviceUrl: near.broker.adminUrl,
+      brokerServiceUrl: near.broker.serviceUrl,
+    });
+  await rest(broker, 'POST', 'tenants/public', {
+    adminRoles: [],
+    allowedClusters: [broker.name, far.name, ...(near ? [near.name] : [])],
   });
-  await rest(broker, 'POST', 'tenants/public', { adminRoles: [], allowedClusters: [broker.name, far.name, near.name] });
 }
 
 function portOf(url: string): number {

@@ -28,11 +28,15 @@ interface Wire {
   readonly oneWayMs: number;
   readonly isLikeTcp: boolean;
   carriedBytes: number;
+  sentAtMs(way: Way, bytes: number): number;
 }
 
 export class Link implements Wire {
   /** The bytes that all relays have delivered, in both ways. */
   carriedBytes = 0;
+  /** The bandwidth of each way. All connections share it, in one queue that drops nothing. */
+  bytesPerSecond = Number.POSITIVE_INFINITY;
+  private readonly freeAtMs = { out: 0, back: 0 };
   readonly isLikeTcp: boolean;
   private readonly servers: Server[] = [];
   private readonly streams = new Set<Stream>();
@@ -61,6 +65,17 @@ export class Link implements Wire {
     return (server.address() as AddressInfo).port;
   }
 
+  /** Queues bytes, and returns the time at which the last of them has left. */
+  sentAtMs(way: Way, bytes: number): number {
+    this.freeAtMs[way] = Math.max(performance.now(), this.freeAtMs[way]) + (1_000 * bytes) / this.bytesPerSecond;
+    return this.freeAtMs[way];
+  }
+
+  /** How long new bytes would wait for the bandwidth. */
+  get queuedMs(): number {
+    return Math.max(0, Math.max(this.freeAtMs.out, this.freeAtMs.back) - performance.now());
+  }
+
   fail(fault: LinkFault): void {
     this.fault = fault;
     if (fault.type === 'cut') for (const stream of this.streams) stream.reset();
@@ -79,7 +94,7 @@ export class Link implements Wire {
   private carry(way: Way, from: Socket, to: Socket): void {
     const faultType = () =>
       this.fault?.type !== 'cut' && this.fault?.ways.includes(way) ? this.fault.type : undefined;
-    const stream = new Stream(from, to, this, faultType);
+    const stream = new Stream(way, from, to, this, faultType);
     this.streams.add(stream);
     to.once('close', () => {
       if (!stream.hasGap) this.streams.delete(stream);
@@ -98,6 +113,7 @@ class Stream {
   private readonly openAtMs: number;
 
   constructor(
+    private readonly way: Way,
     private readonly from: Socket,
     private readonly to: Socket,
     private readonly wire: Wire,
@@ -122,7 +138,8 @@ class Stream {
   }
 
   private add(item: Buffer | 'end' | 'reset'): void {
-    this.queue.push({ dueMs: Math.max(performance.now(), this.openAtMs) + this.wire.oneWayMs, item });
+    const sentAtMs = this.wire.sentAtMs(this.way, typeof item === 'string' ? 0 : item.length);
+    this.queue.push({ dueMs: Math.max(sentAtMs, this.openAtMs) + this.wire.oneWayMs, item });
     if (typeof item !== 'string') this.windowBytes += item.length;
     if (this.windowBytes > WINDOW_BYTES) this.from.pause();
     if (this.timer === undefined) this.deliver();

@@ -14,7 +14,14 @@ it('the benchmark runs all parts by default', () => {
   expect([hasCrossing, delayRoundTripsMs]).toEqual([true, [80, 160]]);
 });
 
+it('a catch-up runs alone, with the sizes of its options', () => {
+  const { loads, thin, catchUps } = readOptions(['--only', 'move', '--topics', '1280', '--topic-mb', '2']);
+  expect([loads, thin]).toEqual([[], undefined]);
+  expect(catchUps).toMatchObject([{ kind: 'move', topics: 1_280, topicMb: 2, mbit: 100 }]);
+});
+
 it.each([
+  ['--topics 0', '--topics 0: must be an integer of 1..10000'],
   ['--only nothing', '--only nothing: expected a part of one of these names'],
   ['--rounds 0', '--rounds 0: must be an integer of 1..10000'],
   ['--mib 1.5', '--mib 1.5: must be an integer of 1..10000'],
