@@ -1,6 +1,7 @@
 /** The input of every command, and functions that open its configuration and its clusters. */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { MemoryBudget } from '../core/replication/index.js';
 import type { Call } from './arguments.js';
 import { Cluster } from './cluster.js';
 import { type Config, ConfigError, loadConfig } from './config/index.js';
@@ -39,6 +40,9 @@ export async function withClusters<T>(
   const config = readConfig(invocation);
   // A name of its own keeps the command from clashing with a running `isthmus run`.
   const clusters = openClusters({ ...config, name: `isthmus ${invocation.call.command} ${randomUUID()}` });
+  // Applications stand still while a switch or a cut-over reads, so only a comparison gives up speed for memory.
+  const memory = invocation.call.command === 'verify' ? new MemoryBudget(config.memory) : undefined;
+  for (const { client } of clusters.values()) client.memory = memory;
   try {
     return await work(config, clusters);
   } finally {

@@ -48,6 +48,7 @@ export class Program {
       },
       {
         ...settingsOf(config),
+        memoryBytes: config.memory,
         budget: config.budget,
         nearCluster: config.nearCluster,
         sleepAfterMs: config.sleepAfterSeconds && config.sleepAfterSeconds * 1_000,

@@ -5,6 +5,7 @@
 import type { Caps, LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { Layout } from '../core/layout/index.js';
+import type { MemoryBudget } from '../core/replication/index.js';
 import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
 import type { BrokerScaling } from './broker-scaling.js';
@@ -101,6 +102,8 @@ export interface SupervisedCluster {
   subscriptions?(topic: string): SubscriptionCluster;
   /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */
   operations?(clusters: readonly SupervisedCluster[]): Operations | undefined;
+  /** @internal Gives the supervisor's budget to an adapter that reads ahead. Called before any other method. */
+  useMemory?(memory: MemoryBudget): void;
   /** A namespace that is never replicated. */
   readonly stateNamespace?: string;
   /** Called when the supervisor begins to stop. Fails the pending calls if the cluster does not answer. */

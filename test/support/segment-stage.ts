@@ -395,6 +395,13 @@ export class Process {
     await this.tell({ type: 'read', readId: read.readId, ...brought });
   }
 
+  async deferRead(): Promise<void> {
+    const { read } = this;
+    if (read === undefined) throw new Error('no read is in progress');
+    this.read = undefined;
+    await this.tell({ type: 'readDeferred', readId: read.readId });
+  }
+
   /** Completes the pending read with a gap, which is a `certain` or a `possible` loss, or none. */
   async endReadInGap(upTo: SourcePosition, certainty: string | undefined): Promise<void> {
     const { read } = this;

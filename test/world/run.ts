@@ -2,6 +2,7 @@
 import type { SupervisorStatus } from '../../src/index.js';
 import { judgePauses } from './judges/commands.js';
 import { leftAfterEnd, leftovers, mayAwaitChunks } from './judges/leftovers.js';
+import { judgeMemory, unreturnedMemory } from './judges/memory.js';
 import { judgeMessages } from './judges/messages.js';
 import { STANDING, terminatedSegments, unfinishedWork } from './judges/progress.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
@@ -86,6 +87,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     // The manual: `status` shows the problems of all processes. One that is cut off from a cluster can still run other directions.
     ...unreportedLosses(world, all),
     ...(mayAwaitChunks(world) ? [] : leftovers(world, all)),
+    ...unreturnedMemory(world),
   ]);
   if (mayAwaitChunks(world)) await settle(world, ({ all }) => leftovers(world, all), CHUNK_WAIT_MS + SETTLE_MS);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
@@ -199,6 +201,7 @@ async function observe(world: World): Promise<Statuses> {
   for (const program of world.programs) {
     program.askStatus((status) => {
       world.report(judgeStatus(world, program.name, status));
+      world.report(judgeMemory(world, program, status));
       all.push(status);
       if (!world.broken.has(program.name)) healthy.push(status);
     });

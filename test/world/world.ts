@@ -47,7 +47,7 @@ export class World {
     readonly loop: Loop,
     readonly mix: Mix,
   ) {
-    this.network = new Network(loop, mix.latencyMs);
+    this.network = new Network(loop, mix.latencyMs, mix.bytesPerSecond);
     this.record = new Record(loop);
     this.product = new Product(loop, mix);
     this.cutovers = new Cutovers(this);

@@ -92,6 +92,7 @@ const FIXED = [
   'sleepAfterSeconds',
   'stateNamespace',
   'subscriptionPrefix',
+  'memory',
   'budget',
   'http',
 ] as const;

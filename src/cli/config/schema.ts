@@ -21,7 +21,7 @@ import {
   withoutScheme,
 } from './names.js';
 import { tokenSchema } from './secret-sources.js';
-import { BYTES, count, seconds } from './units.js';
+import { BYTES, count, MEMORY, seconds } from './units.js';
 import {
   choice,
   FLAG,
@@ -317,6 +317,9 @@ export function configSchema(surroundings: Surroundings) {
         'A topic sleeps after this time without a message, and the processes divide the topics. Use it above a few hundred topics',
       absent: 'all topics stay awake in all processes',
       example: '1m',
+    }),
+    memory: withDefault(one(MEMORY), '128MiB', {
+      about: 'The memory for the entries that a process reads ahead or has in flight, shared by all topics',
     }),
     budget: withDefault(BUDGET, null, {
       about: 'The limits for re-batching. Entries that are copied verbatim never wait for them',

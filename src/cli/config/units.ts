@@ -38,7 +38,11 @@ export function count(least = 1, most = Number.MAX_SAFE_INTEGER): Kind<number> {
   });
 }
 
-export const BYTES = whole('a size such as 1000000, 50MB or 16MiB', 1, Number.MAX_SAFE_INTEGER, (text) => {
+export const BYTES = whole('a size such as 1000000, 50MB or 16MiB', 1, Number.MAX_SAFE_INTEGER, bytesIn);
+/** The least size catches a forgotten unit. */
+export const MEMORY = whole('a size from 1MiB, such as 128MiB or 1GiB', 1024 * 1024, Number.MAX_SAFE_INTEGER, bytesIn);
+
+function bytesIn(text: string): number | Unfit {
   const [, digits, unit = '?'] = WITH_UNIT.exec(text) ?? [];
   if (/^B?$/.test(unit)) return numberIn(digits);
   const [, prefix = '', isBinary, byte] = /^([KMGT])(I)?(B)?$/.exec(unit.toUpperCase()) ?? [];
@@ -49,7 +53,7 @@ export const BYTES = whole('a size such as 1000000, 50MB or 16MiB', 1, Number.MA
   }
   const bytes = numberIn(digits) * (isBinary === undefined ? 1000 : 1024) ** ('KMGT'.indexOf(prefix) + 1);
   return Math.round(bytes);
-});
+}
 
 const UNITS_MS: readonly (readonly [RegExp, number])[] = [
   [/^(ms|milliseconds?)$/i, 1],

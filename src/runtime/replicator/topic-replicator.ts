@@ -132,6 +132,8 @@ export class TopicReplicator implements Run {
       slowPath,
       threads: ports.threads,
       rate,
+      memory: ports.memory,
+      link: ports.link,
       clock,
       random: this.host.random,
       options,

@@ -3,6 +3,7 @@ import type { SegmentIdentity } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import type {
+  MemoryBudget,
   ReplicatorCounters,
   SegmentNotice,
   SegmentOptions,
@@ -20,6 +21,7 @@ import type {
 } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
 import type { SegmentStatus } from '../segment/driver.js';
+import type { Link } from '../segment/link.js';
 import type { SharedLimit } from '../shared-limit.js';
 
 /** What a replicator needs from its host: the topic to read, the topic to write, and a store for its progress. */
@@ -35,6 +37,10 @@ export interface ReplicatorPorts {
   readonly threads?: DivisionThreads | undefined;
   /** Limits the send rate to the remote cluster. All replicators to that cluster can share one limit. Default: no limit. */
   readonly rate?: SharedLimit;
+  /** @internal */
+  readonly memory?: MemoryBudget | undefined;
+  /** @internal */
+  readonly link?: Link | undefined;
   /** The clock for timers and timestamps; default: the system clock. */
   readonly clock?: Clock;
   /** The source of random numbers; default: `Math.random`. */

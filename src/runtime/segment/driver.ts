@@ -6,8 +6,10 @@
 import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
 import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
+import { BEHIND_MS } from '../../core/health/index.js';
 import {
   isOnlyProgress,
+  type MemoryBudget,
   type ReplicatorCounters,
   readFromOf,
   type SegmentEffect,
@@ -31,6 +33,7 @@ import { sharedPosition } from '../step-backs/shared-notes.js';
 import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
+import type { Link } from './link.js';
 import { type PermitContext, Permits } from './permits.js';
 import { SegmentProducers } from './producers.js';
 import { SegmentReads } from './reads.js';
@@ -40,6 +43,8 @@ import { watchingSeals } from './undone-seals.js';
 export interface SegmentContext extends SearchContext, PermitContext, Omit<CheckerContext, 'options'> {
   readonly schemas: SchemaTranslator | undefined;
   readonly rate: SharedLimit | undefined;
+  readonly memory: MemoryBudget | undefined;
+  readonly link: Link | undefined;
   readonly counters: ReplicatorCounters;
   readonly chunkTurns: ChunkTurns;
   readonly random: Random;
@@ -146,6 +151,7 @@ export class SegmentDriver {
       { clock, random },
       context.chunkTurns,
       (laneId, result) => this.dispatch({ type: 'result', laneId, result }),
+      context.link && { link: context.link, isUpToDate: () => (this.status().lagMs ?? 0) <= BEHIND_MS },
     );
     this.backlog = new BacklogWatch(source, clock, {
       segmentId: segment.segmentId,
@@ -169,6 +175,7 @@ export class SegmentDriver {
       checker: this.checker,
       backlog: this.backlog,
       latestRecord: () => this.latestRecord,
+      isForNew: (readId) => this.machine.reads.isForNew(readId),
       settled: () => this.machine.report().settled,
       onOutcome: (failure) => this.noteOutcome('read', failure),
       onPassed: () => context.notice(segment.segmentId, { type: 'gapPassed' }),
@@ -259,6 +266,7 @@ export class SegmentDriver {
     const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
+    const limitedBy = this.limitedBy(report.waitingFor);
     return {
       // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
       segmentId,
@@ -266,9 +274,16 @@ export class SegmentDriver {
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
       ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),
       ...(failure === undefined ? {} : { failure }),
+      ...(limitedBy === undefined ? {} : { limitedBy }),
       ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
       ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
     };
+  }
+
+  private limitedBy(wait: SegmentReport['waitingFor']): SegmentStatus['limitedBy'] {
+    if (wait.for !== 'results') return undefined;
+    if (this.producers.isLimitedByLink) return 'link';
+    return this.machine.reads.isDeferred && this.reads.isMoving && !this.context.link?.isFull ? 'memory' : undefined;
   }
 
   /**
@@ -362,6 +377,7 @@ export class SegmentDriver {
           this.machine.tell(told, nowMs, timeOfDayMs);
         }
         const effects = this.machine.flush();
+        this.reads.holds(this.machine.reads.usedBytes, nowMs);
         if (trace !== undefined) for (const effect of effects) trace.effect(effect);
         for (const effect of effects) this.perform(effect);
         if (this.events.length > 0 && clock.now() > untilMs) {
@@ -426,7 +442,7 @@ export class SegmentDriver {
     this.ending.abort(ABORTED);
     this.backlog.forget();
     this.timer.clear();
-    this.reads.cancel();
+    this.reads.close();
     this.permits.release();
     void this.producers.closeAll().then(() => this.end.resolve(end));
   }

@@ -1,6 +1,8 @@
 import type { Codecs } from '../../core/entry/index.js';
+import type { MemoryBudget } from '../../core/replication/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
+import type { Link } from '../segment/link.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { Admission } from './admission.js';
 import type { Place, SupervisorEvent, SupervisorOptions } from './types.js';
@@ -16,6 +18,9 @@ export interface Context {
   readonly threads?: DivisionThreads | undefined;
   /** The rate limit of each destination cluster. */
   readonly rates: ReadonlyMap<string, SharedLimit>;
+  /** The link to each destination cluster. */
+  readonly links: ReadonlyMap<string, Link>;
+  readonly memory: MemoryBudget;
   readonly clusters: ReadonlyMap<string, SupervisedCluster>;
   /** The clusters whose topics start in turns, by name. */
   readonly admissions: ReadonlyMap<string, Admission>;

@@ -4,6 +4,7 @@
  */
 import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf } from '../../core/errors.js';
+import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index.js';
 import { followsPolicies } from '../../core/selection/index.js';
 import {
   defaultCodecs,
@@ -17,6 +18,7 @@ import {
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { DivisionThreads } from '../division/threads.js';
 import { createExchangeHandler } from '../exchange.js';
+import { Link } from '../segment/link.js';
 import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
@@ -87,9 +89,11 @@ class RunningSupervisor implements Supervisor {
     const selection = selectionOf(options, this.clusters);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
     checkSleep(options.sleepAfterMs, clusters);
+    const memory = new MemoryBudget(checkInteger('memoryBytes', options.memoryBytes ?? DEFAULT_MEMORY_BYTES, 1));
     this.slowPath = new SharedLimit(options.budget ?? {}, clock);
     this.rates = new Map(clusters.map(({ name }) => [name, new SharedLimit({}, clock)]));
     this.limitRates(options);
+    for (const cluster of clusters) cluster.useMemory?.(memory);
     let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(options.codecs);
     // A test with its own clock must not depend on the timing of threads.
     const usesThreads = options.codecs === undefined && clock === systemClock;
@@ -102,6 +106,8 @@ class RunningSupervisor implements Supervisor {
       slowPath: this.slowPath,
       threads: usesThreads ? DivisionThreads.open((error) => process.emitWarning(messageOf(error))) : undefined,
       rates: this.rates,
+      links: new Map(clusters.map(({ name }) => [name, new Link(clock)])),
+      memory,
       admissions: admissionsOf(clusters, clock),
       topicCount: () => this.topics.byName.size,
       codecs: () => (codecs ??= defaultCodecs()),

@@ -67,6 +67,11 @@ export interface SupervisorOptions extends SupervisorSettings {
   readonly sleepAfterMs?: number | undefined;
   /** The limit on re-batching, shared by all topics. Default: none. */
   readonly budget?: RateLimitSettings;
+  /**
+   * The memory for the entries that are read ahead, wait or are in flight, shared by all topics; default 128 MiB. Beyond it, each
+   * segment and each reader of a Pulsar cluster may hold one entry.
+   */
+  readonly memoryBytes?: number | undefined;
   /** Options for every replicator. Here, `stopTimeoutMs` is 10,000 by default. */
   readonly replicator?: Omit<
     ReplicatorOptions,

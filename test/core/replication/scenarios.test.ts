@@ -284,6 +284,7 @@ class Story {
         if (first === 'shared') return this.process.written(undefined, true);
         return this.process.written(first === '' ? undefined : 'the story says so');
       case 'read':
+        if (first === 'deferred') return this.process.deferRead();
         if (first === 'gap') return this.process.endReadInGap(parseSourcePosition(second), words[2]);
         return this.process.endRead(first === '' ? undefined : 'the story says so');
       case 'granted':

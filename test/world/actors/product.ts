@@ -55,11 +55,11 @@ export class Product {
   }
 
   supervisor(process: string, connections = this.connect(process)): Supervisor {
-    const { clusters, processes, hasNearClusters, sleepAfterMs } = this.mix;
+    const { clusters, processes, hasNearClusters, sleepAfterMs, memoryBytes } = this.mix;
     const nearCluster = hasNearClusters ? clusters[processes.indexOf(process) % clusters.length] : undefined;
     return createSupervisor(
       { clusters: Array.from(connections.values(), (one) => supervisedCluster(one)) },
-      { codecs: CODECS, sleepAfterMs, nearCluster, ...this.settings() },
+      { codecs: CODECS, sleepAfterMs, nearCluster, memoryBytes, ...this.settings() },
     );
   }
 

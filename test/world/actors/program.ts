@@ -14,6 +14,7 @@ export class Program {
   readonly endedAtMs: number[] = [];
   private process: Process | undefined;
   private supervisor: Supervisor | undefined;
+  private connections: Connections | undefined;
   private isHungForEver = false;
 
   constructor(
@@ -22,6 +23,12 @@ export class Program {
     readonly name: string,
   ) {}
 
+  /** What the memory budget of the running process counts. All its clusters share that budget. */
+  get heldBytes(): number {
+    const [cluster] = this.connections?.values() ?? [];
+    return cluster?.client.memory?.heldBytes ?? 0;
+  }
+
   start(): void {
     const { loop, name } = this;
     if (this.isHungForEver) return;
@@ -29,6 +36,7 @@ export class Program {
     this.process = new Process(loop, name);
     this.process.after(0, () => {
       const connections = this.product.connect(name);
+      this.connections = connections;
       this.supervisor = this.product.supervisor(name, connections);
       void this.follow(this.supervisor, connections);
       this.supervisor.start();
@@ -41,6 +49,7 @@ export class Program {
     if (process === undefined || this.isHungForEver) return;
     this.process = undefined;
     this.supervisor = undefined;
+    this.connections = undefined;
     const end = () => {
       if (process.state === 'dead') return;
       loop.trace(() => `${this.name} has ended`);

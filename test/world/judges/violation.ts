@@ -45,6 +45,8 @@ export type Rule =
   | 'progress: problem stays'
   | 'leftovers: backlog'
   | 'leftovers: after the end'
+  | 'memory: over the budget'
+  | 'memory: not returned'
   | 'crash';
 
 export interface Violation {

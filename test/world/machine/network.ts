@@ -42,9 +42,10 @@ export class Pipe {
     private readonly receiver: Process | undefined,
   ) {}
 
-  send(deliver: () => void): void {
-    const { loop } = this.route;
-    this.queue.push({ atMs: loop.nowMs + this.route.delayMs(), deliver });
+  send(deliver: () => void, bytes = 0): void {
+    const { route } = this;
+    const leavesAtMs = this.receiver === undefined ? route.transmit(bytes) : route.loop.nowMs;
+    this.queue.push({ atMs: leavesAtMs + route.delayMs(), deliver });
     this.schedule();
   }
 
@@ -78,17 +79,26 @@ export class Route {
   /** The longest usual delay. */
   latencyMs: number;
   private blocks = 0;
+  private freeAtMs = 0;
 
   constructor(
     readonly loop: Loop,
     private readonly dice: Dice,
     latencyMs: number,
+    /** The bandwidth towards the server. All connections wait in one queue for it. */
+    private readonly bytesPerSecond: number,
   ) {
     this.latencyMs = latencyMs;
   }
 
   get isBlocked(): boolean {
     return this.blocks > 0;
+  }
+
+  /** Returns the time at which bytes for the server have left the queue. */
+  transmit(bytes: number): number {
+    this.freeAtMs = Math.max(this.freeAtMs, this.loop.nowMs) + (1_000 * bytes) / this.bytesPerSecond;
+    return Math.floor(this.freeAtMs);
   }
 
   /** A few packets take much longer, so that connections overtake each other. */
@@ -118,6 +128,7 @@ export class Network {
   constructor(
     private readonly loop: Loop,
     private readonly latencyMs: number,
+    private readonly bytesPerSecond = Number.POSITIVE_INFINITY,
   ) {}
 
   add(server: Server): void {
@@ -133,7 +144,8 @@ export class Network {
 
   route(process: string, server: string): Route {
     const key = `route ${process} ${server}`;
-    const route = this.routes.get(key) ?? new Route(this.loop, new Dice(this.loop.seed, key), this.latencyMs);
+    const route =
+      this.routes.get(key) ?? new Route(this.loop, new Dice(this.loop.seed, key), this.latencyMs, this.bytesPerSecond);
     this.routes.set(key, route);
     return route;
   }

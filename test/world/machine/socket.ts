@@ -41,7 +41,7 @@ export class SimulatedSocket extends EventEmitter {
   uncork(): void {}
 
   write(bytes: Uint8Array): void {
-    if (!this.isClosed) this.up.send(() => this.server?.onBytes(bytes));
+    if (!this.isClosed) this.up.send(() => this.server?.onBytes(bytes), bytes.length);
   }
 
   readonly destroy = (): void => {

@@ -28,6 +28,10 @@ export interface Mix {
   readonly policies: Policies;
   readonly broker: BrokerSettings;
   readonly latencyMs: number;
+  /** The bandwidth from each process to each cluster. Default: no limit. */
+  readonly bytesPerSecond?: number;
+  /** The memory budget of each process. Default: that of the product. */
+  readonly memoryBytes?: number;
   /** If true, the topics have a past when isthmus first starts. It is ignored in a world that can lose messages. */
   readonly startsLate: boolean;
   /** If true, a producer repeats an entry until the broker takes it. Otherwise, it gives the entry up. */

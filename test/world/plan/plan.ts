@@ -6,6 +6,7 @@ import { uses, withFeatures } from './features.js';
 import type { Happening, Kind } from './happening.js';
 import { LOSSES, mayLose } from './losses.js';
 import { drawMix, forStory, type Mix, withMove } from './mix.js';
+import { withShortage } from './shortage.js';
 import { drawStory } from './story.js';
 import { WORK } from './work.js';
 
@@ -25,7 +26,8 @@ const MOVE_EVERY = 5;
 export function drawPlan(seed: number): Plan {
   const whole = drawMix(new Dice(seed, 'mix'));
   const usual = isStory(seed) ? forStory(whole, new Dice(seed, 'small')) : whole;
-  const mix = withFeatures(seed, seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual);
+  const ample = withFeatures(seed, seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual);
+  const mix = withShortage(seed, ample);
   if (isStory(seed)) return { seed, mix, happenings: drawStory(seed, mix) };
   const dice = new Dice(seed, 'manner');
   const manner = { lengthMs: dice.span(30_000, 240_000), triggers: [dice.pick(STEPS), dice.pick(STEPS)] };

@@ -70,6 +70,9 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     },
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
+    useMemory(memory) {
+      client.memory = memory;
+    },
     isBusy: () => admin.isBusy,
     watchIdle: (topic, { destinations, onChange }) =>
       idle.watch(topic, destinations.flatMap((one) => CONNECTIONS.get(one) ?? []).slice(), onChange),

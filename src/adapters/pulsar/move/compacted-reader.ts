@@ -1,19 +1,19 @@
 /** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
 
-import { countMessages, isAfter, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
 import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { entryAt, newReaderName, readerStart } from '../reading/index.js';
+import { entryAt, newReaderName, Prefetch, ReaderMemory, readerStart } from '../reading/index.js';
 
-/** The reader asks for about this many bytes at once, judged by the size of the last entry. */
+/** The reader asks for about this many bytes at once, if the memory budget allows it. */
 const PREFETCH_BYTES = 4 * 1024 * 1024;
-const PERMITS = { first: 8, max: 10_000 };
+const MAX_PERMITS = 10_000;
 const POLL_MS = 100;
 
 interface ReaderOptions {
-  readonly client: Pick<PulsarClient, 'subscribe'>;
+  readonly client: Pick<PulsarClient, 'subscribe' | 'memory'>;
   readonly topic: string;
   /** The name prefix of the temporary subscription. */
   readonly name: string;
@@ -23,10 +23,9 @@ interface ReaderOptions {
 
 /** Reads once, from one position on. It acknowledges nothing, because that could move it to the first entry of the log. */
 export class CompactedReader {
-  private buffer: StoredEntry[] = [];
+  private readonly memory: ReaderMemory | undefined;
+  private readonly buffer: Prefetch;
   private newest: SourcePosition | undefined;
-  private permits = 0;
-  private wanted = PERMITS.first;
   private failure: string | undefined;
   private readonly changed = new Notifier();
   private readonly consumer: Promise<Consumer>;
@@ -37,6 +36,8 @@ export class CompactedReader {
     public at: SourcePosition | undefined,
   ) {
     this.newest = at;
+    this.memory = options.client.memory && new ReaderMemory(options.client.memory, systemClock);
+    this.buffer = new Prefetch(PREFETCH_BYTES, undefined, 0, this.memory);
     this.consumer = this.subscribe();
   }
 
@@ -44,24 +45,24 @@ export class CompactedReader {
   async read({ signal, ...limits }: ReadLimits & { readonly signal: AbortSignal }): Promise<readonly StoredEntry[]> {
     const { topic, end } = this.options;
     const [consumer, codecs] = await Promise.all([this.consumer, defaultCodecs()]);
-    while (this.buffer.length === 0 && isAfter(end, this.newest)) {
+    while (this.buffer.isEmpty && isAfter(end, this.newest)) {
       if (this.failure !== undefined) throw new Error(`reading the compacted view of ${topic}: ${this.failure}`);
-      if (this.permits <= 0) {
-        consumer.flow(this.wanted - this.permits);
-        this.permits = this.wanted;
-      }
+      this.buffer.isAwaited = true;
+      const permits = this.buffer.grant(MAX_PERMITS);
+      if (permits > 0) consumer.flow(permits);
       await this.changed.changedWithin(systemClock, POLL_MS, signal);
       // Let more entries arrive, because each read has its cost.
       await new Promise<void>(onNextTurn);
-      if (this.buffer.length === 0 && (await this.hasAll(consumer))) break;
+      if (this.buffer.isEmpty && (await this.hasAll(consumer))) break;
     }
     signal.throwIfAborted();
-    const entries = this.buffer.splice(0, firstEntries(this.buffer, limits).length);
+    const entries = this.buffer.take(firstEntries(this.buffer.entries, limits).length);
     this.at = entries.at(-1)?.position ?? this.at;
     return entries.map(({ position, bytes }) => ({ position, bytes: withoutCompactedOut(bytes, codecs) }));
   }
 
   async close(): Promise<void> {
+    this.memory?.close();
     await (await this.consumer.catch(() => undefined))?.close();
   }
 
@@ -85,13 +86,10 @@ export class CompactedReader {
       },
       {
         onEntry: ({ ledgerId, entryId, bytes }) => {
-          const [position, messages] = [{ ledgerId, entryId }, countMessages(bytes)];
-          this.permits -= messages;
-          this.wanted = Math.min(PERMITS.max, Math.ceil((PREFETCH_BYTES * messages) / bytes.length), 2 * this.wanted);
-          if (isAfter(position, this.newest)) {
-            this.newest = position;
-            if (!isAfter(position, end)) this.buffer.push({ position, bytes });
-          }
+          const position = { ledgerId, entryId };
+          const isNew = isAfter(position, this.newest);
+          if (isNew) this.newest = position;
+          this.buffer.receive({ position, bytes }, isNew && !isAfter(position, end));
           this.changed.wake();
         },
         onClosed: (closed) => {

@@ -14,7 +14,7 @@ export interface CompactedPartition {
 }
 
 interface CompactedSourceOptions {
-  readonly client: Pick<PulsarClient, 'subscribe'>;
+  readonly client: Pick<PulsarClient, 'subscribe' | 'memory'>;
   readonly cursors: Pick<CursorStore, 'load'>;
   readonly readerName: string;
   readonly partitions: ReadonlyMap<number, CompactedPartition>;

@@ -138,11 +138,12 @@ class ConnectedConsumer extends TopicEndpoint<ConsumerEvents> implements Consume
   }
 
   /**
-   * Copies an entry out of the shared receive buffer if this consumer gets less than a quarter of the connection's traffic.
-   * Otherwise, a few small queued entries could keep gigabytes of receive buffers from being garbage-collected.
+   * Copies an entry out of the receive buffer, unless the entries of this consumer fill most of it. Otherwise, a few queued entries
+   * could keep many times their size from being garbage-collected.
    */
   private retain(bytes: Uint8Array): Uint8Array {
     const { buffer } = bytes;
+    if (this.connection.users > 1) return bytes.length > (buffer.byteLength * 3) / 4 ? bytes : bytes.slice();
     this.bytesSinceRetained += bytes.length;
     if (this.retained.has(buffer)) return bytes;
     if (this.bytesSinceRetained < buffer.byteLength / 4) return bytes.slice();

@@ -6,6 +6,7 @@
  */
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import type { Segment } from '../../../core/layout/index.js';
+import type { MemoryBudget } from '../../../core/replication/index.js';
 import type { Clock } from '../../../ports/index.js';
 
 /** Error codes of the broker that callers may need to distinguish. */
@@ -401,6 +402,8 @@ export interface PulsarClient {
   lostConnections?(): number;
   /** @internal The topics for which a request keeps failing, also on a new connection. */
   stuckTopics?(): readonly StuckTopic[];
+  /** @internal The budget on which the readers of this client draw. */
+  memory?: MemoryBudget | undefined;
   /** Ends all connections immediately, with the reason `closedHere`. The client cannot be used afterwards. */
   close(): Promise<void>;
 }

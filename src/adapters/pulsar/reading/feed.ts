@@ -7,6 +7,7 @@ import { backoffMs } from '../../../core/backoff.js';
 import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, publishTimeOf, type SourceGap } from '../../../core/replication/index.js';
 import {
+  after as afterMs,
   Notifier,
   onNextTurn,
   orAborted,
@@ -23,6 +24,7 @@ import { boundAt, entryAt, isNext, LATEST, readerStart } from './positions.js';
 import { Prefetch } from './prefetch.js';
 import { lastOfLedger } from './probes.js';
 import { ReaderDoubts } from './reader-doubts.js';
+import { ReaderMemory } from './reader-memory.js';
 import { newReaderName } from './reader-name.js';
 import { SealedEnd } from './sealed-end.js';
 
@@ -33,6 +35,8 @@ const MARKER_POLLS = 6;
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;
 const PATIENCE_MS = 15_000;
+/** The budget can recall entries that no read has taken for this time, in milliseconds. */
+const RECALL_MS = 10_000;
 
 export class Feed {
   /** The position of the last received entry. Before the first one arrives, the start position of the reader. */
@@ -42,6 +46,10 @@ export class Feed {
   /** The position up to which entries were returned to the caller. The prefetch buffer starts after it. */
   private at: SourcePosition | undefined;
   private readonly buffer: Prefetch;
+  private readonly memory: ReaderMemory | undefined;
+  /** True if the reader was closed to save memory. The next read opens another one. */
+  private isShed = false;
+  private cancelRecall: (() => void) | undefined;
   private readonly paced: PacedFlow | undefined;
   private mayHaveEnded = false;
   /** The position of the last entry returned to the caller; undefined once it is acknowledged. */
@@ -67,7 +75,8 @@ export class Feed {
     private readonly gapFinder?: GapFinder,
   ) {
     this.end = new SealedEnd(options, this.closing.signal);
-    this.buffer = new Prefetch(options.bufferBytes, options.bufferRatio, options.entryOverhead);
+    this.memory = options.client.memory && new ReaderMemory(options.client.memory, options.clock);
+    this.buffer = new Prefetch(options.bufferBytes, options.bufferRatio, options.entryOverhead, this.memory);
     this.paced = options.pace && new PacedFlow(options.pace, options.clock, options.maxPermits);
     this.patienceMs = options.patienceMs ?? PATIENCE_MS;
   }
@@ -75,7 +84,7 @@ export class Feed {
   /** True if a reader was opened, has returned all that it received, and had flow permits for more. */
   get isCaughtUp(): boolean {
     const isWaiting = this.buffer.isEmpty && !this.doubts.wasFull(this.at) && !this.doubts.isMoved;
-    return this.reader !== undefined && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
+    return this.reader !== undefined && !this.isShed && isWaiting && (this.gap?.held ?? 'nothing') === 'nothing';
   }
 
   /** True if the reader is open, has nothing to report, and has returned no entry or gap after a position. */
@@ -150,6 +159,7 @@ export class Feed {
     // If a read is in progress, let that read open the segment's reader. Waiting for the read to finish could take long.
     if (this.reads.size === 0 && !this.closing.signal.aborted) await this.prepareForMarkers(settled);
     if (this.reader === undefined || isAfter(this.newest, settled)) return undefined;
+    this.demand();
     const { reader } = this;
     const passed = this.end.reached ?? (await this.cursor());
     // If the reader's position advanced although no entry arrived, the broker skipped markers, or has moved the reader.
@@ -174,6 +184,8 @@ export class Feed {
 
   async close(): Promise<void> {
     this.closing.abort(new Error('the segment was released'));
+    this.cancelRecall?.();
+    this.memory?.close();
     await this.reader?.close();
   }
 
@@ -190,7 +202,7 @@ export class Feed {
     await this.standAt(after);
     for (let polls = 0; ; polls++) {
       signal.throwIfAborted();
-      if (this.doubts.isMoved) await this.open(this.at);
+      if (this.doubts.isMoved || (this.isShed && this.buffer.isEmpty)) await this.open(this.at);
       const { gap } = this;
       if (gap !== undefined) {
         this.gap = undefined;
@@ -204,6 +216,7 @@ export class Feed {
         continue;
       }
       if (this.failure !== undefined) throw new Error(this.failure);
+      this.demand();
       if (this.at !== undefined && this.doubts.wasFull(this.at)) {
         if (!this.doubts.isNew) await this.wasMoved(this.at, LATEST);
         this.doubts.fullAt.delete(this.at);
@@ -273,6 +286,7 @@ export class Feed {
     if (!isAfter(this.gap?.upTo, after)) this.gap = undefined;
     const kept = this.buffer.entries.findIndex(({ position }) => isAfter(position, after));
     this.drop(kept < 0 ? this.buffer.entries.length : kept);
+    this.demand();
   }
 
   private async open(after: SourcePosition | undefined): Promise<void> {
@@ -284,6 +298,7 @@ export class Feed {
     this.mayHaveEnded = false;
     this.unacknowledged = undefined;
     this.failure = undefined;
+    this.isShed = false;
     this.gap = undefined;
     this.end.reached = undefined;
     this.doubts.opened();
@@ -322,20 +337,38 @@ export class Feed {
   private receive({ ledgerId, entryId, bytes }: ReceivedEntry): void {
     const position = { ledgerId, entryId };
     const isWanted = isAfter(position, this.at);
+    // A new reader can miss deleted entries, so only a feed that finds gaps gives its reader up for the budget.
+    if (this.gapFinder !== undefined && this.memory?.cover() === false) return this.shed();
     const hasRoom = this.buffer.receive({ position, bytes }, isWanted);
     this.paced?.received(bytes);
     // An entry that is not wanted can have used the last permit.
     if (this.paced !== undefined) this.changed.wake();
     if (isWanted) this.arrived(position);
     else this.reader?.ack('cumulative', [position]);
-    if (hasRoom) {
-      this.grant();
-      if (!this.buffer.hasPermits && this.gapFinder !== undefined) this.doubts.fullAt.add(position);
-      return;
-    }
-    // The prefetch buffer is overfull. Flow permits cannot be revoked, so close the reader; the next read opens a new one.
+    if (!hasRoom) return this.shed();
+    this.grant();
+    if (this.gapFinder === undefined) return;
+    if (!this.buffer.hasPermits) this.doubts.fullAt.add(position);
+    this.watchRecall();
+  }
+
+  /** Closes the reader of an overfull buffer, because flow permits cannot be revoked. */
+  private shed(): void {
+    this.isShed = true;
     this.failure = `reading ${this.options.topic}: the buffer is full`;
     void this.reader?.close();
+  }
+
+  /** Drops the entries of a segment that stands still, if other segments need the memory. */
+  private watchRecall(): void {
+    const { memory, at } = this;
+    if (memory === undefined || this.cancelRecall !== undefined || this.buffer.entries.length < 2) return;
+    this.cancelRecall = afterMs(this.options.clock, RECALL_MS, () => {
+      this.cancelRecall = undefined;
+      if (this.at !== at || this.reads.size > 0 || !memory.isRecalled) return this.watchRecall();
+      this.shed();
+      this.buffer.clear();
+    });
   }
 
   private arrived(position: SourcePosition): void {
@@ -439,6 +472,12 @@ export class Feed {
   private acknowledge(): void {
     if (this.unacknowledged !== undefined) this.reader?.ack('cumulative', [this.unacknowledged]);
     this.unacknowledged = undefined;
+  }
+
+  /** Makes sure that an empty buffer has a permit. Without one, the broker passes no marker either. */
+  private demand(): void {
+    this.buffer.isAwaited = true;
+    if (!this.buffer.hasPermits) this.grant();
   }
 
   private grant(): void {

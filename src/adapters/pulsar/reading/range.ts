@@ -8,6 +8,7 @@ import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
 import type { FeedOptions, Read } from './feed-types.js';
+import { ENTRY_OVERHEAD } from './reader-memory.js';
 
 /** Reports a stalled read-back: the broker has stopped delivering entries before the end of the requested range. */
 export interface ReadBackWait {
@@ -35,8 +36,6 @@ type Range = Parameters<RemoteTopic['readBack']>[1];
 /** Prefetch limits of a read-back. */
 const BUFFER_BYTES = 8 * 1024 * 1024;
 const READ_ENTRIES = 1_000;
-/** The objects of a waiting entry take about this many bytes, which is more than a small message does. */
-const ENTRY_OVERHEAD = 400;
 /** The read-backs of a client share this many buffers, and each gets at least a fixed fraction of one. */
 const SHARED = { buffers: 3, leastRatio: 1 / 64 };
 const RUNNING = new WeakMap<PulsarClient, { count: number }>();

@@ -13,7 +13,7 @@ type ReadingOptions = Pick<ResolvedOptions, 'windowBytes' | 'maxReadEntries' | '
 type ReadRequest = Omit<Extract<SegmentEffect, { type: 'read' }>, 'type'>;
 
 /** The estimated memory overhead per buffered entry, in bytes. */
-const RECORD_BYTES = 1_024;
+export const RECORD_BYTES = 1_024;
 /** The lower bound of the adaptive read-ahead limit, in bytes. It absorbs short stalls of either cluster. */
 const LEAST_WINDOW_BYTES = 8 * 1024 * 1024;
 
@@ -27,6 +27,8 @@ export class Reading {
   /** The first entry to re-read from the source: its index in the read-ahead buffer, and the position of its predecessor. */
   private wanted: { readonly index: number; readonly after: SourcePosition | undefined } | undefined;
   private failures = 0;
+  /** After a deferred read, new entries are read again when no more than these bytes are in use. */
+  private resumeAtBytes: number | undefined;
   /** The current read-ahead limit in bytes, including the memory overhead of each entry. */
   private limitBytes: number;
   /** The latency measurement in progress: the time from reading a group of entries until all of them are settled. */
@@ -51,6 +53,10 @@ export class Reading {
     return this.out !== undefined && this.out.from === undefined;
   }
 
+  get isDeferred(): boolean {
+    return this.resumeAtBytes !== undefined;
+  }
+
   want(index: number, after: SourcePosition | undefined): void {
     if (this.wanted?.index === index) return;
     this.wanted = { index, after };
@@ -68,7 +74,8 @@ export class Reading {
     if (wanted !== undefined) {
       return this.issue(wanted.index, wanted.after, Math.min(maxReadEntries, window.end - wanted.index), windowBytes);
     }
-    if (this.ended) return undefined;
+    if (this.ended || this.usedBytes > (this.resumeAtBytes ?? Number.POSITIVE_INFINITY)) return undefined;
+    this.resumeAtBytes = undefined;
     const bytes = limitBytes - this.usedBytes;
     // Small reads cost as much as large ones, so wait until an eighth of the read-ahead buffer is free.
     if (bytes < limitBytes / 8 && window.unsettledEntries > 0) return undefined;
@@ -83,7 +90,7 @@ export class Reading {
     return this.out?.readId === readId && this.out.from === undefined;
   }
 
-  private get usedBytes(): number {
+  get usedBytes(): number {
     return this.window.unsettledBytes + this.window.unsettledEntries * RECORD_BYTES;
   }
 
@@ -175,6 +182,12 @@ export class Reading {
       if (record.needsPlan && record.bytes === undefined) gone.push(record);
     }
     return gone;
+  }
+
+  deferred(readId: number): void {
+    if (!this.isForNew(readId)) return;
+    this.out = undefined;
+    this.resumeAtBytes = (this.usedBytes * 7) / 8;
   }
 
   failed(readId: number, reason: string, retryAt: (failures: number) => number): void {

@@ -52,7 +52,8 @@ export interface SegmentOptions {
   readonly translateSchemas?: boolean | undefined;
   /**
    * The maximum bytes of unsettled entries buffered in memory; default 64 MiB. The buffer grows beyond 8 MiB only if the remote's
-   * latency would otherwise limit throughput. A single entry larger than the limit is still replicated.
+   * latency would otherwise limit throughput. A single entry larger than the limit is still replicated. A supervisor also limits
+   * the sum of all segments, see `memoryBytes`.
    */
   readonly windowBytes?: number | undefined;
   /**
@@ -165,6 +166,8 @@ export type SegmentEvent =
       readonly gap?: { readonly upTo: SourcePosition; readonly loss?: SourceLoss | undefined } | undefined;
     }
   | { readonly type: 'readFailed'; readonly readId: number; readonly reason: string }
+  /** Answers a read of new entries for which the memory is short. It is repeated when some entries are settled. */
+  | { readonly type: 'readDeferred'; readonly readId: number }
   | {
       readonly type: 'opened';
       readonly laneId: number;

@@ -98,6 +98,11 @@ export class SegmentReplicator {
     return this.state.cursor.sharing;
   }
 
+  /** @internal */
+  get reads(): Pick<Reading, 'usedBytes' | 'isDeferred' | 'isForNew'> {
+    return this.reading;
+  }
+
   flush(): readonly SegmentEffect[] {
     if (this.hasNews && !this.isAtRest) this.advance();
     this.hasNews = false;
@@ -134,6 +139,8 @@ export class SegmentReplicator {
       case 'readFailed':
         this.chunking.waitAgain();
         return this.reading.failed(event.readId, event.reason, this.state.retryAt);
+      case 'readDeferred':
+        return this.reading.deferred(event.readId);
       case 'opened':
         return this.lanes.opened(event);
       case 'found':

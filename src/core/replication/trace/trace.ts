@@ -117,6 +117,8 @@ export class SegmentTrace implements Wording {
         ];
       case 'readFailed':
         return ['> read fails'];
+      case 'readDeferred':
+        return ['> read deferred'];
       case 'found': {
         const copies = this.found.get(event.segmentId) ?? [];
         for (const copy of event.copies) copies.push(copy);

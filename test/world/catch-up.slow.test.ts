@@ -1,0 +1,100 @@
+/** Many topics catch up on the simulated Pulsar, over a narrow link and in little memory. All times are virtual. */
+import { expect, it } from 'vitest';
+import { PADDING, readEntry, writeEntry } from './broker/entries.js';
+import { judgeMemory, unreturnedMemory } from './judges/memory.js';
+import { Loop } from './machine/loop.js';
+import { withSimulatedNode } from './machine/replace-node.js';
+import type { Mix } from './plan/mix.js';
+import { PLAIN, TOPIC } from './plan/plain.js';
+import { World } from './world.js';
+
+const ENTRY_BYTES = 20_000;
+const LARGE = Array.from({ length: 12 }, (_, i) => `shop/eu/large${i}`);
+
+/** Starts a process whose destination is 80 ms away, and runs a script. The memory is judged five times a second. */
+async function onLink(mix: Partial<Mix>, script: (stage: ReturnType<typeof stageOf>) => Promise<void>): Promise<void> {
+  const broker = { ...PLAIN.broker, entriesPerLedger: 50_000 };
+  const world = new World(new Loop(1), { ...PLAIN, topics: [TOPIC, ...LARGE], broker, latencyMs: 1, ...mix });
+  world.network.route('p1', 'b').delayMs = () => 40;
+  await withSimulatedNode(world.network, async () => {
+    world.program('p1').start();
+    await world.loop.run(10_000);
+    await script(stageOf(world));
+  });
+  expect([...world.violations.values()]).toEqual([]);
+}
+
+function stageOf(world: World) {
+  const { loop } = world;
+  const program = world.program('p1');
+  return {
+    world,
+    program,
+    write(topic: string, entries: number, bytes = ENTRY_BYTES) {
+      const outer = { producerName: 'shop', sequenceId: 0, publishedAtMs: loop.nowMs };
+      const entry = readEntry(writeEntry(outer, [{ key: 'k', payload: 'm'.padStart(bytes, PADDING) }], true));
+      for (let i = 0; i < entries; i++) world.broker('a').controller.segmentsOf(topic)[0]?.append(entry);
+    },
+    copies: (...topics: string[]) => world.broker('b').disk.history.filter(({ topic }) => topics.includes(topic)),
+    async run(ms: number, each = () => {}) {
+      for (const endMs = loop.nowMs + ms; loop.nowMs < endMs; ) {
+        each();
+        program.askStatus((status) => world.report(judgeMemory(world, program, status)));
+        await loop.run(200);
+      }
+    },
+  };
+}
+
+it('a small topic stays prompt while twelve others fill the link, and the process keeps to its memory', () =>
+  onLink({ memoryBytes: 4_000_000, bytesPerSecond: 1_000_000 }, async ({ world, write, copies, run }) => {
+    // The readers get permits for many small messages, and then meet large ones.
+    for (const topic of [TOPIC, ...LARGE]) write(topic, 100, 1);
+    await run(3_000);
+    for (const topic of LARGE) write(topic, 80);
+    await run(4_000);
+    const before = copies(...LARGE).length;
+    await run(10_000, () => write(TOPIC, 1, 200));
+    expect((copies(...LARGE).length - before) * ENTRY_BYTES).toBeGreaterThan(0.95 * 10_000_000);
+    await run(8_000);
+    const delays = copies(TOPIC).map(({ entry, atMs }) => atMs - entry.publishedAtMs);
+    expect(delays).toHaveLength(150);
+    const sorted = delays.slice(100).sort((x, y) => x - y);
+    expect(sorted[25]).toBeLessThan(500);
+    expect(sorted[49]).toBeLessThan(1_000);
+    expect(LARGE.map((topic) => copies(topic).length)).toEqual(LARGE.map(() => 180));
+    world.report(unreturnedMemory(world));
+  }));
+
+it('a process that stops gives back the sends that wait for the link, and its successor sends each once', () =>
+  onLink({ bytesPerSecond: 400_000 }, async ({ world, program, write, copies, run }) => {
+    for (const topic of LARGE) write(topic, 40);
+    await run(8_000);
+    program.restart('stopped', 1_000);
+    await world.loop.run(6_000);
+    expect(program.endedAtMs).toHaveLength(1);
+    await world.loop.run(40_000);
+    expect(LARGE.map((topic) => copies(topic).length)).toEqual(LARGE.map(() => 40));
+  }));
+
+it('the readers of a destination that is cut off return their memory, and read the entries again afterwards', () =>
+  onLink({ memoryBytes: 2_000_000 }, async ({ world, program, write, copies, run }) => {
+    const mend = world.network.route('p1', 'b').block();
+    for (const topic of LARGE) write(topic, 40);
+    await run(5_000);
+    const before = program.heldBytes;
+    await run(17_000);
+    expect(program.heldBytes).toBeLessThan(before);
+    mend();
+    await run(10_000);
+    expect(LARGE.map((topic) => copies(topic).length)).toEqual(LARGE.map(() => 40));
+  }));
+
+it('one busy topic reaches the rate of a wide link within a few round trips', () =>
+  onLink({ topics: [TOPIC], bytesPerSecond: 50_000_000 }, async ({ write, copies, run }) => {
+    write(TOPIC, 600, 100_000);
+    await run(5_000);
+    const times = copies(TOPIC).map(({ atMs }) => atMs);
+    expect(times).toHaveLength(600);
+    expect(Math.max(...times) - Math.min(...times)).toBeLessThan(1_200 + 5 * 80);
+  }));
