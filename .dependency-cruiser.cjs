@@ -20,6 +20,7 @@ const CORE = {
     'core/comparison',
     'core/forms',
   ],
+  'core/repair': ['core/entry', 'core/replication', 'core/comparison', 'core/subscriptions'],
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],

@@ -1,7 +1,8 @@
 /**
  * Replicates between two Pulsar 5.0.1 clusters while their layouts change and the program is killed twice. Pulsar's own
- * consumers must get every message once and in order. Then it moves a classic topic from Pulsar 4.0 into a scalable one. The program
- * is installed from its package, as users get it. `PULSAR_A`, `PULSAR_B` and `PULSAR_OLD` (`pulsar://host:port,http://host:port`)
+ * consumers must get every message once and in order. Then it moves a classic topic from Pulsar 4.0 into a scalable one, and repairs
+ * a gap of Pulsar's own replicator. The program is installed from its package, as users get it.
+ * `PULSAR_A`, `PULSAR_B` and `PULSAR_OLD` (`pulsar://host:port,http://host:port`)
  * can name running clusters.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +14,7 @@ import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../.
 import { CHECK, expectOk, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
 import { showMove } from './move.js';
+import { showRepair } from './repair.js';
 
 const TOPIC = `public/default/demo-${Date.now().toString(36)}`;
 const MESSAGES = 5_000;
@@ -39,8 +41,12 @@ async function demo(): Promise<number> {
           'starting a Pulsar 4.0 cluster; the first time, Maven downloads its jars',
           openOldCluster,
         );
-        const moved = await showMove([...old.all, ...clusters.all], java, say).finally(() => old.stop());
-        return Math.max(replicated, moved);
+        const all = [...old.all, ...clusters.all];
+        try {
+          return Math.max(replicated, await showMove(all, java, say), await showRepair(all, say));
+        } finally {
+          await old.stop();
+        }
       } finally {
         await java.stop();
       }

@@ -143,11 +143,11 @@ const TABLE = {
   verify: {
     group: 'Set up and observe',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'log'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'log'],
     summary: 'find messages that are missing, changed, stored twice or out of order',
     details:
-      'For classic topics that Pulsar replicates itself, the configuration needs only the clusters, and nothing is changed.',
-    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h'],
+      'For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',
+    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h', 'verify shop/eu/orders --repair --dry-run'],
   },
   help: {
     group: 'Set up and observe',
@@ -181,9 +181,10 @@ const TABLE = {
   'accept-loss': {
     group: 'Intervene',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'dry-run'],
+    options: ['cluster', 'from', 'to', 'dry-run', 'yes'],
     summary: 'close the reports of lost messages and of restored clusters',
-    details: 'It changes no message. A later loss is reported again.',
+    details:
+      'A later loss is reported again. The audit of a classic topic stops keeping its missing messages, so the command asks first, or needs --yes.',
     examples: ['accept-loss shop/eu/orders --dry-run', "accept-loss 'shop/eu/*' --to west"],
   },
   merge: {

@@ -31,8 +31,16 @@ export interface ReplicatedTopics {
   audited(topic: string): AuditedTopic;
   /** Keeps the progress of the audit of the direction from the cluster `from` to this one. */
   auditStore(topic: string, from: string): AuditStore;
-  /** Keeps the entries of a partition that follow `after`, with a subscription of the audit. Creates it if it is missing. */
-  keep(topic: string, name: string, partition: Segment, after: SourcePosition | undefined): Promise<void>;
+  /**
+   * Keeps the entries of a partition that follow `after`, with a subscription of the audit. Creates it if it is missing. Returns its
+   * position before the call, if that is known.
+   */
+  keep(
+    topic: string,
+    name: string,
+    partition: Segment,
+    after: SourcePosition | undefined,
+  ): Promise<SourcePosition | undefined>;
   /** Removes that subscription from all partitions. Returns false if `known` does not have it. */
   release(topic: string, name: string, known: Replication | undefined): Promise<boolean>;
   /** The subscriptions of the audit or of another prefix, on the partitions that answer. Sizes and ages are read only under a quota. */

@@ -19,6 +19,7 @@ export type * from './audited-topic.js';
 export type * from './broker-scaling.js';
 export type * from './broker-storage.js';
 export type * from './check.js';
+export type * from './classic-repair.js';
 export type * from './classic-topics.js';
 export type * from './clock.js';
 export type * from './copy-store.js';

@@ -42,7 +42,8 @@ it('the clusters keep what the audit has not compared, also while it does not ru
     const difference = expect.stringMatching(/^2 messages missing; the first is entry/);
     expect(audits).toMatchObject([{ topic: TOPIC, from: 'a', to: 'b', compared: 5, notCompared: 0, difference }]);
     expect(problems.map(({ code }) => code)).toEqual(['copiesDiffer']);
-    expect(stored(stage)).toEqual([0, 0]);
+    // The ledger with the missing messages stays for a repair.
+    expect(stored(stage)).toEqual([5, 0]);
   }));
 
 it('the audit compares both directions of each partition under traffic, without a gap', () =>

@@ -16,7 +16,8 @@ async function supervisorOf(stage: Stage) {
 }
 
 describe('verify', () => {
-  const verified = async (stage: Stage, flags = '') => (await stage.call(`verify ${TOPIC}${flags}`)).said.at(-2);
+  const verified = async (stage: Stage, flags = '') =>
+    (await stage.call(`verify ${TOPIC}${flags}`)).said.filter((line) => !line.endsWith('--repair')).at(-2);
 
   async function writeHistory(stage: Stage): Promise<void> {
     await stage.write('a', 200);

@@ -16,7 +16,7 @@ const CONSUMER = { settings: { hasTokens: true } };
 async function verified(stage: Stage, flags = '') {
   const { code, said } = await stage.call(`verify ${TOPIC}${flags}`);
   expect(said.pop()).toEqual(ADVICE);
-  return [code, ...said];
+  return [code, ...said.filter((line) => !line.endsWith('--repair'))];
 }
 
 it('verify compares each direction among three clusters, with a role that only consumes, and changes nothing', () => {
@@ -249,16 +249,6 @@ it('the versions whose copies lack the position are those before 3.0.11, 3.3.6 a
   const others = ['3.0.11', '3.3.6', '4.0.4', '4.0.10', '4.1.0', '5.0.0-M1', 'unknown', ''];
   expect([...old, ...others].filter(lacksPosition)).toEqual(old);
 });
-
-it('verify --repair of a classic topic is refused as a wrong call, and not with the code of a comparison', () =>
-  onStage({}, async (stage) => {
-    await stage.write('a', 1);
-    const refusal = {
-      command: 'verify',
-      message: expect.stringMatching(/--repair sends only what isthmus replicates/),
-    };
-    await expect(stage.call(`verify ${TOPIC} --repair`)).rejects.toMatchObject(refusal);
-  }));
 
 it('a chunked message of which only the first chunk is replicated is pending, and not missing', () =>
   onStage({}, async (stage) => {

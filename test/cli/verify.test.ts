@@ -155,7 +155,7 @@ it('verify --repair ends the report of the audit, and isthmus end removes its pr
     spans: [],
   };
   await store.save({ ...progress, differences });
-  await called(topics, `verify ${TOPIC}`);
+  for (const flags of ['', ' --repair --dry-run']) await called(topics, `verify ${TOPIC}${flags}`);
   expect(await store.load()).toEqual({ ...progress, differences });
   await called(topics, `verify ${TOPIC} --repair`);
   expect(await store.load()).toEqual(progress);

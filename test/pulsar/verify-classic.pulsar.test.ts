@@ -190,6 +190,8 @@ it('the audit keeps what it has not compared on clusters without retention, and 
   expect(audits).toMatchObject([
     { compared: 250, notCompared: 0, difference: expect.stringContaining(`${lost} messages missing`) },
   ]);
+  await expect.poll(backlogs, WAIT).toEqual([lost, 0]);
+  expect(await program.call('accept-loss', topic, '--yes')).toMatchObject({ code: 0 });
   await expect.poll(backlogs, WAIT).toEqual([0, 0]);
 
   program.configure({ classicTopics: { 'geo/audited/*': {} } });

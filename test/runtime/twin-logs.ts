@@ -6,6 +6,7 @@ import {
   joinBuffers,
   parseEntry,
   positionBefore,
+  repairedCopy,
   restamp,
   type SourcePosition,
 } from '../../src/core/entry/index.js';
@@ -81,6 +82,14 @@ export class Log implements FollowedTopic {
       to.append(joinBuffers(copy), id, this.cluster);
     }
     return entries;
+  }
+
+  /** Stores copies of lost entries at the end of another log. */
+  repair(to: Log, entries: readonly Stored[]): void {
+    for (const { bytes, position: sourcePosition, id } of entries) {
+      const copy = repairedCopy(parseEntry(bytes), { replicatedFrom: this.cluster, sourcePosition, attempt: '' });
+      to.append(joinBuffers(copy), id, this.cluster);
+    }
   }
 
   roll(): void {

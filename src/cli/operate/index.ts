@@ -11,6 +11,7 @@ import { type Batch, type Job, runJobs } from '../jobs.js';
 import { plural } from '../status/index.js';
 import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { acceptLoss } from './accept-loss.js';
+import { classicLossJobs } from './accept-loss-classic.js';
 import { DROPPED } from './backlog.js';
 import { cutover } from './cutover.js';
 import { end } from './end.js';
@@ -117,18 +118,20 @@ function hasOwnTopics({ topics, moves }: Config): boolean {
 }
 
 /**
- * Finds the directions of isthmus, and returns the jobs of `verify` or `end` for those of Pulsar's own replicator. Reading a state topic
+ * Finds the directions of isthmus, and returns the jobs of a command for those of Pulsar's own replicator. Reading a state topic
  * needs more rights and writes to it, so a configuration without topics and moves does that last.
  */
 async function survey(session: Session): Promise<readonly Job[]> {
   const { call, config, leftOut } = session;
   const hasOwn = hasOwnTopics(config);
   if (hasOwn || call.command !== 'verify') await session.survey();
-  if (call.command !== 'verify' && call.command !== 'end') return [];
+  if (!['verify', 'end', 'accept-loss'].includes(call.command)) return [];
   const hasFound = namedAmong(call, session.topics.keys()).length > 0;
   const classic = await (call.command === 'end'
     ? classicEndJobs(session)
-    : classicJobs(session, hasFound || leftOut.length > 0));
+    : call.command === 'accept-loss'
+      ? classicLossJobs(session)
+      : classicJobs(session, hasFound || leftOut.length > 0));
   if (call.command === 'verify' && !hasOwn && classic.jobs.length + classic.leftOut.length === 0) {
     // Directions that have left the configuration still have records. A cluster without a readable state topic has none.
     await session.survey();

@@ -1,21 +1,19 @@
-/** `verify` of the classic topics that Pulsar's own replicator copies. It needs no state topic, and changes nothing. */
+/** `verify` of the classic topics that Pulsar's own replicator copies. Without `--repair`, it changes nothing. */
 
 import { classicSettingsFor, isPattern, namespaceOf } from '../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
 import type { ReplicatedTopics } from '../../ports/index.js';
 import { withSpool } from '../../runtime/audit/index.js';
 import { classicNames, type ReplicatedTopic, replicationOf } from '../../runtime/index.js';
-import { verifyReplicated } from '../../runtime/operations/index.js';
-import { UsageError } from '../arguments.js';
 import type { Job } from '../jobs.js';
 import { namedAmong, namesPattern } from '../targets.js';
 import { Operator } from './operator.js';
+import { compareClassic, repairLines } from './repair-classic.js';
 import type { Session } from './session.js';
 import { verifyEach } from './verify.js';
 import { resultLines } from './verify-text.js';
 
 const AT_ONCE = 8;
-const NO_REPAIR = 'Pulsar replicates it itself, and --repair sends only what isthmus replicates';
 
 export interface ClassicJobs {
   readonly jobs: readonly Job[];
@@ -47,7 +45,6 @@ export async function classicJobs(session: Session, isListedOnly: boolean): Prom
     return { topic, run: (report) => verifyTopic(new Operator(session, topic, report), pairs, found, clusters) };
   };
   const jobs = (await Promise.all(namedAmong(call, listed.topics).map(jobOf))).flat();
-  if (call.repair && jobs.length > 0 && !namesPattern(call)) throw new UsageError(`${name}: ${NO_REPAIR}`, 'verify');
   const leftOut = [...failures].filter(([cluster]) => isSource(cluster));
   return { jobs, leftOut: leftOut.map(([from, why]) => `what Pulsar replicates from ${from} is left out: ${why}`) };
 }
@@ -58,8 +55,7 @@ async function verifyTopic(
   { directions }: ReplicatedTopic,
   clusters: ReadonlyMap<string, ReplicatedTopics>,
 ): ReturnType<Job['run']> {
-  const { topic, repair } = operator.operation;
-  if (repair) throw new Error(NO_REPAIR);
+  const { topic } = operator.operation;
   const known = pairs.filter(({ to }) => clusters.has(to));
   for (const pair of pairs.filter((one) => !known.includes(one)))
     operator.report(pair, `not compared: the configuration has no cluster with the name ${pair.to}`);
@@ -74,9 +70,12 @@ async function verifyTopic(
           ReplicatedTopics,
         ];
         const senders = directions.flatMap((one) => (one.to === to ? one.from : []));
-        return verifyReplicated({ topic, from, to, source, destination }, senders, { ...verification, spool });
+        return compareClassic(operator, { topic, from, to, source, destination }, senders, { ...verification, spool });
       },
-      report: (pair, result) => operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result }),
+      report(pair, result) {
+        operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result });
+        for (const line of repairLines(operator, pair, result)) operator.report(pair, line);
+      },
     }),
   );
 }

@@ -74,7 +74,8 @@ async function compare(operator: Operator, direction: NamedDirection, verifier: 
   let estimate = '';
   const onNote = (text: string) => operator.progress(`${topic}, ${from} -> ${to}: ${text}`);
   const verification: Verification = {
-    ...{ repair, clock: systemClock, signal: operator.signal, codecs: await defaultCodecs(), onEvent, onNote },
+    repair: repair && !operator.isDryRun,
+    ...{ clock: systemClock, signal: operator.signal, codecs: await defaultCodecs(), onEvent, onNote },
     bytesPerSecond,
     sinceMs: lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000,
     onStep(next) {
@@ -100,7 +101,7 @@ function report(operator: Operator, direction: NamedDirection, result: VerifyRes
   const [summary = '', ...others] = resultLines(result, direction);
   operator.report(direction, summary, { ...result });
   for (const line of others) operator.report(direction, line);
-  if (!repair && result.missing + result.changed > 0) {
+  if ((!repair || operator.isDryRun) && result.missing + result.changed > 0) {
     const words = ['verify', topic, '--cluster', direction.from, '--to', direction.to];
     const command = operator.suggest([...words, ...(last === undefined ? [] : ['--last', last]), '--repair']);
     operator.log(`to send the missing messages again: ${command}`);

@@ -5,6 +5,7 @@ import { type CursorRecord, recordOf } from '../replication/index.js';
 import { classicPartition, contains, type PartitionHash } from '../ring/index.js';
 import { needsHash, type PartitionHasher } from '../routing/index.js';
 import type { BrokerCopies } from './broker-copies.js';
+import { keepsCopies } from './gaps.js';
 import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';
 
 export type Absence = 'skipped' | 'expired' | 'deleted' | 'unplaced';
@@ -89,6 +90,9 @@ export class Absences {
   /** `places` are the partitions of a classic destination, or segment hashes. */
   private explainAt(original: Original, position: SourcePosition, places: readonly number[]): Absence | undefined {
     const { ttlMs, nowMs, skipped, brokerCopies } = this.options;
+    const gap = brokerCopies?.gapOf(original.segment, position);
+    const kept = gap && this.retention.keptOf(gap.partition);
+    if (gap !== undefined && kept !== undefined && keepsCopies(gap, kept.deletedUpTo)) return undefined;
     if (brokerCopies?.mayBeUnplaced(original.segment, position)) return 'unplaced';
     if (skipped.size > 0 && skipped.has(entryKey(position))) return 'skipped';
     if (ttlMs > 0 && original.publishedAtMs < nowMs - ttlMs) return 'expired';

@@ -1,10 +1,24 @@
 /** The progress that the continuous audit of one direction stores between two comparisons, and its form as JSON. */
 
 import type { SegmentPlace, SourcePosition } from '../entry/index.js';
-import { converted, entry, integer, list, map, optional, or, record, text, tuple, versioned } from '../forms/index.js';
+import {
+  converted,
+  entry,
+  flag,
+  integer,
+  list,
+  map,
+  optional,
+  or,
+  record,
+  text,
+  tuple,
+  versioned,
+} from '../forms/index.js';
 import { isLegacy, type Layout, type Segment } from '../layout/index.js';
 import { continuity, segmentFact } from '../replication/index.js';
 import type { ComparedSpan, CopyMark } from './copy-marks.js';
+import type { Gap } from './gaps.js';
 import type { DifferenceCounts } from './verdict.js';
 
 const VERSION = 1;
@@ -57,6 +71,8 @@ export interface AuditProgress {
   readonly differences?: FoundDifferences | undefined;
   /** Only if the brokers copy the entries themselves. */
   readonly traces?: { readonly source: Trace; readonly destination: Trace } | undefined;
+  /** In that case, the missing entries are here, and not among the `differences`. Those of a partition ascend. */
+  readonly gaps?: readonly Gap[] | undefined;
 }
 
 export function markOf(segment: Segment): SegmentMark {
@@ -73,6 +89,12 @@ export function belongTo(marks: ReadonlyMap<number, SegmentMark>, layout: Layout
 }
 
 const place = or(or(entry, 'end'), undefined, 'start');
+
+const gap = record<Gap>({
+  ...{ partition: integer, first: entry, last: entry, after: optional(entry), messages: integer, atMs: integer },
+  copies: optional(record({ after: place })),
+  isJoined: optional(flag),
+});
 
 export const { format: formatAuditProgress, parse: parseAuditProgress } = versioned(
   'the progress of the audit',
@@ -101,6 +123,7 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
       ),
     ),
     traces: optional(record({ source: trace, destination: trace })),
+    gaps: optional(list(gap)),
     differences: optional(
       record<FoundDifferences>({
         ...{ missing: integer, changed: integer, extra: integer, outOfOrder: integer, unexamined: integer },

@@ -2,9 +2,10 @@
  * Finds the ranges of the source whose copies lack the source position. Pulsar's own replicator copies each partition in order into
  * the partition with the same number. So the originals of such copies lie between those of the copies around them.
  */
-import { hasReached, isAfter, parseEntry, type SegmentPlace, type SourcePosition } from '../entry/index.js';
+import { hasReached, isAfter, isRepaired, parseEntry, type SegmentPlace, type SourcePosition } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
+import { type Gap, gapAt } from './gaps.js';
 import { originOf } from './origin.js';
 
 interface Partition {
@@ -20,7 +21,11 @@ export class BrokerCopies {
   constructor(
     private readonly from: string,
     /** `isOld`: the version of the source writes no positions, so a position in a copy can be one that a retry has passed on. */
-    private readonly options: { readonly isOld?: boolean; readonly sinceMs?: number | undefined } = {},
+    private readonly options: {
+      readonly isOld?: boolean;
+      readonly sinceMs?: number | undefined;
+      readonly gaps?: readonly Gap[] | undefined;
+    } = {},
   ) {}
 
   /** Adds an entry of the destination. Add the entries of each partition in stored order. An entry may be added again. */
@@ -39,6 +44,11 @@ export class BrokerCopies {
     }
   }
 
+  /** The gap in which the audit has found this source entry. */
+  gapOf({ segmentId }: Segment, position: SourcePosition): Gap | undefined {
+    return gapAt(this.options.gaps ?? [], segmentId, position);
+  }
+
   /** True if a copy without a position can be that of this source entry. */
   mayBeUnplaced({ segmentId }: Segment, position: SourcePosition): boolean {
     const range = this.partitions.get(segmentId)?.unplaced;
@@ -47,12 +57,14 @@ export class BrokerCopies {
   }
 }
 
-/** Undefined unless the entry is a copy of messages from the cluster `from`. */
+/** Undefined unless the entry is a copy that the replicator of the cluster `from` has sent. */
 export function brokerCopyIn({ bytes, position: at }: StoredEntry, from: string) {
   try {
     const entry = parseEntry(bytes);
     const origin = originOf(entry, '', at);
-    return origin?.cluster === from ? { position: origin.position, publishedAtMs: entry.publishedAtMs } : undefined;
+    return origin?.cluster === from && !isRepaired(entry)
+      ? { position: origin.position, publishedAtMs: entry.publishedAtMs }
+      : undefined;
   } catch {
     return undefined;
   }

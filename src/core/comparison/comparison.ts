@@ -6,8 +6,10 @@
 import {
   type Codecs,
   type Entry,
+  earliest,
   entryKey,
   hasReached,
+  isRepaired,
   parseEntry,
   positionBefore,
   type SegmentPlace,
@@ -284,7 +286,27 @@ export class Comparison {
    * after those of its ancestors.
    */
   addCopy(segment: Segment, stored: StoredEntry): void {
-    for (const copy of this.reader.read(segment, stored)) this.count(segment, copy);
+    const copies = this.reader.read(segment, stored);
+    // A repair sends all chunks of a message that lacks some. Consumers drop the earlier ones, so those are no duplicates.
+    const needed =
+      copies.length > 1
+        ? copies.filter(({ entry, source }) => isRepaired(entry) && this.find(source)?.isDifferent)
+        : [];
+    for (const copy of needed.length > 0 ? needed : copies) this.count(segment, copy);
+  }
+
+  /** False if both source entries are in one ledger, and no entry between them has a copy. @internal */
+  mayHaveCopyBetween(first: SourcePosition, last: SourcePosition): boolean {
+    const ledger = first.ledgerId === last.ledgerId ? this.ledgers.get(first.ledgerId) : undefined;
+    return ledger?.hasCopy.subarray(ledger.indexOf(first.entryId), ledger.indexOf(last.entryId)).includes(1) ?? true;
+  }
+
+  /** The place before a source entry, and before all chunks of the messages that are incomplete there. @internal */
+  placeBeforeMessages(segmentId: number, position: SourcePosition): SourcePosition | undefined {
+    const later = this.chunked.filter(
+      ({ segment, last }) => segment.segmentId === segmentId && hasReached(last, position),
+    );
+    return positionBefore(later.reduce((start, { first }) => earliest(start, first), position));
   }
 
   /** True for a copy whose original a restored source has forgotten. Its position now has an entry of another time. @internal */
@@ -306,7 +328,7 @@ export class Comparison {
     const isOlder = entry.publishedAtMs < (this.options.sinceMs ?? 0);
     if (!isOlder && (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger)))
       this.counts.gone += entry.metadata.numMessagesInBatch ?? 1;
-    if (this.options.brokerCopies && !ledger?.isCompared(index)) this.addOlder(segment, copy);
+    if (this.options.brokerCopies && !isSentAgain && !ledger?.isCompared(index)) this.addOlder(segment, copy);
     if (isForgotten || ledger === undefined || !ledger.isCompared(index)) return;
     const missing = ledger.missing[index] as number;
     const order = ledger.base + index;

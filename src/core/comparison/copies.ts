@@ -4,8 +4,11 @@ import {
   type Codecs,
   crc32c,
   type Entry,
+  isRepaired,
   openBatch,
   parseEntry,
+  parseSourcePosition,
+  repairedPosition,
   SENT_AGAIN_PROPERTY,
   SOURCE_POSITION_PROPERTY,
   type SourcePosition,
@@ -34,12 +37,13 @@ export class CopyReader {
   /**
    * Reads a destination entry, and returns the copies that are ready to compare with the source. Chunks in a sealed segment are
    * buffered until their message is complete. Incomplete messages are ignored: the replicator resends them to another segment.
+   * The same holds for the chunks that a repair of a classic topic has sent.
    */
   read(segment: Segment, { position, bytes }: StoredEntry): readonly Copy[] {
     const copy = copyIn(bytes, position, this.sourceCluster);
     const chunk = copy?.entry.metadata.chunk;
     if (copy === undefined) return [];
-    if (chunk === undefined || segment.state === 'active') return [copy];
+    if (chunk === undefined || (segment.state === 'active' && !isRepaired(copy.entry))) return [copy];
     const key = `${segment.segmentId} ${chunk.uuid}`;
     const chunks = this.chunks.get(key) ?? { ids: new Set(), copies: [] };
     this.chunks.set(key, chunks);
@@ -48,13 +52,23 @@ export class CopyReader {
     this.chunks.delete(key);
     return chunks.copies;
   }
+
+  /** True if the first entry that was read lies between the buffered chunks of a message. */
+  get hasLateChunks(): boolean {
+    return [...this.chunks.values()].some(({ ids }) => !ids.has(0));
+  }
 }
 
 export function copyIn(bytes: Uint8Array, at: SourcePosition, sourceCluster: string): Copy | undefined {
   try {
     const entry = parseEntry(bytes);
+    const repaired = repairedPosition(entry.metadata);
+    if (repaired !== undefined && entry.metadata.replicatedFrom === sourceCluster)
+      return { entry, source: parseSourcePosition(repaired), at, isSentAgain: true };
     const source = originalPositionOf(entry, sourceCluster);
-    const isSentAgain = entry.metadata.properties.some(([name]) => name === SENT_AGAIN_PROPERTY);
+    const isSentAgain = entry.metadata.properties.some(
+      ([name, value]) => name === SENT_AGAIN_PROPERTY && value === 'true',
+    );
     return source && { entry, source, at, isSentAgain };
   } catch {
     // The entry cannot be read, so it is not a copy: a replicator writes only readable entries.

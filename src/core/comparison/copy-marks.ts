@@ -14,6 +14,7 @@ import type { Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { brokerCopyIn } from './broker-copies.js';
 import { copyIn } from './copies.js';
+import { type Gap, gapAt } from './gaps.js';
 
 export interface CopyMark {
   /** Up to this place, the destination may delete entries without affecting the next comparison. */
@@ -48,6 +49,8 @@ export interface CopyMarksOptions {
   readonly isCut: boolean;
   /** If each partition is copied in order into the one with its number: where the comparison has ended on the source. */
   readonly reached?: ReadonlyMap<number, SegmentPlace> | undefined;
+  /** A late copy of an entry in these gaps is its first one. */
+  readonly gaps?: readonly Gap[] | undefined;
 }
 
 export class CopyMarks {
@@ -71,7 +74,7 @@ export class CopyMarks {
   /** Adds an entry of the destination. Add the entries of each segment in stored order. */
   add({ segmentId }: Segment, stored: StoredEntry): void {
     const { position: at, bytes } = stored;
-    const { from, marks, isCut, reached } = this.options;
+    const { from, marks, isCut, reached, gaps = [] } = this.options;
     const copy = copyIn(bytes, at, from);
     // A copy without a source position can be that of a later entry too.
     if (copy === undefined ? brokerCopyIn(stored, from) !== undefined : !this.isCurrent(copy.source)) {
@@ -80,12 +83,12 @@ export class CopyMarks {
       if (copy === undefined || !this.isEarlier(copy.source)) {
         const isPassed = copy !== undefined && hasReached(reached?.get(segmentId), copy.source);
         if ((isNew || isCut) && !isPassed) this.held.add(segmentId);
-      } else if (isNew && !copy.isSentAgain && chunk === undefined) {
+      } else if (isNew && !copy.isSentAgain && chunk === undefined && !gapAt(gaps, segmentId, copy.source)) {
         // Chunks are left out, because all chunks of a message are sent again if a segment is sealed between them.
         this.lateMessages += numMessagesInBatch;
         this.firstLate ??= { position: copy.source, segmentId, at };
       }
-    } else if (copy !== undefined && reached !== undefined && !this.held.has(segmentId))
+    } else if (copy?.isSentAgain === false && reached !== undefined && !this.held.has(segmentId))
       this.lastCopies.set(segmentId, at);
     if (!this.held.has(segmentId)) this.places.set(segmentId, at);
   }

@@ -1,5 +1,5 @@
 /** Says which message a stored entry is, on clusters that copy with Pulsar's own replicator. */
-import { type Entry, parseSourcePosition, type SourcePosition } from '../entry/index.js';
+import { type Entry, parseSourcePosition, repairedPosition, type SourcePosition } from '../entry/index.js';
 
 /** Where an entry was first stored. Entries with the same origin and the same publish time are the same messages. */
 export interface Origin {
@@ -16,7 +16,7 @@ export function originOf({ metadata }: Entry, cluster: string, at: SourcePositio
   const { markerType, replicatedFrom } = metadata;
   if (markerType !== undefined) return undefined;
   if (replicatedFrom === undefined) return { cluster, position: at };
-  return { cluster: replicatedFrom, position: positionIn(metadata.sourcePosition) };
+  return { cluster: replicatedFrom, position: positionIn(metadata.sourcePosition ?? repairedPosition(metadata)) };
 }
 
 function positionIn(text: string | undefined): SourcePosition | undefined {

@@ -19,7 +19,7 @@ export interface AuditBacklog extends BacklogSize {
 export const QUOTA_LOOK_MS = { withBacklog: 5_000, withQuota: 15_000, otherwise: 60_000 };
 /** The fractions of a quota at which the audit compares at once, and at which it gives up its backlog. */
 const HURRY_AT = 0.25;
-const GIVE_WAY_AT = 0.8;
+export const GIVE_WAY_AT = 0.8;
 
 export function hasQuota({ bytes, ageMs }: BacklogSize): boolean {
   return bytes > 0 || ageMs > 0;

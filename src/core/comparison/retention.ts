@@ -98,9 +98,13 @@ export class Retention {
     return last && isPartition(last) ? last.segmentId + 1 : undefined;
   }
 
+  keptOf(segmentId: number): KeptSegment | undefined {
+    return this.kept.find(({ segment }) => segment.segmentId === segmentId);
+  }
+
   /** Like `mayHaveDeleted`, for a classic destination. */
   mayPartitionHaveDeleted(original: Original, partition: number): boolean {
-    const kept = this.kept.find(({ segment }) => segment.segmentId === partition);
+    const kept = this.keptOf(partition);
     return kept === undefined || !(hasReached(kept.copiesAfter, kept.deletedUpTo) || this.hasOlderCopy(kept, original));
   }
 

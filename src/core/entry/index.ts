@@ -33,6 +33,8 @@ export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
 export { checkPosition, LAST_ID } from './position.js';
 /** @internal */
+export { isRepaired, repairedCopy, repairedPosition } from './repaired.js';
+/** @internal */
 export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
 /** @internal */
 export { copiedUuid, stampOf } from './stamp.js';

@@ -29,9 +29,13 @@ const CHECKSUM_BLOCK = 6;
  * ```
  */
 export function restamp(entry: Entry, options: RestampOptions): EntryBuffers {
-  const { bytes, metadataStart, metadataEnd, checksum, payload, payloadLength } = entry;
   const stamp = stampOf(options);
-  const remove = fieldsToRemove(entry.metadata, options);
+  return withFields(entry, fieldsToRemove(entry.metadata, options), stamp);
+}
+
+/** Removes the metadata fields in the mask `remove`, and appends the encoded fields in `stamp`. @internal */
+export function withFields(entry: Entry, remove: number, stamp: Uint8Array): EntryBuffers {
+  const { bytes, metadataStart, metadataEnd, checksum, payload, payloadLength } = entry;
   const kept = remove === 0 ? bytes.subarray(metadataStart, metadataEnd) : keptFields(entry, remove);
   const size = kept.length + stamp.length;
   const prefix = checksum === undefined ? 0 : CHECKSUM_BLOCK;

@@ -43,7 +43,7 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * The continuous audit has found messages that are missing, doubled, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones. For a topic that
-   * Pulsar replicates itself, the application has to send them again.
+   * Pulsar replicates itself, the source keeps them until then, or until `isthmus accept-loss TOPIC` gives them up.
    */
   copiesDiffer: critical('compare the clusters, and send the missing messages again'),
   /**

@@ -42,11 +42,14 @@ export * from './moved-position.js';
 export * from './partition-pass.js';
 export * from './plan.js';
 export {
+  appendRange,
   commonRanges,
   countEntries,
   openRuns,
   type PositionRanges,
   prefixOf,
+  type Range,
+  rangeAt,
   rangeOfEntry,
   unionOf,
   withoutRanges,

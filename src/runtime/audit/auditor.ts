@@ -2,13 +2,7 @@
  * The continuous audit of one direction. One process compares, and stores its progress after each comparison. The other processes
  * read that progress, so that all show the same. The audit keeps entries from being deleted only if its ports have `keep`.
  */
-import {
-  type AuditProgress,
-  describeDifferences,
-  type FoundDifferences,
-  formatAuditProgress,
-  parseAuditProgress,
-} from '../../core/comparison/index.js';
+import { type AuditProgress, type FoundDifferences, formatAuditProgress } from '../../core/comparison/index.js';
 import type { Codecs } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { DirectionAudit } from '../../core/health/index.js';
@@ -16,6 +10,7 @@ import { Notifier, orAborted, sharedAbortController } from '../../platform/index
 import type { AuditStore, Clock, Random } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';
 import { type ComparedPorts, timeOfDay } from './compare.js';
+import { changeFindings, describeFindings, loadProgress } from './findings.js';
 import { untilAllowed } from './reader.js';
 import { auditRound, type Round } from './round.js';
 
@@ -50,7 +45,7 @@ export interface AuditorOptions {
 
 export type AuditState = Omit<DirectionAudit, 'topic' | 'from' | 'to'>;
 
-/** A difference is reported for this time after the latest one, unless an operator repairs the topic. */
+/** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
 const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
 /** The audit is behind if its latest complete comparison began this long ago, and two intervals more. */
 const BEHIND_MS = 10 * 60_000;
@@ -102,14 +97,14 @@ export class Auditor {
   state(): AuditState {
     const { progress } = this;
     const failure = this.failure ?? this.whyBehind();
-    const found = this.recent(progress?.differences);
+    const difference = describeFindings({ differences: this.recent(progress?.differences), gaps: progress?.gaps });
     return {
       ...(progress && { compared: progress.compared, notCompared: progress.notCompared }),
       ...(progress && {
         verifiedSinceMs: Math.min(progress.sinceMs, progress.upToMs),
         verifiedUpToMs: progress.upToMs,
       }),
-      ...(found && { difference: `${describeDifferences(found).join(', ')}; the first is ${found.example}` }),
+      ...(difference === undefined ? {} : { difference }),
       ...(failure === undefined ? {} : { failure }),
     };
   }
@@ -151,7 +146,8 @@ export class Auditor {
     this.progress = known ?? this.progress;
     if (known !== undefined && !isResponsible()) return false;
     const atMs = timeOfDay(clock);
-    const fingerprint = known && (await idle?.fingerprint());
+    // The entries of a gap that a command has closed must be released.
+    const fingerprint = known && `${await idle?.fingerprint()} ${known.gaps?.length ?? 0}`;
     const rounds = unchanged !== undefined && unchanged.fingerprint === fingerprint ? unchanged.rounds : 0;
     let round: Round | undefined;
     if (idle !== undefined && known !== undefined && rounds >= ROUNDS_TO_REST) {
@@ -214,25 +210,13 @@ export class Auditor {
   }
 }
 
-async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
-  const value = await store.load();
-  return value === undefined ? undefined : parseAuditProgress(value);
-}
-
 function placesOf(progress: AuditProgress | undefined): string {
   return JSON.stringify(progress && formatAuditProgress({ ...progress, differences: undefined }));
 }
 
-/** How long an auditor may need from loading its progress to saving it, in milliseconds. */
-const SAVING_MS = 3_000;
-
 /** Ends the report of the differences that the audit has found before a time. Returns true if there were any. */
-export async function clearDifferences(store: AuditStore, beforeMs: number, clock: Clock): Promise<boolean> {
-  for (let hadAny = false; ; hadAny = true) {
-    const progress = await loadProgress(store);
-    if (progress?.differences === undefined || progress.differences.atMs > beforeMs) return hadAny;
-    await store.save(formatAuditProgress({ ...progress, differences: undefined }));
-    // Look again, because an auditor that is saving its progress right now writes the differences back.
-    await clock.sleep(SAVING_MS, new AbortController().signal);
-  }
+export function clearDifferences(store: AuditStore, beforeMs: number, clock: Clock): Promise<boolean> {
+  return changeFindings(store, clock, ({ differences }) => ({
+    differences: differences && differences.atMs > beforeMs ? differences : undefined,
+  }));
 }

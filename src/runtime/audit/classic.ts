@@ -2,8 +2,14 @@
  * Connects the comparison to a classic topic that the brokers copy themselves. The cursor of their replicator takes the place of
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
-import { type AuditProgress, BrokerCopies, lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
-import { later } from '../../core/entry/index.js';
+import {
+  type AuditProgress,
+  BrokerCopies,
+  type Gap,
+  lacksPosition,
+  lacksPositionText,
+} from '../../core/comparison/index.js';
+import { earliest, hasReached, later, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { CursorRecord, ReplicatedTopics } from '../../ports/index.js';
 import type { AuditorOptions, KeepingPorts } from './auditor.js';
@@ -24,7 +30,12 @@ export interface ClassicDirection {
 /** Rejects if the copies cannot have the name `from`, or if the destination lacks the topic. */
 export async function classicPorts(
   { topic, from, to, source, destination }: ClassicDirection,
-  { clock, signal, sinceMs }: ReaderOptions & { readonly sinceMs?: number | undefined },
+  {
+    clock,
+    signal,
+    sinceMs,
+    gaps,
+  }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly gaps?: readonly Gap[] },
 ): Promise<ComparedPorts & { readonly oldVersion: string | undefined }> {
   const factsOn = (cluster: ReplicatedTopics) =>
     retry(() => cluster.replication(topic), RETRY.command, { clock, signal });
@@ -42,7 +53,7 @@ export async function classicPorts(
   };
   return {
     ...{ source: source.audited(topic), destination: destination.audited(topic), cursors: { load } },
-    brokerCopies: new BrokerCopies(from, { isOld, sinceMs }),
+    brokerCopies: new BrokerCopies(from, { isOld, sinceMs, gaps }),
     floors: copy.floors,
     oldVersion: isOld ? version : undefined,
   };
@@ -83,24 +94,46 @@ export function directionOfKeeper(cluster: string, keeper: string): Pick<Classic
   return side === 'to' ? { from: cluster, to: other } : { from: other, to: cluster };
 }
 
-/** Brokers delete by default what is replicated and consumed. So this audit keeps what it has not compared, on both clusters. */
+/** Brokers delete by default what is replicated and consumed. So this audit keeps what it has not compared, and what a repair needs. */
 export async function classicAuditPorts(direction: ClassicDirection, options: ReaderOptions): Promise<KeepingPorts> {
   const { topic, from } = direction;
   const { oldVersion, ...ports } = await classicPorts(direction, options);
   if (oldVersion !== undefined) throw new Error(lacksPositionText(from, oldVersion));
-  const keep = async ({ source, destination }: AuditProgress, isCut: boolean) => {
+  const keep = async ({ source, destination, gaps = [] }: AuditProgress, isCut: boolean) => {
     for (const side of ['source', 'destination'] as const) {
       const keeps = Array.from((await ports[side].layout()).segments, ([id, segment]) => {
         const { copiesAfter, resume } = destination.get(id) ?? {};
         // While the replicator stands still, `copiesAfter` can stand still too.
         const after = side === 'source' ? source.get(id)?.after : isCut ? later(copiesAfter, resume) : copiesAfter;
         options.signal.throwIfAborted();
-        return after === 'end' || direction[side].keep(topic, keepersOf(direction)[side], segment, after);
+        const holds = gaps
+          .filter(({ partition }) => partition === id)
+          .flatMap((gap): Hold | [] => (side === 'source' ? gap : (gap.copies ?? [])));
+        const keepAfter = (place: SourcePosition | undefined) =>
+          direction[side].keep(topic, keepersOf(direction)[side], segment, place);
+        return after === 'end' || release(keepAfter, after, holds);
       });
       await Promise.all(keeps);
     }
   };
   return { ...ports, store: direction.destination.auditStore(topic, from), keep };
+}
+
+/** The entries after a place are needed. Without `last`, they are useless once the first of them is given up. */
+interface Hold {
+  readonly after: SegmentPlace;
+  readonly last?: SourcePosition;
+}
+
+/** Moves a subscription to `upTo`, or to the first hold that a quota or an expiry has not moved it past. */
+async function release(
+  keepAfter: (place: SourcePosition | undefined) => Promise<SourcePosition | undefined>,
+  upTo: SourcePosition | undefined,
+  holds: readonly Hold[],
+): Promise<void> {
+  const stood = holds.length === 0 ? undefined : await keepAfter(undefined);
+  const kept = holds.filter(({ after, last }) => (last ? !hasReached(stood, last) : hasReached(after, stood)));
+  await keepAfter(kept.reduce((place, { after }) => (after === 'end' ? place : earliest(place, after)), upTo));
 }
 
 export function classicIdleCheck(direction: ClassicDirection): NonNullable<AuditorOptions['idle']> {

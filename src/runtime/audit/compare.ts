@@ -53,6 +53,9 @@ export interface DifferingEntry {
   readonly segment: Segment;
   readonly stored: StoredEntry;
   readonly difference: Difference;
+  readonly compare: Compare;
+  /** How far the destination was read. */
+  readonly destination: Snapshot;
 }
 
 /** The pause between two looks at the cursors is a fraction of the time waited so far, so it prolongs a wait only by that fraction. */
@@ -215,7 +218,9 @@ export class Compare {
       this.options.onStep?.({ step: 'differingEntries', done, segments: spans.length });
       await readers.source.read(segment, positionBefore(first), last, (stored) => {
         const difference = examination.judge(segment, stored);
-        return difference && options.onDifference({ segment, stored, difference });
+        return (
+          difference && options.onDifference({ segment, stored, difference, compare: this, destination: snapshot })
+        );
       });
     }
     comparison.endExamination();

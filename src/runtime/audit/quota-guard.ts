@@ -104,6 +104,6 @@ export class QuotaGuard {
 
   private describe(entries: number): string {
     const count = `${entries.toLocaleString('en-US')} ${entries === 1 ? 'entry' : 'entries'}`;
-    return `the audit has given up ${count} to stay below a backlog quota, so ${this.options.cluster} may delete messages before they are compared`;
+    return `the audit has given up ${count} to stay below a backlog quota, so ${this.options.cluster} may delete messages before they are compared or repaired`;
   }
 }

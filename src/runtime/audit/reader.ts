@@ -70,10 +70,15 @@ export class TopicReader {
   async snapshot(): Promise<Snapshot> {
     const layout = await this.layout();
     const ends = Array.from(layout.segments.values(), async (segment) => {
-      const end = segment.state === 'sealed' ? 'end' : await this.place(segment, () => this.topic.end(segment));
+      const end = segment.state === 'sealed' ? 'end' : await this.end(segment);
       return [segment.segmentId, end] as const;
     });
     return { layout, ends: new Map(await Promise.all(ends)) };
+  }
+
+  /** Where an active segment ends now. */
+  end(segment: Segment): Promise<SegmentPlace> {
+    return this.place(segment, () => this.topic.end(segment));
   }
 
   /** Returns `end` if the segment was pruned. */

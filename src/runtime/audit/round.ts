@@ -5,11 +5,13 @@ import {
   CopyMarks,
   type Difference,
   type DifferenceCounts,
+  GapTracker,
   hasDifferences,
   joinSpans,
   type LateCopy,
   type MovedCopy,
   markOf,
+  messagesIn,
   type Places,
   summaryOf,
 } from '../../core/comparison/index.js';
@@ -75,14 +77,19 @@ export async function auditRound(
     current: spans,
     isCut,
     reached: ports.brokerCopies && reached,
+    gaps: before.gaps,
   });
+  const tracker = ports.brokerCopies && new GapTracker(comparison, before);
   let first: Difference | undefined;
   const destination = await compare.readDestination((id) => before.destination.get(id)?.resume, {
     needsRecord: false,
     copiesAfter: (id) => before.destination.get(id)?.copiesAfter,
-    onEntry: (segment, entry) => marks.add(segment, entry),
+    onEntry(segment, entry) {
+      marks.add(segment, entry);
+      tracker?.addCopy(segment, entry);
+    },
     onDifference({ difference }) {
-      first ??= difference;
+      if (!tracker?.addDifference(difference)) first ??= difference;
     },
   });
   const kept = new Map<number, { deletedUpTo: SegmentPlace }>();
@@ -94,7 +101,11 @@ export async function auditRound(
   const broken = await restartIfBroken(ports, { ...before, ...traces }, options);
   if (broken !== undefined) return broken;
   const { compared, notCompared, sentAgain: _, ...counts } = summaryOf(comparison);
-  const found = { ...counts, extra: counts.extra + marks.lateMessages };
+  const found = {
+    ...counts,
+    missing: counts.missing - (tracker?.added ?? 0),
+    extra: counts.extra + marks.lateMessages,
+  };
   const inDoubt = notCompared.filter(({ reason }) => reason === 'deleted' || reason === 'unreadable');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
   const progress: AuditProgress = {
@@ -105,6 +116,7 @@ export async function auditRound(
     spans: joinSpans(before.spans, spans),
     sinceMs: hasGap || inDoubt.length > 0 ? timeOfDay(options.clock) : before.sinceMs,
     ...traces,
+    gaps: tracker?.gaps,
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -166,11 +178,17 @@ async function restartIfBroken(
 ): Promise<Round | undefined> {
   if (before.traces === undefined) return undefined;
   const example = await whyBroken(ports.destination, before.traces.destination, options);
-  if (example === undefined && (await whyBroken(ports.source, before.traces.source, options)) === undefined)
-    return undefined;
+  const ofSource = await whyBroken(ports.source, before.traces.source, options);
+  if (example === undefined && ofSource === undefined) return undefined;
   const progress = await firstProgress(await Compare.begin(ports, options), before, options);
-  const counts = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 1 };
-  return { progress, isCut: false, ...(example && { found: { ...counts, example: `a lost copy: ${example}` } }) };
+  // The positions of the gaps can mean other entries now, so only their number is still reported.
+  const missing = ofSource === undefined ? 0 : messagesIn(before.gaps);
+  const counts = { missing, changed: 0, extra: 0, outOfOrder: 0, unexamined: example === undefined ? 0 : 1 };
+  return {
+    progress: ofSource === undefined ? progress : { ...progress, gaps: undefined },
+    isCut: false,
+    ...(hasDifferences(counts) && { found: { ...counts, example: `a lost copy: ${example ?? ofSource}` } }),
+  };
 }
 
 /** The audit begins at the present ends. The destination's are taken first, so that all later entries have their copies after them. */
@@ -193,6 +211,7 @@ async function firstProgress(
       seen: destination.ends.get(id),
     })),
     spans: [],
+    gaps: before?.gaps,
     ...tracesOf(compare, destination.layout),
     sinceMs: nowMs,
     upToMs: nowMs,

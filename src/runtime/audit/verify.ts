@@ -17,7 +17,14 @@ import { integer, record } from '../../core/forms/index.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import { BOOKMARK, type Bookmark, checkStepBack, whyOutdated, withWitnesses } from './bookmark.js';
-import { Compare, type ComparedPorts, type CompareOptions, StartTooLate, timeOfDay } from './compare.js';
+import {
+  Compare,
+  type ComparedPorts,
+  type CompareOptions,
+  type DifferingEntry,
+  StartTooLate,
+  timeOfDay,
+} from './compare.js';
 import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
 import { TopicReader } from './reader.js';
@@ -37,6 +44,7 @@ export interface VerifyOptions extends CompareOptions {
   /** Ends that wait earlier, if the replication makes no progress for this time, in milliseconds. Default: no limit. */
   readonly maxStallMs?: number;
   readonly onEvent: (event: VerifyEvent) => void;
+  readonly onDiffering?: ((entry: DifferingEntry) => void) | undefined;
   /** Called every few seconds with the share that is done, and the time that remains. */
   readonly onProgress?: ((text: string) => void) | undefined;
   /** Called with a sentence about the stored progress. */
@@ -146,17 +154,20 @@ export async function verifyAfter(
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
   const hasUnread = recent !== undefined && recent.source.size > 0;
   if (!hasUnread) doubt ??= await hooks.findDoubt?.(compare, summary);
-  const isDifferent = hasDifferences({ ...summary, missing: Math.max(0, summary.missing - repaired) });
   // The number of older messages is known only if all were read.
   const notCompared = summary.notCompared
     .filter(({ reason }) => !hasUnread || reason !== 'older')
     .map((group) => ({ ...group, isInDoubt: isInDoubt(group, options.senders) }));
-  const isCertain = doubt === undefined && !notCompared.some((group) => group.isInDoubt);
-  const result = isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell';
   return {
-    result: { result, ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) },
+    result: withVerdict({ ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) }),
     bookmark: { ...done.bookmark, readBytes: progress.readBytes },
   };
+}
+
+export function withVerdict(found: Omit<VerifyResult, 'result'>): VerifyResult {
+  const isDifferent = hasDifferences({ ...found, missing: Math.max(0, found.missing - found.repaired) });
+  const isCertain = found.doubt === undefined && !found.notCompared.some((group) => group.isInDoubt);
+  return { ...found, result: isDifferent ? 'different' : isCertain ? 'equal' : 'cannotTell' };
 }
 
 /** The state after a slice. The counts include the slices before it. */
@@ -204,6 +215,7 @@ async function compareSlice(
         copiesAfter: (id) => copiesAfter?.get(id),
         onDifference(entry) {
           onEvent({ type: 'difference', difference: entry.difference });
+          options.onDiffering?.(entry);
           return repair?.add(entry);
         },
       }));

@@ -1,4 +1,5 @@
 /** Compares one direction of a topic as its settings describe it, and repairs it on request. */
+import type { Gap } from '../../core/comparison/index.js';
 import type { Codecs } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selection/index.js';
@@ -17,11 +18,13 @@ const PATIENCE_MS = 30_000;
 const STALL_MS = 5_000;
 
 export interface Verification
-  extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
+  extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
   /** Keeps what is read for other directions. */
   readonly spool?: Spool | undefined;
   /** The limit for what is read from all clusters together. Default: none. */
   readonly bytesPerSecond?: number;
+  /** What the audit of a classic topic has found missing. */
+  readonly gaps?: readonly Gap[];
   readonly repair: boolean;
   readonly codecs: Codecs;
   readonly clock: Clock;

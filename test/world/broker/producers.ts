@@ -32,13 +32,13 @@ export class Producers {
   private readonly connected = new Map<string, Producer>();
   private waiting: Producer[] = [];
   private readonly writes: Write[] = [];
-  /** The highest sequence id of each name. A load takes them from the metadata of the entries, not from the commands. */
+  /** The highest sequence id of each name. A load takes that in the metadata of the name's last entry, even a lower one. */
   private readonly sequenceIds = new Map<string, bigint>();
 
   constructor(private readonly topic: Topic) {
     if (!topic.policies.deduplication) return;
     for (const { producerName, sequenceId, origin = '', sourcePosition, isMarker } of topic.ledgers.entries) {
-      if (sourcePosition === undefined) this.note(producerName, BigInt(sequenceId));
+      if (sourcePosition === undefined) this.sequenceIds.set(producerName, BigInt(sequenceId));
       else if (!isMarker) this.note(replicatorName(origin, topic.broker.name), BigInt(sourcePosition));
     }
   }

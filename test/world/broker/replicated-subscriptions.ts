@@ -52,6 +52,8 @@ export class ReplicatedSubscriptions {
   /** A marker of another cluster is handled when the replicator to that cluster reads it. So both directions are needed. */
   onMarker({ payloads: [body = ''], origin = '', position }: Entry): void {
     const { topic } = this;
+    // Brokers ignore markers of other types, such as a barrier.
+    if (body === '') return;
     const marker: Marker = JSON.parse(body);
     if (marker.type === 'request') this.write({ type: 'response', id: marker.id, last: topic.ledgers.last }, origin);
     else if (marker.type === 'response') this.onResponse(marker.id, origin, marker.last, position);

@@ -33,6 +33,8 @@ export class Replicator {
   /** The last entry that was read. A new connection begins at the cursor, so all copies without a receipt are sent again. */
   private read: Position = 0;
   private retryMs = RETRY_MS.first;
+  /** When each copy without a receipt was sent. */
+  private readonly unanswered = new Map<Position, number>();
   private willSend = false;
   private isClosed = false;
 
@@ -47,6 +49,13 @@ export class Replicator {
 
   get isConnected(): boolean {
     return this.link?.isReady === true;
+  }
+
+  /** The age of the oldest send without a receipt. A cleared backlog does not take a send back. */
+  get delaySeconds(): number {
+    const { nowMs } = this.topic.broker.loop;
+    const [sentAtMs = nowMs] = this.unanswered.values();
+    return Math.floor((nowMs - sentAtMs) / 1_000);
   }
 
   sendSoon(): void {
@@ -82,7 +91,11 @@ export class Replicator {
           this.sendSoon();
         }),
       onWaiting: () => undefined,
-      onReceipt: (position) => answer(() => subscription.acknowledge(Number(position), BY_REPLICATOR)),
+      onReceipt: (position) =>
+        answer(() => {
+          this.unanswered.delete(Number(position));
+          subscription.acknowledge(Number(position), BY_REPLICATOR);
+        }),
       onSendError: () => answer(() => this.disconnect()),
       onClosed: () => {
         link.there = undefined;
@@ -107,6 +120,7 @@ export class Replicator {
     const { link, retryMs } = this;
     if (link === undefined) return;
     this.link = undefined;
+    this.unanswered.clear();
     this.route.connections.delete(link.cut);
     link.out.send(() => link.there?.producers.remove(link.producer));
     this.retryMs = Math.min(2 * retryMs, RETRY_MS.last);
@@ -136,6 +150,7 @@ export class Replicator {
       return subscription.acknowledge(position, BY_EXPIRY);
     const schema = schemaVersion === undefined ? undefined : schemaOf(broker.disk, topic.name, schemaVersion);
     const stamp = broker.settings.olderVersion === '3.0.7' ? undefined : position;
+    this.unanswered.set(position, broker.loop.nowMs);
     link.out.send(() => {
       if (link.there === undefined) return;
       const copy = copyOf(entry, broker.name, stamp, schema && registerSchema(remote.disk, topic.name, schema));

@@ -120,7 +120,11 @@ function replicationStatistics({ subscriptions, replication }: Topic): object {
   return Object.fromEntries(
     ofReplicators.map(({ name, backlog }) => [
       remoteOf(name),
-      { replicationBacklog: backlog, connected: replication.replicators.get(remoteOf(name))?.isConnected === true },
+      {
+        replicationBacklog: backlog,
+        replicationDelayInSeconds: replication.replicators.get(remoteOf(name))?.delaySeconds ?? 0,
+        connected: replication.replicators.get(remoteOf(name))?.isConnected === true,
+      },
     ]),
   );
 }

@@ -102,18 +102,18 @@ export class CopyJudge {
     }
   }
 
-  /** When all is calm, the audit has reported each difference among the messages that it has kept, and keeps none any more. */
+  /** When all is calm, the audit has reported each difference among the messages that it has kept, and keeps only gaps. */
   *unsettled(
     statuses: readonly SupervisorStatus[],
   ): Iterable<['truth: silent loss' | 'progress: problem stays', string]> {
     const { world } = this;
     for (const direction of world.mix.audit ? this.directions() : []) {
-      const { topic, from, to } = direction;
+      const { from, to } = direction;
       if (world.lacksPositions(from)) continue;
       const stalled = this.problemOf(statuses, direction, 'auditStalled');
       if (stalled !== undefined)
         yield ['progress: problem stays', `the audit of ${keyOf(direction)}: ${stalled.cause}`];
-      const kept = [...messagesOn(world.broker(from), topic, `isthmus.audit.to-${to}`)].find(({ isOpen }) => isOpen);
+      const kept = this.keptWithoutGap(direction, this.problemOf(statuses, direction, 'copiesDiffer') !== undefined);
       if (kept !== undefined) yield ['progress: problem stays', `the audit of ${keyOf(direction)} keeps ${kept.id}`];
       // A setback takes the subscriptions of the audit.
       if ([from, to].some((name) => this.unaudited.has(name) || this.wasSetBack(name))) continue;
@@ -123,6 +123,14 @@ export class CopyJudge {
       if (unseen !== undefined && !this.reported.has(keyOf(direction)))
         yield ['truth: silent loss', `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`];
     }
+  }
+
+  /** The first message that the audit keeps of a partition, unless it is reported and can be missing. */
+  private keptWithoutGap(direction: Direction, isReported: boolean) {
+    const { topic, from, to } = direction;
+    const open = messagesOn(this.world.broker(from), topic, `isthmus.audit.to-${to}`).filter(({ isOpen }) => isOpen);
+    const missing = new Set(isReported ? this.truthOf(direction).mayLack.map(idOf) : []);
+    return open.find(({ id, partition }, i) => partition !== open[i - 1]?.partition && !missing.has(id));
   }
 
   private judgeVerdict(

@@ -10,6 +10,7 @@ export {
   checkRights,
   checkTopicOn,
   checkUrlsByTopic,
+  classicRepairPorts,
   isConfiguredMove,
   namesOf,
   PulsarConnection,

@@ -100,15 +100,17 @@ async function keep({ client }: Cluster, topic: string, subscription: string, af
   // At the first entry, all that the topic retains would count against its backlog quota.
   const options = { topic, subscription, durable: true, startsAtEnd: true } as const;
   const opened = await client.subscribe(options, { onEntry: ignore, onClosed: ignore });
-  if (opened.type === 'refused' && opened.code === SERVER_ERROR.topicNotFound) return;
+  if (opened.type === 'refused' && opened.code === SERVER_ERROR.topicNotFound) return undefined;
   if (opened.type !== 'subscribed') throw new Error(`${subscription} of ${topic}: ${reasonOf(opened)}`);
   try {
     const stands = await opened.consumer.lastMessageId();
-    if (upTo === undefined || !hasReached(after, upTo)) return;
+    const stood = stands.type === 'answered' ? boundAt(stands.markDelete) : undefined;
+    if (upTo === undefined || !hasReached(after, upTo)) return stood;
     // Brokers refuse a position that is acknowledged already.
-    if (stands.type === 'answered' && hasReached(boundAt(stands.markDelete), upTo)) return;
+    if (hasReached(stood, upTo)) return stood;
     const answer = await opened.consumer.ackAnswered('cumulative', [upTo]);
     if (answer.type !== 'answered') throw new Error(`${subscription} of ${topic}: ${reasonOf(answer)}`);
+    return stood;
   } finally {
     await opened.consumer.close();
   }

@@ -1,5 +1,5 @@
 /** Writes replicated entries to a topic of a Pulsar cluster. Duplicates are found by reading the stored entries. */
 
-export { openLink } from './producer.js';
+export { openLink, openProducer } from './producer.js';
 export { type PulsarRemote, type PulsarRemoteOptions, pulsarRemote } from './remote.js';
 export { addEntry, readSegment, type SegmentAccess } from './segment-access.js';

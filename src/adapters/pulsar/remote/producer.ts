@@ -36,6 +36,8 @@ export interface ProducerPlace {
   readonly client: PulsarClient;
   readonly topic: string;
   readonly name: string;
+  /** Marks barriers as copies from this cluster, so that Pulsar's own replicator does not send them on. */
+  readonly barrierOrigin?: string;
   readonly clock: Clock;
   /** Send timeout in milliseconds. If the broker answers no send for this long, sends in flight get the result `ambiguous`. */
   readonly sendTimeoutMs: number;
@@ -137,6 +139,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       sequenceId: this.nextSequenceId,
       // A seek by time and a time to live find nothing if the first entry of a topic is younger than the time that they search.
       publishTimeMs: Math.min(publishTimeMs, clock.timeOfDay?.() ?? clock.now()),
+      replicatedFrom: this.place.barrierOrigin,
       markerType: BARRIER_MARKER_TYPE,
       encryptionKeys: BARRIER_KEYS,
     };

@@ -2,6 +2,7 @@
 import { earliest, hasReached, isAfter, type SourcePosition } from '../../entry/index.js';
 import { BacklogSet, type Identity } from '../entry-set.js';
 import { prefixOf, withoutRanges } from '../position-ranges.js';
+import type { RepairedOnStandby } from './repaired-copies.js';
 import {
   allBefore,
   allOf,
@@ -74,8 +75,9 @@ export function* hasPassedOpen(
   source: ClassicSide,
   destination: ClassicSide,
   arrived: SourcePosition | undefined,
+  repaired: RepairedOnStandby,
 ): Reading<boolean> {
-  const open = yield* sample(source, openOn(source));
+  const open = yield* sample(source, openOn(source), { withRepaired: true });
   if (open.length === 0) return false;
   const prefix = prefixOf(destination.acknowledged);
   // A destination that has deleted everything has no entry to compare with.
@@ -89,13 +91,14 @@ export function* hasPassedOpen(
   const next = yield* sample(destination, withoutRanges(allOf(destination), prefix ? [[undefined, prefix]] : []));
   const unseen = open.filter(({ cluster }) => !next.some((one) => one.cluster === cluster));
   const passed = yield* lastPassed(destination, new Set(unseen.map(({ cluster }) => cluster)));
-  return open.some(({ cluster, position, publishTimeMs }) => {
+  const lacking = open.filter(({ cluster, position, publishTimeMs }) => {
     // After a restore, a new message can have a lower position than an old one.
     const isLater = (one: Identity) => one.cluster === cluster && publishTimeMs <= one.publishTimeMs + DISORDER_MS;
     const first = next.find((one) => one.cluster === cluster);
     if (first !== undefined && !isAfter(first.position, position)) return false;
     return [...passed, ...(first ? [first] : [])].some((one) => isLater(one) && hasReached(one.position, position));
   });
+  return !(yield* repaired.hasAll(destination, lacking));
 }
 
 const MAX_PASSED = 16 * SAMPLE_ENTRIES;

@@ -4,9 +4,10 @@
  * sent such a message, its place is before all that the source has, and the source has deleted entries since the message was due.
  */
 import { earliest, hasReached, isAfter, later, lowestPosition, type SourcePosition } from '../../entry/index.js';
-import type { Identity } from '../entry-set.js';
+import type { BacklogSet, Identity } from '../entry-set.js';
 import { commonRanges } from '../position-ranges.js';
 import { firstOpenOf } from './backlogs.js';
+import { RepairedOnSource } from './repaired-copies.js';
 import { allOf, type ClassicSource, DISORDER_MS, entriesIn, openOn, type Reading, sample } from './twins.js';
 
 /** `absent`: the source lacks the copy, and may never have had it. */
@@ -38,6 +39,9 @@ export class DeletedCopies {
   /** The first entries of the source, and its backlog. Each is read when it is first needed. */
   private oldest: readonly Identity[] | 'wanted' | undefined;
   private backlog: Backlog | 'wanted' | undefined;
+  /** The repaired copies in that backlog. A repair can add some at any time, so they hold for one plan. */
+  private repaired: BacklogSet | 'wanted' | 'heldBack' | undefined;
+  private readonly repairs = new RepairedOnSource();
   /** By origin: the first message whose replicator had not confirmed it when it was judged. */
   private readonly awaited = new Map<string, SourcePosition>();
   private isOutdated = false;
@@ -53,7 +57,8 @@ export class DeletedCopies {
     this.pending = this.judged;
     if (hasDeleted || before !== now) this.oldest = undefined;
     const isSent = [...this.awaited].some(([origin, position]) => hasReached(source.sent.get(origin), position));
-    this.isOutdated ||= hasDeleted || before !== now || isSent;
+    this.isOutdated ||= hasDeleted || before !== now || isSent || this.repaired === 'heldBack';
+    this.repaired = undefined;
     if (hasDeleted) this.backlog = undefined;
     this.source = source;
   }
@@ -61,9 +66,10 @@ export class DeletedCopies {
   /** Reads what `placeOf` has lacked. Returns true if all twins have to be judged again. */
   *gather(): Reading<boolean> {
     const { source } = this;
-    const isOutdated = this.isOutdated || this.oldest === 'wanted' || this.backlog === 'wanted';
+    const isOutdated = this.isOutdated || [this.oldest, this.backlog, this.repaired].includes('wanted');
     if (this.oldest === 'wanted') this.oldest = yield* sample(source, allOf(source));
     if (this.backlog === 'wanted') this.backlog = { sent: source.sent, firstOpen: yield* firstOpenOf(source) };
+    if (this.repaired === 'wanted') this.repaired = yield* this.repairs.read(source);
     if (isOutdated) this.awaited.clear();
     this.isOutdated = false;
     return isOutdated;
@@ -89,7 +95,14 @@ export class DeletedCopies {
   }
 
   /** Judges a message of another cluster that is not among the acknowledged entries which were read. */
-  placeOf({ cluster, position, publishTimeMs }: Identity): CopyPlace {
+  placeOf(twin: Identity): CopyPlace {
+    const place = this.placeByOrder(twin);
+    if (place !== 'deleted') return place;
+    this.repaired ??= 'wanted';
+    return typeof this.repaired === 'object' && this.repaired.has(twin) === 'no' ? 'deleted' : 'ahead';
+  }
+
+  private placeByOrder({ cluster, position, publishTimeMs }: Identity): CopyPlace {
     this.oldest ??= 'wanted';
     const { oldest, source } = this;
     if (oldest === 'wanted') return 'ahead';

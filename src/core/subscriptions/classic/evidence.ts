@@ -4,7 +4,7 @@
  *
  * It reads each entry when it is newly acknowledged, and keeps only the latest ones. Older ones are read again on demand.
  */
-import { hasReached, isAfter, later, positionBefore, type SourcePosition } from '../../entry/index.js';
+import { hasReached, isAfter, isRepaired, later, positionBefore, type SourcePosition } from '../../entry/index.js';
 import { continuity } from '../../replication/index.js';
 import { EntrySet, type Identity } from '../entry-set.js';
 import {
@@ -85,10 +85,10 @@ export class TwinEvidence {
     if (yield* this.deleted.gather()) this.isOutdated = true;
     const unread = withoutRanges(source.acknowledged, this.read);
     const found = new Map<string, Range[]>([[source.cluster, this.delivered]]);
-    const stoppedAt = yield* readRanges(source, unread, (identity, { metadata }, at) => {
+    const stoppedAt = yield* readRanges(source, unread, (identity, entry, at) => {
       appendRange(this.delivered, rangeOfEntry(at));
       if (identity === undefined) {
-        this.unnamedMs = Math.max(this.unnamedMs, metadata.publishTimeMs);
+        this.unnamedMs = Math.max(this.unnamedMs, entry.metadata.publishTimeMs);
         this.isOutdated = true;
         return this.delivered.length < MAX_RANGES;
       }
@@ -96,9 +96,9 @@ export class TwinEvidence {
       this.acknowledged.add(identity);
       if (rangeAt(source.processed, at) !== undefined) this.processed.add(identity);
       this.highest.set(cluster, later(position, this.highest.get(cluster) ?? position));
-      if (hasReached(prefixOf(source.acknowledged), at)) this.passed.set(cluster, position);
+      if (hasReached(prefixOf(source.acknowledged), at) && !isRepaired(entry)) this.passed.set(cluster, position);
       const ranges = found.get(cluster) ?? [];
-      // A copy that is stored twice comes out of order.
+      // A copy that is stored twice or repaired comes out of order.
       if (isAfter(position, ranges.at(-1)?.[1])) appendRange(ranges, rangeOfEntry(position));
       else if (cluster !== source.cluster) ranges.push(rangeOfEntry(position));
       found.set(cluster, ranges);

@@ -16,6 +16,7 @@ import {
 } from '../position-ranges.js';
 import type { TwinEvidence, TwinState } from './evidence.js';
 import { OpenIndex } from './open-index.js';
+import { RepairedOnStandby } from './repaired-copies.js';
 import { type ClassicSide, entriesIn, openOn, type Reading, readRanges, SAMPLE_ENTRIES } from './twins.js';
 
 /** Some entries of the standby. Their number of messages is an upper bound after some of them were removed. */
@@ -56,6 +57,7 @@ export class StandbyPass {
   seen: SourcePosition | undefined;
   /** Why the last pass has ended early. `ahead`: the source has acknowledged nothing after that. */
   stop: 'ahead' | 'transaction' | undefined;
+  readonly repaired = new RepairedOnStandby();
   private readonly index = new OpenIndex();
   /** By origin: the last message that was seen. */
   readonly latest = new Map<string, SourcePosition>();
@@ -96,9 +98,33 @@ export class StandbyPass {
     this.seen = later(seen, stoppedAt ?? standby.ledgers.at(-1));
     const covered = commonRanges(unseen, this.seen ? [[undefined, this.seen]] : []);
     this.hidden = unionOf(this.hidden, withoutRanges(covered, visited));
+    yield* this.judgeRepaired(standby, withoutRanges(unseen, covered), evidence, judge);
     this.processed.settle();
     this.doubted.settle();
     this.unproven.settle(this.decided);
+  }
+
+  /** The number of unacknowledged entries whose twins are taken to be unacknowledged too. */
+  undecidedOn(standby: ClassicSide): number {
+    return entriesIn(standby, withoutRanges(openOn(standby), unionOf(this.decided, this.unproven.ranges)));
+  }
+
+  /** Consumers can have processed a repaired message long before the pass comes to its copy. */
+  private *judgeRepaired(
+    standby: ClassicSide,
+    unseen: PositionRanges,
+    evidence: TwinEvidence,
+    judge: Judge,
+  ): Reading<void> {
+    const { repaired } = this;
+    const { unjudged } = repaired;
+    repaired.unjudged = [];
+    const due = unionOf(unjudged, repaired.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
+    yield* readRanges(standby, commonRanges(due, unseen), (twin, entry, at) => {
+      const state = judge(twin, entry, at, rangeAt(unjudged, at) !== undefined);
+      if (state === 'processed' || state === 'doubted') this[state].add(at, entry);
+      return true;
+    });
   }
 
   private get decided(): PositionRanges {

@@ -69,6 +69,8 @@ export class ClassicTransfer {
   private isMovedByOthers = true;
   /** The source's replicator had sent its messages up to here before the destination was read. */
   private arrived: SourcePosition | undefined;
+  /** By how many entries the destination's backlog may exceed the source's without a repair, and the source's end at that time. */
+  private usual: { readonly surplus: number; readonly end?: SourcePosition | undefined } = { surplus: 0 };
 
   constructor(
     private source: ClassicSource,
@@ -104,10 +106,8 @@ export class ClassicTransfer {
     const { seen } = pass;
     this.marks = laterMarks(this.marks, destination.marks);
     pass.drop(destination.acknowledged);
-    for (let isFirst = true; (yield* evidence.gather()) || (isFirst && pass.stop !== 'ahead'); isFirst = false) {
-      yield* pass.run(destination, evidence, this.judge);
-      evidence.settle();
-    }
+    yield* this.judgeTwins(pass.stop !== 'ahead');
+    yield* this.followRepairs();
     evidence.deleted.settle(evidence.passed, pass.latest);
     this.isBlocked = pass.stop === 'transaction' && hasReached(seen, pass.seen);
     this.lacksPositions &&= pass.unproven.ranges.length > 0;
@@ -117,7 +117,33 @@ export class ClassicTransfer {
     const key = first && `${first.ledgerId}:${first.first} ${isSent}`;
     this.firstOpen = { key, rounds: key === this.firstOpen.key ? this.firstOpen.rounds + 1 : 0 };
     if (this.isMovedByOthers || this.skips || this.firstOpen.rounds === 1)
-      this.skips = yield* hasPassedOpen(source, destination, this.arrived);
+      this.skips = yield* hasPassedOpen(source, destination, this.arrived, pass.repaired);
+  }
+
+  private *judgeTwins(hasUnjudged: boolean): Reading<void> {
+    const { destination, evidence, pass } = this;
+    for (let isDue = hasUnjudged; (yield* evidence.gather()) || isDue; isDue = false) {
+      yield* pass.run(destination, evidence, this.judge);
+      evidence.settle();
+    }
+  }
+
+  /** A pass leaves most of a backlog unread. That rest is searched for repaired copies if it has grown more than the source's. */
+  private *followRepairs(): Reading<void> {
+    const { source, destination, pass } = this;
+    const end = source.ledgers.at(-1);
+    const sent = source.replicated ?? end;
+    const expected = entriesIn(source, commonRanges(openOn(source), sent ? [[undefined, sent]] : []));
+    let surplus = pass.undecidedOn(destination) - expected;
+    if (pass.stop === 'ahead' && surplus > this.usual.surplus) pass.repaired.want(destination);
+    yield* pass.repaired.search(destination);
+    if (pass.repaired.unjudged.length > 0) {
+      yield* this.judgeTwins(true);
+      surplus = pass.undecidedOn(destination) - expected;
+    }
+    // The clusters are not read at the same moment, so the surplus varies by up to the traffic of a round.
+    const traffic = end && this.usual.end ? entriesIn(source, [[this.usual.end, end]]) : 0;
+    this.usual = { surplus: surplus > 0 ? surplus + traffic : Math.min(0, surplus + traffic), end };
   }
 
   /** The result of the last survey. The next survey expects that the last plan was applied. */

@@ -4,7 +4,15 @@
  * needs, and continues when the runtime has made them.
  */
 import { originOf } from '../../comparison/index.js';
-import { type Entry, hasReached, later, parseEntry, positionBefore, type SourcePosition } from '../../entry/index.js';
+import {
+  type Entry,
+  hasReached,
+  isRepaired,
+  later,
+  parseEntry,
+  positionBefore,
+  type SourcePosition,
+} from '../../entry/index.js';
 import type { Fact, StoredEntry } from '../../replication/index.js';
 import { allButLast } from '../backlog-search.js';
 import type { Identity } from '../entry-set.js';
@@ -147,12 +155,16 @@ export function* readRanges(
   return stoppedAt;
 }
 
-/** Returns the first entries in some ranges. */
-export function* sample(side: ClassicSide, ranges: PositionRanges): Reading<readonly Identity[]> {
+/** Returns the first entries in some ranges. Repaired copies say nothing about the entries around them, so they are left out. */
+export function* sample(
+  side: ClassicSide,
+  ranges: PositionRanges,
+  { withRepaired = false } = {},
+): Reading<readonly Identity[]> {
   const found: Identity[] = [];
   let count = 0;
-  yield* readRanges(side, ranges, (identity) => {
-    if (identity !== undefined) found.push(identity);
+  yield* readRanges(side, ranges, (identity, entry) => {
+    if (identity !== undefined && (withRepaired || !isRepaired(entry))) found.push(identity);
     return ++count < SAMPLE_ENTRIES;
   });
   return found;

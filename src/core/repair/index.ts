@@ -1,0 +1,4 @@
+/** Decides which missing messages of a classic topic are sent again, and where that would be wrong. */
+export * from './missing-entries.js';
+export * from './missing-messages.js';
+export * from './refusals.js';

@@ -1,0 +1,46 @@
+/** What the audit of one direction has found. Commands change that record while an auditor runs. */
+import {
+  type AuditProgress,
+  describeDifferences,
+  formatAuditProgress,
+  messagesIn,
+  parseAuditProgress,
+} from '../../core/comparison/index.js';
+import { entryKey } from '../../core/entry/index.js';
+import type { AuditStore, Clock } from '../../ports/index.js';
+
+export type Findings = Pick<AuditProgress, 'differences' | 'gaps'>;
+
+/** How long an auditor may need from loading its progress to saving it, in milliseconds. */
+const SAVING_MS = 3_000;
+const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };
+
+export async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
+  const value = await store.load();
+  return value === undefined ? undefined : parseAuditProgress(value);
+}
+
+/** Undefined if nothing was found. */
+export function describeFindings({ differences, gaps = [] }: Findings): string | undefined {
+  const [gap] = gaps;
+  const example = gap ? `entry ${entryKey(gap.first)} in partition ${gap.partition}` : differences?.example;
+  const counts = { ...NONE, ...differences, missing: (differences?.missing ?? 0) + messagesIn(gaps) };
+  return example && `${describeDifferences(counts).join(', ')}; the first is ${example}`;
+}
+
+/** Applies `change` until it changes nothing any more. Returns true if it has changed anything. */
+export async function changeFindings(
+  store: AuditStore,
+  clock: Clock,
+  change: (found: Findings) => Findings,
+): Promise<boolean> {
+  for (let hasChanged = false; ; hasChanged = true) {
+    const progress = await loadProgress(store);
+    if (progress === undefined) return hasChanged;
+    const changed = formatAuditProgress({ ...progress, ...change(progress) });
+    if (JSON.stringify(changed) === JSON.stringify(formatAuditProgress(progress))) return hasChanged;
+    await store.save(changed);
+    // Look again, because an auditor that is saving its progress right now writes the findings back.
+    await clock.sleep(SAVING_MS, new AbortController().signal);
+  }
+}

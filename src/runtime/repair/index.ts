@@ -1,0 +1,3 @@
+/** Sends the messages again that Pulsar's own replicator has lost, or gives them up. */
+export { AuditedGaps } from './audited-gaps.js';
+export { type RepairResult, verifyAndRepair } from './direction.js';
