@@ -25,16 +25,12 @@ const WINDOW_MS = 250;
 const MAX_WAIT_MS = 8_000;
 /** With an unknown limit, the rate grows with each prompt delivery, and falls if the broker holds one back. In messages a second. */
 const SEARCH = { first: 200, least: 50, most: 1e7, heldBackMs: 150, fall: 3, quickGrowth: 1.25, slowGrowth: 1.02 };
-/** A limit holds deliveries back in every second. Late ones that are more requests apart than this come from the network. */
-const RELATED_REQUESTS = 6;
 
 export class ReadPace {
   private rate: Rate;
   private growth = SEARCH.quickGrowth;
   /** The shortest time of a delivery, which is that of the network. */
   private promptMs = Number.POSITIVE_INFINITY;
-  /** The requests since the last late delivery. The first late one always counts, because the rate grows quickly until then. */
-  private sinceLate: number | undefined;
   private freeAtMs = 0;
   /** The time that a large one of the recent entries takes of the rate. */
   private entryMs: number | undefined;
@@ -62,10 +58,7 @@ export class ReadPace {
   served(longestMs: number): void {
     if (this.share !== 'unknown') return;
     this.promptMs = Math.min(this.promptMs, longestMs);
-    const isLate = longestMs - this.promptMs >= SEARCH.heldBackMs;
-    const isHeldBack = isLate && (this.sinceLate ?? 0) < RELATED_REQUESTS;
-    if (isLate) this.sinceLate = 0;
-    else if (this.sinceLate !== undefined) this.sinceLate++;
+    const isHeldBack = longestMs - this.promptMs >= SEARCH.heldBackMs;
     if (isHeldBack) this.growth = SEARCH.slowGrowth;
     const wanted = this.rate.messages * (isHeldBack ? 1 / SEARCH.fall : this.growth);
     const messages = Math.min(SEARCH.most, Math.max(SEARCH.least, wanted));
