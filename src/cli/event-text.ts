@@ -84,7 +84,7 @@ function replicatorLine(event: ReplicatorEvent, direction: DirectionPlace): LogL
     case 'gapPassed':
       return line(
         'info',
-        'the source has deleted a ledger. It had no unread entry, unless an operator has skipped one',
+        'the source has deleted a ledger. It had no unread entry, unless an operator or a limit that isthmus has never seen has skipped one',
       );
     case 'wentBack':
       return line('warning', stepBackText(direction, event));

@@ -104,8 +104,11 @@ export interface EntrySource {
     upTo: SourcePosition,
     signal: AbortSignal,
   ): Promise<boolean>;
-  /** The reasons for which the source may have deleted unacknowledged entries. If one applies, a possible loss is an alarm. */
-  discardRules?(): Promise<readonly DiscardRule[]>;
+  /**
+   * The reasons for which the source may have deleted unacknowledged entries, also those that have ended. If one applies, a possible
+   * loss is an alarm. Those that cannot have affected the segment may be left out.
+   */
+  discardRules?(segmentId?: number): Promise<readonly DiscardRule[]>;
   /** @internal Returns one entry, if the segment has it. A source needs this if a `read` must wait for the end of an earlier one. */
   entryAt?(segmentId: number, position: SourcePosition): Promise<StoredEntry | undefined>;
   /** @internal The last time at which a segment is known to have had no entry after a position, in milliseconds since the epoch. */

@@ -200,6 +200,23 @@ const ABSENCES: readonly Absence[] = [
     reported: [['possible', `the subscription ${SUBSCRIPTION} was deleted`]],
   },
   {
+    name: 'lapsed',
+    title: 'a ledger that is deleted after an expiry of the subscription is reported, although the expiry is off again',
+    async act(topic) {
+      const expiry = `namespaces/${namespaceOf(topic)}/subscriptionExpirationTime`;
+      await rest(stage.a.broker, 'POST', expiry, 1);
+      await send(topic, 30);
+      await until('the subscription has expired', async () => {
+        return expectOk(await stage.a.admin.subscriptions(topic)).get(SUBSCRIPTION)?.uncovered.length === 1;
+      });
+      await rest(stage.a.broker, 'DELETE', expiry);
+      await deleteLedgers(topic);
+      await send(topic, 10);
+    },
+    kept: 10,
+    reported: [['possible', `the subscription ${SUBSCRIPTION} has expired, or was deleted on a segment`]],
+  },
+  {
     name: 'pruned',
     title: 'a segment that is pruned after the subscription was deleted is reported as possibly lost',
     async act(topic) {

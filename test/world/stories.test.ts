@@ -367,3 +367,11 @@ story(
   at(5, 'produce', 'a'),
   at(6, 'expireSubscriptions', 'a', { ms: 100_000 }),
 );
+
+for (const [choice, limit] of ['an expiry of subscriptions', 'a time to live'].entries()) {
+  story(
+    `${limit} deletes messages of a sleeping topic, and is removed before two processes start again`,
+    { processes: ['p1', 'p2'], sleepAfterMs: 5_000, broker: LONG_LEDGERS },
+    at(0, 'removedCause', 'a', { choice }),
+  );
+}

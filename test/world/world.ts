@@ -120,6 +120,8 @@ export class World {
     const settings = { ...mix.broker, ...limit };
     /** The segments that have lost the subscription of the application. */
     const expired = new Set<string>();
+    /** Each subscription that is expired now, after its segment. */
+    const lacking = new Set<string>();
     const broker: Broker = new Broker(loop, name, settings, {
       onNote(kind) {
         record.count(`broker:${kind}`);
@@ -132,6 +134,13 @@ export class World {
       onExpired(topic, subscription) {
         record.addCause({ kind: 'drop', cluster: name, topic: partsOf(topic).topic, isExpiry: true });
         if (subscription === BILLING) expired.add(topic);
+        lacking.add(`${topic} ${subscription}`);
+      },
+      onSubscribed(segment, subscription) {
+        const { topic, segmentId } = partsOf(segment);
+        const isActive = broker.disk.scalables.get(topic)?.segments.get(segmentId)?.state === 'ACTIVE';
+        if (lacking.delete(`${segment} ${subscription}`) && isActive)
+          record.shownExpiries.push({ topic, from: name, to: subscription.replace('isthmus.', ''), atMs: loop.nowMs });
       },
       onAcknowledged: (acknowledged) => {
         record.noteDrop(name, acknowledged);

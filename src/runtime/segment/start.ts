@@ -1,8 +1,8 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
 
-import { hasReached, LAST_ID, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, isSameEntry, LAST_ID, parseEntry, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
-import { continuity, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
+import { continuity, noteOf, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
@@ -58,7 +58,9 @@ export async function segmentStart(
     async cursor() {
       if (hasReached(record.stepBack?.to, acknowledged)) return 'behind';
       // The previous owner of the segment may have stored a later cursor since this one was loaded.
-      return hasReached(await storedPosition(cursors, segmentId, record), acknowledged) ? 'outdated' : 'unknown';
+      if (hasReached(await storedPosition(cursors, segmentId, record), acknowledged)) return 'outdated';
+      const { last } = noteOf((await source.notes?.load()) ?? [], segmentId, record.createdAtMs) ?? {};
+      return last !== undefined && from !== undefined && isSameEntry(last, from) ? 'overtaken' : 'unknown';
     },
     limit: async () => (await limitAt(ports, { segmentId, record, from, signal })).fact,
   });

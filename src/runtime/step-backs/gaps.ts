@@ -1,5 +1,5 @@
 /** Collects the facts about a range of entries, or a whole segment, that the source has deleted. */
-import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
+import { hasReached, isAfter, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import {
   type DiscardRule,
@@ -34,6 +34,11 @@ export interface GapPlace {
 /** An unknown limit is assumed to need this time to delete an entry with its ledger, in milliseconds. */
 const BRIEF_MS = 120_000;
 
+const CAUSES: Partial<Record<Fact<'cursor'>, string>> = {
+  behind: RESTORED_REMOTE,
+  overtaken: 'a time to live, a quota or an operator has moved the subscription past them',
+};
+
 /** The entries after the place were published after this time. */
 function caughtUpAtMs({ source }: GapPorts, { segmentId, record, from }: GapPlace): number {
   return Math.max(record.createdAtMs ?? 0, record.caughtUpAtMs ?? 0, source.emptyAtMs?.(segmentId, from) ?? 0);
@@ -55,7 +60,7 @@ interface Limit {
 export async function limitAt(ports: GapPorts, place: GapPlace): Promise<Limit> {
   let rules: readonly DiscardRule[];
   try {
-    const load = async () => (await ports.source.discardRules?.()) ?? [];
+    const load = async () => (await ports.source.discardRules?.(place.segmentId)) ?? [];
     rules = await retry(load, RETRY.command, { clock: ports.clock, random: ports.random, signal: place.signal });
   } catch (error) {
     place.signal.throwIfAborted();
@@ -88,10 +93,10 @@ export async function judgeGap(
     ...sources,
   });
   // An outage may have ended while the other facts were read.
-  if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.discardRules?.())))
+  if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.discardRules?.(place.segmentId))))
     return judgeGap(ports, place, sources);
   if (answer !== 'lost' && answer !== 'maybeLost') return answer === 'passed' ? answer : undefined;
-  const cause = when.limit ? limit?.cause : when.cursor?.includes('behind') ? RESTORED_REMOTE : undefined;
+  const cause = when.limit ? limit?.cause : CAUSES[when.cursor?.[0] ?? 'current'];
   const certainty = answer === 'lost' ? 'certain' : 'possible';
   return {
     certainty,
@@ -119,8 +124,14 @@ export async function lossIn(
       // The note of a restored source covers entries that were replicated before its cursor began again.
       if (from === undefined && side === 'source') return 'current';
       const { first, stored, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
-      if (place.settled !== undefined && hasReached(place.settled(), last)) return 'current';
-      if (!first || !isAfter(last, from) || !hasReached(upTo, first)) return 'current';
+      const unreplicated = async () => {
+        if (!isResent || from === undefined) return 'current';
+        // A note is written before each acknowledgement of isthmus.
+        const acknowledged = await ports.source.acknowledged(segmentId, { isStart: true });
+        return isAfter(acknowledged, later(last, upTo)) ? 'overtaken' : 'current';
+      };
+      if (place.settled !== undefined && hasReached(place.settled(), last)) return unreplicated();
+      if (!first || !isAfter(last, from) || !hasReached(upTo, first)) return unreplicated();
       // Only a stored cursor lets the subscription move, and so lets the source delete the entries before it.
       if (isAfter(stored, from) || isResent || hasReached(upTo, last)) return 'behind';
       return hasReached(await ports.source.acknowledged(segmentId, { isStart: true }), last) ? 'behind' : 'current';

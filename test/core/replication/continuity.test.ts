@@ -7,6 +7,8 @@ import {
   continuity,
   type FactName,
   layoutVerdict,
+  type PastLimits,
+  withLimits,
 } from '../../../src/core/replication/index.js';
 import { ask } from '../../../src/runtime/step-backs/ask.js';
 
@@ -16,7 +18,7 @@ const VALUES = {
   pin: ['keeps', undefined],
   note: ['same', 'earlier', 'unknown'],
   gap: ['nothing', 'kept', 'entries', 'unknown', 'beginning'],
-  cursor: ['current', 'outdated', 'behind', 'unknown'],
+  cursor: ['current', 'outdated', 'behind', 'overtaken', 'unknown'],
   limit: ['none', 'struck', 'unreadable'],
   absence: ['brief', 'long'],
 } as const satisfies { [Name in FactName]: readonly ContinuityFacts[Name][] };
@@ -66,6 +68,30 @@ it('asking fact by fact gives the verdict of all facts, and asks for no limit wi
     }),
   );
 });
+
+it.each([
+  ['stays', [[10], [10]], undefined],
+  ['becomes stricter', [[10], [5]], undefined],
+  ['is removed', [[10], [], []], 1_990],
+  ['is raised', [[10], [5_000]], 1_990],
+  ['is raised, and the new one is removed', [[10], [2_000], []], 1_990],
+  ['is removed while a stricter one stays', [[10, 5], [5]], undefined],
+  ['is removed twice', [[10], [], [20], []], 3_980],
+])(
+  'a limit that %s in readings of %j, a second apart, explains losses of entries from before %s',
+  (_, readings, beforeMs) => {
+    const past = readings.reduce<PastLimits>(
+      (before, all, i) =>
+        withLimits(
+          before,
+          all.map((afterMs) => ({ cause: 'a limit', afterMs })),
+          1_000 * (i + 1),
+        ),
+      {},
+    );
+    expect(past.ended?.beforeMs).toBe(beforeMs);
+  },
+);
 
 it('new segments whose broker has a slow clock are no step back, but an old segment that returns is one', () => {
   const split = (layout: Layout, segmentId: number, nowMs: number) => splitSegment(layout, segmentId, { nowMs });

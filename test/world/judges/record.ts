@@ -71,8 +71,12 @@ export class Record {
   readonly restoreReports: (Direction & { readonly atMs: number })[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */
   readonly accepted = new Set<string>();
-  /** By cluster: when a limit was last removed or replaced, also by a restore. */
+  /** By cluster: when a limit that isthmus need not know was last removed or replaced, or when the cluster was restored. */
   readonly limitEndedAtMs = new Map<string, number>();
+  /** The limits that are set, each with how often a process has rightly called a direction from its cluster up to date since. */
+  readonly limits = new Map<string, { readonly cluster: string; readonly soundLooks: Map<string, number> }>();
+  /** Each time that an expired subscription was created again on an active segment, whose statistics showed the expiry until then. */
+  readonly shownExpiries: (Direction & { readonly atMs: number })[] = [];
   /** Each time that a full quota has refused a producer. */
   readonly quotaRefusals: { readonly cluster: string; readonly atMs: number }[] = [];
   repairsFromMs = Number.POSITIVE_INFINITY;

@@ -40,7 +40,11 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
     const sinceMs = world.loop.nowMs - OVERDUE_MS;
     if (lag?.state !== 'upToDate' || problems.length > 0 || causes.some(({ atMs }) => atMs > sinceMs)) continue;
     const missing = missingOf(world, direction);
-    if (missing.length === 0 && lag.elsewhere.length === 0) world.record.soundAtMs.set(where, world.loop.nowMs);
+    if (missing.length === 0 && lag.elsewhere.length === 0) {
+      world.record.soundAtMs.set(where, world.loop.nowMs);
+      for (const { cluster, soundLooks } of world.record.limits.values())
+        if (cluster === direction.from) soundLooks.set(where, (soundLooks.get(where) ?? 0) + 1);
+    }
     const overdue = missing.filter(
       ({ isRetained, publishedAtMs, segmentId }) =>
         isRetained && publishedAtMs < sinceMs && !lag.elsewhere.includes(segmentId),
@@ -120,7 +124,13 @@ function mayBeSilent(world: World, direction: Direction, message: Missing, codes
   const droppedBy = message.drops.get(`isthmus.${direction.to}`);
   const { backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
   const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
-  const isLimitGone = (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
+  const isExpiryShown = world.record.shownExpiries.some(
+    (one) =>
+      isAt(one, direction) &&
+      one.atMs >= deletedAtMs &&
+      !causes.some(({ kind, atMs }) => kind === 'restore' && atMs >= one.atMs),
+  );
+  const isLimitGone = !isExpiryShown && (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
   const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && (isBrief || isLimitGone));
   const hasExpired = causes.some(({ isExpiry, atMs }) => isExpiry && atMs <= deletedAtMs);
   if ((hasExpired && isLimitGone) || isFirstOfNewTopic(world, direction, message)) return true;

@@ -14,6 +14,9 @@ export const mayLose = (mix: Mix): boolean => !(mix.move || uses(mix, 'resets') 
 const pureSources = (mix: Mix) => sourcesOf(mix).filter((name) => mix.directions.every(([, to]) => to !== name));
 const ON_PURE_SOURCES = { destroys: true, clusters: pureSources, fits: (mix: Mix) => pureSources(mix).length > 0 };
 
+/** A process reads the limits once a minute, and the judges look at it every 10 s. */
+const LOOKS_UNTIL_KNOWN = 9;
+
 /** Sets a policy, and removes it when the time of the happening has passed. Without a time, it stays. */
 function policy(share: number, name: string, values: readonly unknown[]): Kind {
   return {
@@ -22,7 +25,13 @@ function policy(share: number, name: string, values: readonly unknown[]): Kind {
     apply(world, { ms, choice, cluster }, broker) {
       const set = (value: unknown) => {
         const policies = broker.disk.namespaces.get(NAMESPACE) ?? {};
-        if ((policies[name] ?? value) !== value) world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
+        if (policies[name] === value) return;
+        const { limits, limitEndedAtMs } = world.record;
+        const key = `${cluster} ${name}`;
+        const isKnown = Math.max(...(limits.get(key)?.soundLooks.values() ?? [])) >= LOOKS_UNTIL_KNOWN;
+        if (policies[name] !== undefined && !isKnown) limitEndedAtMs.set(cluster, world.loop.nowMs);
+        if (value === undefined) limits.delete(key);
+        else limits.set(key, { cluster, soundLooks: new Map() });
         policies[name] = value;
       };
       world.record.addCause({ kind: 'policy', cluster });
@@ -41,6 +50,25 @@ export const LOSSES = {
   evictingQuota: {
     ...policy(0.3, 'backlogQuota', [{ limitSize: 1, limitTime: -1, policy: EVICTION }]),
     fits: (mix) => uses(mix, 'limits') && ON_PURE_SOURCES.fits(mix),
+  },
+  /** A limit deletes messages while isthmus is stopped, and the operator removes it before the start. Only a time to live is set early. */
+  removedCause: {
+    ...ON_PURE_SOURCES,
+    share: 0.08,
+    apply(world, happening) {
+      const isExpiry = happening.choice % 2 === 0;
+      const stopMs = isExpiry ? 0 : 120_000;
+      const struckMs = stopMs + 80_000 + world.mix.broker.checkMs;
+      const steps = [
+        [0, isExpiry ? 'expireSubscriptions' : 'timeToLive', struckMs],
+        [stopMs, 'stopAllProcesses', struckMs - stopMs + 20_000],
+        [stopMs + 15_000, 'produce', 100],
+        [struckMs + 1_000, 'unloadAll', 0],
+        [struckMs + 5_000, 'produce', 100],
+      ] as const;
+      for (const [afterMs, kind, ms] of steps)
+        world.loop.after(afterMs, () => world.happen({ ...happening, kind, ms }));
+    },
   },
   deleteSubscription: {
     ...ON_PURE_SOURCES,
@@ -75,6 +103,7 @@ export const LOSSES = {
         world.interrupt(broker, 'killed', 2_000 + (choice % 20_000));
         world.record.addCause({ kind: 'restore', cluster, backupAtMs });
         world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
+        for (const limit of world.record.limits.values()) if (limit.cluster === cluster) limit.soundLooks.clear();
         world.record.noteReturns(cluster, broker.disk, backup);
         broker.disk = backup;
         liftBlocks(broker);

@@ -7,6 +7,8 @@ export { TOO_LARGE } from './exchange.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
 export {
   type BacklogQuota,
+  backlogQuotasOf,
+  EVICTION,
   type Known,
   limitOf,
   limitsOf,
@@ -39,15 +41,15 @@ export {
   policyValue,
   subscriptionRate,
 } from './policy-table.js';
-export { backlogsIn, quotaOf } from './quotas.js';
+export { backlogsIn, quotaOf, readQuota } from './quotas.js';
 export { dispatchRateOf, trafficIn } from './rates.js';
 export { classicTopics } from './replicated-classic.js';
 export { RequestPace } from './request-pace.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
-export { hasConsumer } from './statistics.js';
+export { hasConsumer, partitionIn, subscriptionsOf, unreportedOf } from './statistics.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
-export { terminatedWatchOf } from './terminated-watch.js';
+export { TerminatedWatch } from './terminated-watch.js';
 export { pulsarTopicAdmin } from './topic-admin.js';
 export {
   appliedPolicies,

@@ -86,23 +86,36 @@ export function limitsOf(own: Values | undefined, defaults: Values | undefined):
   };
 }
 
-/** Combines the backlog quotas for size and age into one. If either quota evicts entries, so does the combined quota. */
+export const EVICTION = 'consumer_backlog_eviction';
+
+/** Returns the quota by size and the one by age, unless it is unlimited. Pulsar inherits each kind by itself, with its own action. */
+export function backlogQuotasOf(own: Values | undefined, defaults: Values | undefined): readonly Known<BacklogQuota>[] {
+  return (['destination_storage', 'message_age'] as const).flatMap((kind): Known<BacklogQuota> | [] => {
+    const set = valuesOf(own?.backlog_quota_map)[kind] ?? undefined;
+    if (own === undefined || (set === undefined && defaults === undefined)) return 'unknown';
+    const { limitSize, limitTime, policy } = valuesOf(set ?? defaultQuota(defaults ?? {}));
+    const isByAge = kind === 'message_age';
+    const bytes = isByAge ? 0 : limitOf(limitSize ?? 0, 'limitSize');
+    const seconds = isByAge ? limitOf(limitTime ?? 0, 'limitTime') : 0;
+    return bytes + seconds === 0 ? [] : { bytes, seconds, policy: String(policy) };
+  });
+}
+
+function defaultQuota(settings: Values): Values {
+  const limit = (name: string) => limitOf(settings[name] ?? 0, name);
+  return {
+    limitSize: Math.round(limit('backlogQuotaDefaultLimitGB') * 1024 ** 3) || limit('backlogQuotaDefaultLimitBytes'),
+    limitTime: limit('backlogQuotaDefaultLimitSecond'),
+    policy: settings.backlogQuotaDefaultRetentionPolicy,
+  };
+}
+
+/** Combines the known backlog quotas for size and age into one. If either quota evicts entries, so does the combined quota. */
 function backlogQuotaOf(own: Values | undefined, defaults: Values | undefined): Known<BacklogQuota | undefined> {
-  if (own === undefined) return 'unknown';
-  const quotas = Object.values(valuesOf(own.backlog_quota_map)).map(valuesOf);
-  if (quotas.length > 0) {
-    const bytes = Math.max(0, ...quotas.map(({ limitSize }) => limitOf(limitSize ?? 0, 'limitSize')));
-    const seconds = Math.max(0, ...quotas.map(({ limitTime }) => limitOf(limitTime ?? 0, 'limitTime')));
-    const evicting = quotas.find(({ policy }) => policy === 'consumer_backlog_eviction');
-    return { bytes, seconds, policy: String((evicting ?? quotas[0])?.policy) };
-  }
-  if (defaults === undefined) return 'unknown';
-  const gigabytes = limitOf(defaults.backlogQuotaDefaultLimitGB ?? 0, 'backlogQuotaDefaultLimitGB');
-  const bytes = limitOf(defaults.backlogQuotaDefaultLimitBytes ?? 0, 'backlogQuotaDefaultLimitBytes');
-  const seconds = limitOf(defaults.backlogQuotaDefaultLimitSecond ?? 0, 'backlogQuotaDefaultLimitSecond');
-  if (gigabytes + bytes + seconds === 0) return undefined;
-  const policy = String(defaults.backlogQuotaDefaultRetentionPolicy);
-  return { bytes: bytes || gigabytes * 1024 ** 3, seconds, policy };
+  const quotas = backlogQuotasOf(own, defaults);
+  const [first, second] = quotas.filter((quota) => quota !== 'unknown');
+  if (first === undefined || second === undefined) return first ?? quotas[0];
+  return { bytes: first.bytes, seconds: second.seconds, policy: second.policy === EVICTION ? EVICTION : first.policy };
 }
 
 function publishRateOf(own: Values | undefined, defaults: Values | undefined): NamespaceLimits['publishRate'] {

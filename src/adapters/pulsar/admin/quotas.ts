@@ -1,13 +1,15 @@
-/** Reads the backlog quotas that apply to a classic topic, whether the topic, its namespace or the brokers have set them. */
+/** Reads the backlog quotas that apply to a topic, whether the topic, its namespace or the brokers have set them. */
 import { z } from 'zod';
 import type { BacklogSize } from '../../../core/comparison/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { byName, reader, resultOf } from './answers.js';
-import { readNamespace, valuesOf } from './limits.js';
-import { persistentPath, plainName } from './paths.js';
-import { POLICIES } from './policy-table.js';
-import { lacksTopicPolicies } from './topic-policies.js';
+import { isClassic } from './classic.js';
+import { limitsOf, readNamespace } from './limits.js';
+import { plainName } from './paths.js';
+import { policyNamed } from './policy-table.js';
+import { appliedPolicies, topicPolicies } from './topic-policies.js';
+import type { AdminResult } from './types.js';
 
 const NUMBER = z.number().default(0);
 
@@ -24,25 +26,30 @@ export const backlogsIn = reader(
   }),
 );
 
-const quotasIn = reader(byName(z.object({ limitSize: NUMBER, limitTime: NUMBER })));
+const KINDS = ['backlogQuota', 'backlogQuota for age'].map(policyNamed);
 
-/** `statistics` are those of any partition. Unlike the policies, a role that only consumes may read them. */
-export async function quotaOf(admin: PulsarAdmin, topic: string, statistics: unknown): Promise<BacklogSize> {
+/**
+ * `statistics` are those of any partition or segment. Unlike the policies, a role that only consumes may read them. Those of segments
+ * and of older brokers lack the quotas.
+ */
+export async function readQuota(
+  admin: PulsarAdmin,
+  topic: string,
+  statistics: unknown,
+): Promise<AdminResult<BacklogSize>> {
   const sizeOf = (bytes = 0, seconds = 0) => ({ bytes: Math.max(0, bytes), ageMs: Math.max(0, seconds) * 1_000 });
-  const { backlogQuotaLimitSize, backlogQuotaLimitTime } = backlogsIn(statistics);
-  if (backlogQuotaLimitSize !== undefined) return sizeOf(backlogQuotaLimitSize, backlogQuotaLimitTime);
-  // The statistics of older brokers lack the quotas.
-  const path = `${persistentPath(topic)}/backlogQuotaMap?applied=true`;
-  const ofTopic = await admin.read(path, quotasIn, undefined, 'layout');
-  const quotas = lacksTopicPolicies(ofTopic) ? [] : resultOf(ofTopic);
-  // That answer has one level only, but a topic inherits each kind of quota by itself.
-  const inherited = await readNamespace(admin, namespaceOf(plainName(topic)), (own, settings = {}) => {
-    const ofBrokers = POLICIES.filter(({ key }) => key === 'backlog_quota_map').map(({ part, ofBroker }) => [
-      part,
-      ofBroker?.(settings) ?? {},
-    ]);
-    return quotasIn({ ...Object.fromEntries(ofBrokers), ...valuesOf(own?.backlog_quota_map) });
+  const { backlogQuotaLimitSize: size, backlogQuotaLimitTime: time } = backlogsIn(statistics);
+  if (size !== undefined) return { type: 'ok', value: sizeOf(size, time) };
+  // The broker's answer about the applied quotas has one level only, but a topic inherits each kind by itself.
+  const own = await topicPolicies(admin, plainName(topic), isClassic(topic) ? KINDS : []);
+  if (own.type !== 'ok') return own;
+  return readNamespace(admin, namespaceOf(plainName(topic)), (namespace = {}, settings) => {
+    const { backlogQuota: quota } = limitsOf(appliedPolicies(namespace, own.value), settings);
+    return typeof quota === 'object' ? sizeOf(quota.bytes, quota.seconds) : sizeOf();
   });
-  const applied = new Map([...resultOf(inherited), ...quotas]);
-  return sizeOf(applied.get('destination_storage')?.limitSize, applied.get('message_age')?.limitTime);
+}
+
+/** Like `readQuota`, but rejects after a failure. */
+export async function quotaOf(admin: PulsarAdmin, topic: string, statistics: unknown): Promise<BacklogSize> {
+  return resultOf(await readQuota(admin, topic, statistics));
 }

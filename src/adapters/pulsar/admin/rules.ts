@@ -1,10 +1,21 @@
 /** Reads all policies of a namespace that can keep isthmus from replicating, or that change what it can promise. */
 import type { PulsarAdmin } from './admin.js';
-import { limitOf, limitsOf, type NamespaceLimits, readNamespace, type Values, valuesOf } from './limits.js';
+import {
+  type BacklogQuota,
+  backlogQuotasOf,
+  limitOf,
+  limitsOf,
+  type NamespaceLimits,
+  readNamespace,
+  type Values,
+  valuesOf,
+} from './limits.js';
 import type { AdminResult } from './types.js';
 
 /** A setting of the broker that the credentials may not read counts as Pulsar's default. The number 0 means no limit. */
 export interface NamespaceRules extends NamespaceLimits {
+  /** The quotas by size and by age, each with its own action. */
+  readonly backlogQuotas: readonly BacklogQuota[];
   readonly maxSubscriptionsPerTopic: number;
   readonly maxTopics: number;
   readonly maxDeliveryDelayMs: number;
@@ -45,6 +56,7 @@ export function rulesOf(own: Values, settings: Values | undefined): NamespaceRul
   const types = listOf(own.subscription_types_enabled) || listOf(defaults.subscriptionTypesEnabled);
   return {
     ...limitsOf(own, settings),
+    backlogQuotas: backlogQuotasOf(own, settings).filter((quota) => quota !== 'unknown'),
     maxSubscriptionsPerTopic: number(own.max_subscriptions_per_topic, 'maxSubscriptionsPerTopic'),
     maxTopics: number(own.max_topics_per_namespace, 'maxTopicsPerNamespace'),
     maxDeliveryDelayMs: number(

@@ -45,9 +45,18 @@ export function hasConsumer(value: unknown, subscription: string): boolean {
   return (partitionIn(value).subscriptions.get(subscription)?.consumers?.length ?? 0) > 0;
 }
 
+/** The segments that the statistics of a scalable topic leave out, because the broker could not ask them. */
+export function unreportedOf(value: unknown): readonly number[] {
+  return unreported(layoutIn(value).layout);
+}
+
+function unreported(layout: z.output<typeof LAYOUT> | null | undefined): readonly number[] {
+  return [...(layout?.segments ?? [])].flatMap(([id, { ownerBroker }]) => (ownerBroker ? [] : Number(id)));
+}
+
 export function subscriptionsOf(value: unknown): ReadonlyMap<string, TopicSubscription> {
   const { layout, subscriptions } = scalableIn(value);
-  const unavailable = [...(layout?.segments ?? [])].flatMap(([id, { ownerBroker }]) => (ownerBroker ? [] : Number(id)));
+  const unavailable = unreported(layout);
   return new Map(
     Array.from(subscriptions, ([name, { type, segments, consumers: all, uncoveredSegmentIds: uncovered }]) => {
       const backlogs = new Map(Array.from(segments, ([id, { msgBacklog }]) => [Number(id), msgBacklog]));

@@ -1,7 +1,7 @@
 /** A Pulsar cluster as the supervisor uses it. */
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
-import { deferred, orAborted } from '../../../platform/index.js';
+import { deferred, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import {
@@ -62,7 +62,14 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     keepDeletedMs: KEEP_DELETED_MS,
     prepare: (signal, notify, selection) =>
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
-    readPolicies: (selection) => readPolicies(selection, connection),
+    readPolicies: (selection) =>
+      readPolicies(selection, connection, (namespace, limits) => {
+        // The next reading repeats a write that fails, and a state topic that does not answer is a problem of its own.
+        state
+          .causes(namespace)
+          .noteLimits(limits, timeOfDay(systemClock))
+          .catch(() => undefined);
+      }),
     conditions(selection) {
       // Nothing else may need the state topic now, and a cluster must not count as unreachable because it got no request.
       state.connectSoon();

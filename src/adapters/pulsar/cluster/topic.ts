@@ -2,7 +2,7 @@
 import type { Caps } from '../../../core/convergence/index.js';
 import type { Layout } from '../../../core/layout/index.js';
 import type { AuditPorts, DirectionConnection, LayoutHost, Notify, SupervisedTopic } from '../../../ports/index.js';
-import { deleteOldSegments, replaceTerminated, terminatedWatchOf } from '../admin/index.js';
+import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { auditPorts, backlogsOf, connectTopics, namesOf, type OpenTopic } from '../connection/index.js';
 import { PulsarLayouts, PulsarScaling, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
@@ -80,7 +80,7 @@ export class PulsarTopic implements SupervisedTopic {
   }
 
   untilRepairNeeded(signal: AbortSignal): Promise<void> {
-    return terminatedWatchOf(this.cluster.admin).untilTerminated(this.name, signal);
+    return this.cluster.terminated.untilTerminated(this.name, signal);
   }
 
   async stopAutomaticMerges(): Promise<string | undefined> {

@@ -1,11 +1,12 @@
 /** Builds the ports of a replicator between two topics. */
+import { namespaceOf } from '../../../core/selection/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { DirectionConnection, LayoutReader, Notify } from '../../../ports/index.js';
-import { plainName } from '../admin/index.js';
+import { isClassic, plainName } from '../admin/index.js';
 import { pulsarRemote } from '../remote/index.js';
-import { discardRulesOf, pulsarSource } from '../source/index.js';
+import { countedExpiry, discardRulesOf, pulsarSource } from '../source/index.js';
 import type { DirectionNames } from '../topic/index.js';
-import { SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
+import { directionOf, SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
 import { backlogRoom } from './backlog-room.js';
 import type { PulsarConnection } from './connection.js';
 
@@ -42,7 +43,17 @@ export async function connectTopics(
     hasBacklogRoom: () => rooms.every((hasRoom) => hasRoom()),
     watched: from.watched.get(store.topic),
     notes: from.state.notes(store),
-    discardRules: () => discardRulesOf(from.admin, store.topic, timeOfDay(systemClock)),
+    async discardRules(segmentId = 0) {
+      const { admin, state } = from;
+      const of = directionOf(store, to.name).as === undefined ? 'namespace' : 'topic';
+      const load = () => (of === 'topic' ? state.notes(store).causes : state.causes(namespaceOf(store.topic))).limits();
+      const partition = isClassic(topic) ? await new SegmentTopics(topic, layouts).of(segmentId) : undefined;
+      const rules = await Promise.all([
+        discardRulesOf(admin, store.topic, timeOfDay(systemClock), { of, load }),
+        partition === undefined ? [] : countedExpiry(admin, partition, subscription),
+      ]);
+      return rules.flat();
+    },
     onRefused: (segmentId, reason) => {
       if (reason === undefined) refusals.delete(segmentId);
       else refusals.set(segmentId, reason);

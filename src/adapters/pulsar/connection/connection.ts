@@ -2,7 +2,7 @@
 
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicTopics, FollowedTopic, TopicAdmin } from '../../../ports/index.js';
-import { classicTopics, PulsarAdmin, pulsarTopicAdmin, RequestPace } from '../admin/index.js';
+import { classicTopics, PulsarAdmin, pulsarTopicAdmin, RequestPace, TerminatedWatch } from '../admin/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
@@ -55,6 +55,8 @@ export class PulsarConnection {
   readonly lockTopic: string;
   /** @internal By topic and segment id: what the watch of a sleeping topic has seen, until its replicators have run. */
   readonly watched = new Map<string, Map<number, Emptiness>>();
+  /** @internal */
+  readonly terminated: TerminatedWatch;
   private expiries: SubscriptionExpiries | undefined;
   private version: BrokerVersion | undefined;
   private knownBrokerName: Promise<string> | undefined;
@@ -86,6 +88,9 @@ export class PulsarConnection {
       clock,
       ...(process === undefined ? {} : { process }),
     });
+    this.terminated = new TerminatedWatch(this.admin, systemClock, (topic) => this.state.tellTerminated(topic));
+    this.client.onTopicEnded?.((topic) => this.terminated.segmentEnded(topic));
+    this.state.onTerminated((topic) => this.terminated.suspect(topic));
     this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this) };
   }
 
@@ -106,6 +111,7 @@ export class PulsarConnection {
   }
 
   async close(): Promise<void> {
+    this.terminated.close();
     await this.state.close();
     await this.client.close();
   }

@@ -1,4 +1,5 @@
 /** Reads the settings that come from Pulsar's namespace policies: the replication clusters and the message TTL. */
+import type { DeletingLimit } from '../../../core/replication/index.js';
 import {
   isPattern,
   matches,
@@ -7,7 +8,8 @@ import {
   type Selection,
 } from '../../../core/selection/index.js';
 import type { Finding, PoliciesRead } from '../../../ports/index.js';
-import { type AdminFailure, namespaceLimits, type PulsarAdmin, scalableTtls } from '../admin/index.js';
+import { type AdminFailure, limitsOf, type PulsarAdmin, readNamespace, scalableTtls } from '../admin/index.js';
+import { deletingLimits } from '../source/index.js';
 import type { PulsarConnection } from './connection.js';
 
 const RIGHTS = 'name a layoutToken of a tenant admin, or of a super-user if the configuration has a * for the tenant';
@@ -16,6 +18,7 @@ const RIGHTS = 'name a layoutToken of a tenant admin, or of a super-user if the 
 export async function readPolicies(
   selection: Selection,
   { name, admin }: Pick<PulsarConnection, 'name' | 'admin'>,
+  onLimits?: (namespace: string, limits: readonly DeletingLimit[]) => void,
 ): Promise<PoliciesRead> {
   const policies = new Map<string, NamespacePolicies>();
   const findings: Finding[] = [];
@@ -26,13 +29,17 @@ export async function readPolicies(
   for (const namespace of await namespacesOn(admin, selection, fault)) {
     const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
     const [limits, own] = await Promise.all([
-      namespaceLimits(admin, namespace),
+      readNamespace(admin, namespace, (...read) => ({
+        ...limitsOf(...read),
+        deleting: deletingLimits(...read).limits,
+      })),
       scalableTtls(admin, namespace, isSelected),
     ]);
     if (limits.type !== 'ok') {
       if (limits.type !== 'notFound') fault(`the policies of ${namespace} cannot be read`, limits);
       continue;
     }
+    onLimits?.(namespace, limits.value.deleting);
     const { replicationClusters: clusters, messageTtlSeconds: ttl } = limits.value;
     if (clusters === 'unknown' && usesPolicy(selection, namespace)) {
       fault(`the policies of ${namespace} cannot be read`, {

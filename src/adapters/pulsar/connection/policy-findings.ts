@@ -1,6 +1,6 @@
 /** Decides what the policies of a namespace mean for replication. docs/operating/limits.md has the same rules as a table. */
 import type { Finding } from '../../../ports/index.js';
-import type { NamespaceRules } from '../admin/index.js';
+import { type BacklogQuota, EVICTION, type NamespaceRules } from '../admin/index.js';
 
 /** The part that a cluster has in the replication of one topic. */
 export interface TopicUse {
@@ -63,7 +63,7 @@ function* refusals({ allowsExclusive, entryFilters, isMigrated }: NamespaceRules
 }
 
 function* expiry(rules: NamespaceRules, isSource: boolean): Iterable<Note> {
-  const { messageTtlSeconds, subscriptionExpirationMinutes, backlogQuota } = rules;
+  const { messageTtlSeconds, subscriptionExpirationMinutes, backlogQuotas } = rules;
   const result = isSource
     ? 'messages are lost, and reported, if replication stands still for longer'
     : 'after a crash, isthmus must start again within that time, or the direction needs a reset';
@@ -71,16 +71,14 @@ function* expiry(rules: NamespaceRules, isSource: boolean): Iterable<Note> {
   if (isSet(subscriptionExpirationMinutes)) {
     yield limits(`unused subscriptions expire after ${subscriptionExpirationMinutes} min`, result);
   }
-  if (typeof backlogQuota !== 'object') return;
-  const { bytes, seconds, policy } = backlogQuota;
-  if (policy === 'consumer_backlog_eviction') {
-    yield limits(`a full backlog loses its oldest entries (${policy})`, 'use a policy that blocks producers');
-    return;
-  }
-  const limit = [bytes > 0 && `${bytes} bytes`, seconds > 0 && `${seconds} s`].filter(Boolean).join(' or ');
-  if (limit === '') return;
-  yield limits(
-    `producers are blocked when a backlog reaches ${limit} (${policy})`,
+  for (const quota of backlogQuotas) yield quotaNote(quota, isSource);
+}
+
+function quotaNote({ bytes, seconds, policy }: BacklogQuota, isSource: boolean): Note {
+  if (policy === EVICTION)
+    return limits(`a full backlog loses its oldest entries (${policy})`, 'use a policy that blocks producers');
+  return limits(
+    `producers are blocked when a backlog reaches ${bytes > 0 ? `${bytes} bytes` : `${seconds} s`} (${policy})`,
     isSource
       ? 'the quota must hold what applications write while replication stands still'
       : 'the quota must hold two minutes of the traffic of a topic, and what is written while a crashed isthmus is down',

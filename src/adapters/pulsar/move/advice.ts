@@ -12,7 +12,7 @@ const risk = (what: string, remedy: string): Note => ({ severity: 'advice', code
 /** These policies mean something else for a move than for replication. */
 const JUDGED_HERE = {
   deduplicates: false,
-  backlogQuota: undefined,
+  backlogQuotas: [],
   messageTtlSeconds: 0,
   subscriptionExpirationMinutes: 0,
 };

@@ -208,7 +208,12 @@ async function notTaken(
   others: readonly string[],
 ): Promise<readonly PlacedFinding[]> {
   const stored = await admin.persistentTopics(namespace);
-  const transient = (stored.type === 'ok' ? stored.value : []).filter((one) => one.startsWith('non-persistent://'));
+  if (stored.type !== 'ok') {
+    const place = { cluster: name, namespace };
+    const where = `namespace ${namespace} on cluster ${name}`;
+    return [{ severity: 'fault', code: 'namespaceUnreadable', place, where, ...failureOf(stored.reason) }];
+  }
+  const transient = stored.value.filter((one) => one.startsWith('non-persistent://'));
   const ofApplications = others.filter((one) => one !== `${stateNamespace}/state` && one !== `${stateNamespace}/lock`);
   const topics = [
     ...new Set([...ofApplications, ...transient.map((one) => one.replace(/-partition-\d+$/, ''))]),

@@ -65,7 +65,7 @@ export async function openMove(
   const watch = inventory.watch(begun, context.isLeader);
   const closing = new AbortController();
   const mayRepair = () => context.isLeader() && (fence.stage ?? 'fencing') === 'fencing';
-  void keepWritable(to.admin, destination.topic, mayRepair, { notify: context.notify, signal: closing.signal });
+  void keepWritable(to, destination.topic, mayRepair, { notify: context.notify, signal: closing.signal });
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>

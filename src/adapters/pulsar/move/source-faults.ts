@@ -1,24 +1,12 @@
 /** Finds the reasons why a move would harm its source, or could never be cut over. Changes nothing. */
 import { parseEntry } from '../../../core/entry/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
-import {
-  type BacklogQuota,
-  isClassic,
-  limitOf,
-  namespaceLimits,
-  objectOf,
-  type PulsarAdmin,
-  persistentPath,
-  plainName,
-  valuesOf,
-} from '../admin/index.js';
+import { isClassic, limitOf, readQuota, resultOf } from '../admin/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { type FoundTopic, firstPages, segmentStatistics } from './topics.js';
 
 type Fault = Pick<Finding, 'what' | 'remedy'>;
-type Quota = Omit<BacklogQuota, 'policy'>;
 
 /** The history may fill this fraction of a quota. The rest is for the messages that come while the copying begins. */
 const QUOTA_FRACTION = 0.9;
@@ -26,6 +14,7 @@ const QUOTA_FRACTION = 0.9;
 /** The faults of a move that has not subscribed to its source yet. */
 export async function sourceFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
   const version = await cluster.admin.version();
+  if (version.type === 'unavailable') throw new Error(`the version of ${cluster.name}: ${version.reason}`);
   const tooOld = version.type === 'ok' ? versionFault(cluster.name, version.value) : undefined;
   return tooOld ? [tooOld] : quotaFaults(cluster, source, readerName);
 }
@@ -57,13 +46,16 @@ export function nameFault(as: string, partitions: number): Fault | undefined {
 export async function quotaFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
   const { topic, layout } = source;
   const statistics = [...(await segmentStatistics(cluster.admin, topic, [...layout.segments.values()])).values()];
-  const quota = await quotaOf(cluster.admin, topic, statistics[0] ?? {});
+  const read = await readQuota(cluster.admin, topic, statistics[0] ?? {});
+  // The inventory names the policies that the credentials may not read.
+  if (read.type === 'unauthorized') return [];
+  const quota = resultOf(read);
   const bytes = Math.max(0, ...statistics.map(({ storageSize }) => limitOf(storageSize ?? 0, 'storageSize')));
-  const seconds = quota.seconds > 0 ? await ageOf(cluster, source, readerName) : 0;
+  const seconds = quota.ageMs > 0 ? await ageOf(cluster, source, readerName) : 0;
   const place = isClassic(topic) ? 'partition' : 'segment';
   return [
     { size: bytes, limit: quota.bytes, unit: 'bytes' },
-    { size: seconds, limit: quota.seconds, unit: 's' },
+    { size: seconds, limit: quota.ageMs / 1_000, unit: 's' },
   ].flatMap(({ size, limit, unit }) => {
     if (limit === 0 || size < limit * QUOTA_FRACTION) return [];
     return {
@@ -71,29 +63,6 @@ export async function quotaFaults(cluster: AuditedCluster, source: FoundTopic, r
       remedy: `lift the quota, or raise it to ${2 * size} ${unit}, until the move is up to date`,
     };
   });
-}
-
-/** Prefers the limits in the statistics, which every role may read. Older brokers lack them. */
-async function quotaOf(
-  admin: PulsarAdmin,
-  topic: string,
-  statistics: Readonly<Record<string, unknown>>,
-): Promise<Quota> {
-  const { backlogQuotaLimitSize, backlogQuotaLimitTime } = statistics;
-  const quota = (bytes: unknown, seconds: unknown) => ({
-    bytes: limitOf(bytes ?? 0, 'the size of the backlog quota'),
-    seconds: limitOf(seconds ?? 0, 'the time of the backlog quota'),
-  });
-  if (backlogQuotaLimitSize !== undefined) return quota(backlogQuotaLimitSize, backlogQuotaLimitTime);
-  const path = `${persistentPath(plainName(topic))}/backlogQuotaMap?applied=true`;
-  const applied = isClassic(topic) ? await admin.read(path, objectOf, undefined, 'layout') : undefined;
-  if (applied?.type === 'ok') {
-    return quota(valuesOf(applied.value.destination_storage).limitSize, valuesOf(applied.value.message_age).limitTime);
-  }
-  const limits = await namespaceLimits(admin, namespaceOf(plainName(topic)));
-  return limits.type === 'ok' && typeof limits.value.backlogQuota === 'object'
-    ? limits.value.backlogQuota
-    : quota(0, 0);
 }
 
 /** The age of the oldest entry, in seconds. */

@@ -21,6 +21,11 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
     const connection = await brokers.anyBroker();
     return connection instanceof Connection ? openStream(connection, kind, events) : connection;
   }, settings.clock);
+  let onEnded: ((topic: string) => void) | undefined;
+  const ended = (topic: string) => {
+    watches.segmentEnded(topic);
+    onEnded?.(topic);
+  };
 
   return {
     async openProducer(producer, events) {
@@ -28,13 +33,13 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
       const { topic, connection: purpose = 'sending' } = producer;
       const onMoved = () => brokers.forget(topic);
       const result = await brokers.onOwner(topic, purpose, (one) => openProducer(one, producer, events, onMoved));
-      if (result.type === 'refused' && result.code === SERVER_ERROR.topicTerminated) watches.segmentEnded(topic);
+      if (result.type === 'refused' && result.code === SERVER_ERROR.topicTerminated) ended(topic);
       return result;
     },
     async subscribe(consumer, events) {
       checkSubscribeOptions(consumer);
       const { topic, connection: purpose = 'control' } = consumer;
-      const signs = { onEnd: () => watches.segmentEnded(topic), onMoved: () => brokers.forget(topic) };
+      const signs = { onEnd: () => ended(topic), onMoved: () => brokers.forget(topic) };
       return brokers.onOwner(topic, purpose, (connection) => openConsumer(connection, consumer, events, signs));
     },
     openLayoutSession: (topic, events) => watches.open(layoutStream(topic), events),
@@ -52,6 +57,9 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
     },
     locate: (topic, purposes) => void brokers.locate(topic, purposes),
     lostConnections: () => brokers.pool.lost,
+    onTopicEnded(listener) {
+      onEnded = listener;
+    },
     stuckTopics: () => settings.failures.stuckTopics(),
     async close() {
       closing.abort();

@@ -400,6 +400,8 @@ export interface PulsarClient {
   locate?(topic: string, connections: readonly ('control' | 'reading' | 'sending')[]): void;
   /** @internal A number that changes when a connection has ended, as it does when a cluster is restored. */
   lostConnections?(): number;
+  /** @internal Sets the listener for the topics of which a broker has said that they take no more entries. */
+  onTopicEnded?(listener: (topic: string) => void): void;
   /** @internal The topics for which a request keeps failing, also on a new connection. */
   stuckTopics?(): readonly StuckTopic[];
   /** @internal The budget on which the readers of this client draw. */

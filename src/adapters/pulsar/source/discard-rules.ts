@@ -1,40 +1,91 @@
-/** Finds the policies with which brokers acknowledge entries that the replicator has not read. */
-import { type DiscardRule, UNREADABLE_LIMITS } from '../../../core/replication/index.js';
+/** Finds the policies with which brokers acknowledge entries that the replicator has not read, or have done so. */
+import {
+  type DeletingLimit,
+  type DiscardRule,
+  type PastLimits,
+  UNREADABLE_LIMITS,
+  withLimits,
+} from '../../../core/replication/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
-import type { PulsarAdmin } from '../admin/index.js';
-import { appliedPolicies, limitsOf, ownPolicies, policyNamed, readNamespace } from '../admin/index.js';
+import {
+  appliedPolicies,
+  backlogQuotasOf,
+  EVICTION,
+  limitsOf,
+  ownPolicies,
+  type PulsarAdmin,
+  policyNamed,
+  readNamespace,
+  resultOf,
+  type TopicPolicies,
+  type Values,
+  valuesOf,
+} from '../admin/index.js';
 
 const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subscriptionExpirationTime'];
 /** A quota by size is assumed to hold the messages of this time. Otherwise each split and each unload would be reported. */
 const SIZE_QUOTA_SECONDS = 60;
 
-/** Returns the rules that apply to a topic, `tenant/namespace/name`. Rejects if the brokers do not answer. */
-export async function discardRulesOf(admin: PulsarAdmin, topic: string, nowMs: number): Promise<DiscardRule[]> {
-  const [read, inherited] = await Promise.all([
-    ownPolicies(admin, topic, DISCARDING.map(policyNamed)),
-    readNamespace(admin, namespaceOf(topic), (namespace, defaults) => ({ namespace, defaults })),
-  ]);
-  if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
-  const own = read.type === 'ok' ? read.value : new Map();
-  if (inherited.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${inherited.reason}`);
-  const { namespace, defaults } = inherited.value;
-  const limits = limitsOf(namespace && appliedPolicies(namespace, own), defaults);
-  const { messageTtlSeconds: ttl, backlogQuota: quota, subscriptionExpirationMinutes: expiry } = limits;
-  const rules: DiscardRule[] = [];
-  const owner = own.size > 0 ? 'topic' : 'namespace';
+/** Takes the policies of a namespace, the settings of the brokers, and the policies of a topic. Undefined ones may not be read. */
+export function deletingLimits(
+  namespace: Values | undefined,
+  defaults: Values | undefined,
+  own: TopicPolicies = new Map(),
+): { readonly limits: readonly DeletingLimit[]; readonly isComplete: boolean } {
+  const applied = namespace && appliedPolicies(namespace, own);
+  const { messageTtlSeconds: ttl, subscriptionExpirationMinutes: expiry } = limitsOf(applied, defaults);
+  const quotas = backlogQuotasOf(applied, defaults);
+  const limits: DeletingLimit[] = [];
+  const owner = DISCARDING.some((name) => own.has(name)) ? 'topic' : 'namespace';
   const add = (policy: string, seconds: number) =>
-    rules.push({ cause: `the ${owner} ${policy}`, beforeMs: nowMs - seconds * 1_000 });
+    limits.push({ cause: `the ${owner} ${policy}`, afterMs: seconds * 1_000 });
   if (ttl !== 'unknown' && ttl > 0) add(`has a time to live of ${ttl} s`, ttl);
-  if (quota !== 'unknown' && quota?.policy === 'consumer_backlog_eviction' && quota.bytes + quota.seconds > 0) {
-    add(
-      'has a backlog quota that evicts entries',
-      quota.bytes > 0 ? Math.min(SIZE_QUOTA_SECONDS, quota.seconds || SIZE_QUOTA_SECONDS) : quota.seconds,
-    );
+  for (const quota of quotas) {
+    if (quota !== 'unknown' && quota.policy === EVICTION)
+      add('has a backlog quota that evicts entries', quota.seconds || SIZE_QUOTA_SECONDS);
   }
   if (expiry !== 'unknown' && expiry > 0) add(`deletes subscriptions after ${expiry} idle minutes`, expiry * 60);
-  if (ttl === 'unknown' || quota === 'unknown' || expiry === 'unknown') {
-    const right = 'the defaults of the brokers need the layoutToken of a super-user';
-    rules.push({ cause: `${UNREADABLE_LIMITS}: ${right}`, beforeMs: nowMs });
-  }
-  return rules;
+  return { limits, isComplete: ![ttl, expiry, ...quotas].includes('unknown') };
+}
+
+/** The stored readings of the limits of a topic, or of its namespace. */
+export interface LimitHistory {
+  readonly of: 'topic' | 'namespace';
+  load(): Promise<PastLimits>;
+}
+
+/** Returns the rules that apply or have applied to a topic, `tenant/namespace/name`. Rejects if the brokers do not answer. */
+export async function discardRulesOf(
+  admin: PulsarAdmin,
+  topic: string,
+  nowMs: number,
+  history?: LimitHistory,
+): Promise<DiscardRule[]> {
+  const [read, inherited, past = {}] = await Promise.all([
+    ownPolicies(admin, topic, DISCARDING.map(policyNamed)),
+    readNamespace(admin, namespaceOf(topic), (namespace, defaults) => ({ namespace, defaults })),
+    history?.load(),
+  ]);
+  if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
+  if (inherited.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${inherited.reason}`);
+  const { namespace, defaults } = inherited.value;
+  const { limits, isComplete } = deletingLimits(namespace, defaults, read.type === 'ok' ? read.value : undefined);
+  const rules = limits.map(({ cause, afterMs }) => ({ cause, beforeMs: nowMs - afterMs }));
+  const comparable = history?.of === 'namespace' ? deletingLimits(namespace, defaults).limits : limits;
+  const { ended } = withLimits(past, comparable, nowMs);
+  if (ended !== undefined) rules.push(ended);
+  const right = 'the defaults of the brokers need the layoutToken of a super-user';
+  return isComplete ? rules : [...rules, { cause: `${UNREADABLE_LIMITS}: ${right}`, beforeMs: nowMs }];
+}
+
+/** A partition of a classic topic counts the expired messages of each subscription until its next unload. A segment shows no such count. */
+export async function countedExpiry(
+  admin: PulsarAdmin,
+  partition: string,
+  subscription: string,
+): Promise<readonly DiscardRule[]> {
+  const { subscriptions } = valuesOf(resultOf(await admin.persistentStats(partition)));
+  const { totalMsgExpired, lastExpireTimestamp } = valuesOf(valuesOf(subscriptions)[subscription]);
+  const cause = `messages of the subscription ${subscription} have expired`;
+  return Number(totalMsgExpired) > 0 ? [{ cause, beforeMs: Number(lastExpireTimestamp) }] : [];
 }

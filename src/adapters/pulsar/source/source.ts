@@ -44,7 +44,7 @@ export interface PulsarSourceOptions {
    */
   readonly onRefused?: (segmentId: number, reason: string | undefined) => void;
   /** Returns the policies that can delete unacknowledged entries, see `EntrySource.discardRules`. Default: none. */
-  readonly discardRules?: () => Promise<readonly DiscardRule[]>;
+  readonly discardRules?: (segmentId?: number) => Promise<readonly DiscardRule[]>;
   /** @internal By segment id: what the watch of the sleeping topic has seen. */
   readonly watched?: ReadonlyMap<number, Emptiness> | undefined;
   /** @internal */
@@ -182,8 +182,12 @@ class TopicSource implements PulsarSource {
       for (const { segmentId } of added) this.knownOf(segmentId).attempt ??= 'made';
   }
 
-  async discardRules(): Promise<readonly DiscardRule[]> {
-    const [own, limits = []] = await Promise.all([this.subscription.discardRules(), this.options.discardRules?.()]);
+  async discardRules(segmentId?: number): Promise<readonly DiscardRule[]> {
+    const isActive = segmentId !== undefined && this.kindOf(segmentId) === 'active';
+    const [own, limits = []] = await Promise.all([
+      this.subscription.discardRules(isActive),
+      this.options.discardRules?.(segmentId),
+    ]);
     return [...own, ...limits];
   }
 
@@ -364,7 +368,10 @@ class TopicSource implements PulsarSource {
       const isNoted = async (evidence: Evidence) => (await notes?.hasEntry(segmentId, evidence)) === true;
       const options = { client, clock, topic, subscription, readerName, bufferBytes, isSealed, isNoted, onLeft };
       const [startsAtEnd] = (await this.mayLackSubscription(segmentId, isSealed))
-        ? await Promise.all([requests.isSealedEmpty?.(segmentId, subscription), this.subscription.noteIfMissing()])
+        ? await Promise.all([
+            requests.isSealedEmpty?.(segmentId, subscription),
+            this.subscription.noteIfMissing(segmentId, topic, isSealed),
+          ])
         : [];
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });
       if (isMissing(taken)) {

@@ -27,6 +27,7 @@ export class SourceSubscription {
   private creating: Promise<void> | undefined;
   private renewing: Promise<void> | undefined;
   private missingAtMs: number | undefined;
+  private expiredAtMs: number | undefined;
   private isInDoubt = false;
   private isClosed = false;
 
@@ -43,8 +44,13 @@ export class SourceSubscription {
 
   private async create(startAt: 'earliest' | 'latest'): Promise<void> {
     const { requests, subscription } = this.options;
-    const [[exists, isStarting], checked] = await Promise.all([this.lookUp(), requests.checkAhead?.(subscription)]);
+    const [[exists, isStarting], hasExpired, checked] = await Promise.all([
+      this.lookUp(),
+      requests.hasExpired?.(subscription),
+      requests.checkAhead?.(subscription),
+    ]);
     if (!exists) await this.noteMissing();
+    else if (hasExpired && !isStarting) await this.noteExpired();
     if (startAt === 'latest') await this.startAtEnd();
     await this.register(checked);
     // A crash can leave the temporary subscription, and so can a split during its deletion. It would retain all entries forever.
@@ -66,11 +72,21 @@ export class SourceSubscription {
     return !this.isInDoubt;
   }
 
-  /** The rule for a subscription that was found missing. Without the subscription, the broker kept no entries. */
-  async discardRules(): Promise<readonly DiscardRule[]> {
+  /** The rules for a subscription that was found missing. Without the subscription, the broker kept no entries. */
+  async discardRules(isActive: boolean): Promise<readonly DiscardRule[]> {
     const { notes, subscription } = this.options;
-    const beforeMs = notes === undefined ? this.missingAtMs : await notes.missingAtMs();
-    return beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} was deleted`, beforeMs }];
+    const [missingAtMs, ...expiredAtMs] = await Promise.all([
+      notes === undefined ? this.missingAtMs : notes.missingAtMs(),
+      notes === undefined ? this.expiredAtMs : notes.causes.expiredAtMs('active'),
+      // A drained segment has no consumer, so its subscription expires while the active segments are replicated.
+      isActive ? undefined : notes?.causes.expiredAtMs('sealed'),
+    ]);
+    const rule = (what: string, beforeMs: number | undefined) =>
+      beforeMs === undefined ? [] : [{ cause: `the subscription ${subscription} ${what}`, beforeMs }];
+    return [
+      ...rule('was deleted', missingAtMs),
+      ...expiredAtMs.flatMap((atMs) => rule('has expired, or was deleted on a segment', atMs)),
+    ];
   }
 
   /** True if the subscription was registered within this time, or is being looked up. */
@@ -79,8 +95,22 @@ export class SourceSubscription {
   }
 
   /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
-  async noteIfMissing(): Promise<void> {
-    if (!(await this.options.requests.hasSubscription(this.options.subscription))) await this.noteMissing();
+  async noteIfMissing(segmentId: number, storedIn: string, isSealed: () => Promise<boolean>): Promise<void> {
+    const { requests, subscription } = this.options;
+    const isThere = await requests.isOnSegment?.(subscription, segmentId, storedIn);
+    if (isThere) return;
+    const [exists, isStarting] = await this.lookUp();
+    if (!exists) await this.noteMissing();
+    else if (isThere === false && !isStarting) await this.noteExpired((await isSealed()) ? segmentId : undefined);
+  }
+
+  /** Without `sealedId`, an active segment lacks the subscription. The segments that were pruned meanwhile may have lacked it too. */
+  private async noteExpired(sealedId?: number): Promise<void> {
+    const { notes, clock } = this.options;
+    if (sealedId === undefined) this.expiredAtMs = timeOfDay(clock);
+    // A segment that was sealed before the first start has never had the subscription.
+    const hadIt = (await notes?.load())?.some(({ segmentId }) => segmentId === (sealedId ?? segmentId));
+    if (hadIt) await notes?.causes.noteExpired(sealedId === undefined ? 'active' : 'sealed', timeOfDay(clock));
   }
 
   private async noteMissing(): Promise<void> {

@@ -62,6 +62,7 @@ export class StateFold implements LogFollower<CursorWrite> {
   /** How often the state was cleared for a replay of the state topic. */
   resets = 0;
   shared = new SharedRecords();
+  onTerminated: ((topic: string) => void) | undefined;
   private readonly stores = new Map<string, StoreFold>();
   private readonly refused = new Map<string, UnreadableRecord>();
   /** The last readable heartbeat of each process. It lists all topics of the process, so an equal one is not parsed again. */
@@ -150,6 +151,10 @@ export class StateFold implements LogFollower<CursorWrite> {
       const all = withEntry(this.roles.get(key.topic) ?? new Map(), key.subscription, value);
       if (all.size === 0) this.roles.delete(key.topic);
       else this.roles.set(key.topic, all);
+      return WRITTEN;
+    }
+    if (key.type === 'terminated') {
+      this.onTerminated?.(key.topic);
       return WRITTEN;
     }
     if (key.type === 'call') {

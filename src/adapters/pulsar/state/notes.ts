@@ -15,6 +15,7 @@ import {
 } from '../../../core/replication/index.js';
 import { orUndefined } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
+import { StateCauses } from './causes.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import type { SharedWrites } from './shared-writes.js';
@@ -44,6 +45,10 @@ export class StateNotes {
     private readonly fold: StateFold,
     private readonly sharedWrites: SharedWrites,
   ) {}
+
+  get causes(): StateCauses {
+    return new StateCauses(this.store, this.log, this.fold);
+  }
 
   async load(): Promise<SourceNotes> {
     const syncing = this.log.sync().finally(() => {
@@ -113,6 +118,7 @@ export class StateNotes {
   async remove(): Promise<void> {
     await this.log.sync();
     await Promise.all([...this.stored.keys()].map((name) => this.append(name, undefined)));
+    await this.causes.remove();
   }
 
   private get stored(): ReadonlyMap<string, unknown> {

@@ -51,6 +51,8 @@ export type RecordKey =
   | { readonly type: 'roles'; readonly topic: string; readonly subscription: string }
   /** Updates of many cursors or notes, see shared-records.ts. */
   | { readonly type: 'shared' }
+  /** A notice without a value: an active segment of the topic accepts no messages. */
+  | { readonly type: 'terminated'; readonly topic: string }
   | { readonly type: 'call' };
 
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
@@ -145,6 +147,10 @@ export function sharedKey(id: string): string {
   return `shared|${id}`;
 }
 
+export function terminatedKey(topic: string): string {
+  return `terminated|${quote(topic)}`;
+}
+
 export function callKey(id: string): string {
   return `call|${id}`;
 }
@@ -166,13 +172,14 @@ export function parseKey(key: string): RecordKey | undefined {
     call: 2,
     shared: 2,
     scaling: 2,
+    terminated: 2,
     roles: 3,
   };
   const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
   if (count !== parts.length) refuse(`key ${show(key)}`, `${count} parts between bars are needed`);
   if (type === 'call' || type === 'shared') return { type };
-  if (type === 'scaling') return { type, topic: unquote(first) };
+  if (type === 'scaling' || type === 'terminated') return { type, topic: unquote(first) };
   if (type === 'roles') return { type, topic: unquote(first), subscription: unquote(second) };
   if (type === 'audit') return { type, store };
   if (type === 'move' || type === 'note') return { type, store, kind: unquote(third) };

@@ -17,6 +17,7 @@ import type {
 } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
+import { StateCauses } from './causes.js';
 import { StateCursors } from './cursors.js';
 import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
@@ -35,6 +36,7 @@ import {
   scalingKey,
   storeKey,
   subscriptionKey,
+  terminatedKey,
 } from './records.js';
 import { SharedWrites } from './shared-writes.js';
 
@@ -120,6 +122,21 @@ export class StateTopic {
   /** @internal The notes of a direction from this cluster. */
   notes(name: StoreName): StateNotes {
     return new StateNotes(storeKey(name), this.log, this.fold, this.sharedWrites);
+  }
+
+  /** @internal What can have deleted entries of the scalable topics in a namespace of this cluster. */
+  causes(namespace: string): StateCauses {
+    return new StateCauses(storeKey({ topic: namespace, remote: '' }), this.log, this.fold);
+  }
+
+  /** @internal Tells the connected processes that an active segment of a topic accepts no messages. That leaves no record. */
+  tellTerminated(topic: string): void {
+    if (this.isConnected) this.log.append(terminatedKey(topic), undefined).catch(() => undefined);
+  }
+
+  /** @internal */
+  onTerminated(listener: (topic: string) => void): void {
+    this.fold.onTerminated = listener;
   }
 
   /** Returns the store for the progress of the continuous audit of one topic and remote. */

@@ -10,9 +10,12 @@ import {
   isSound,
   objectOf,
   type PulsarAdmin,
+  partitionIn,
   restoreAndSubscribe,
   restoreSegments,
+  subscriptionsOf,
   type TopicSubscription,
+  unreportedOf,
   wouldBlock,
 } from '../admin/index.js';
 
@@ -25,6 +28,10 @@ export interface TopicRequests {
   identity(): Promise<string | undefined>;
   /** Returns whether the topic or one of its segments has a subscription with this name. */
   hasSubscription(name: string): Promise<boolean>;
+  /** @internal Asks one segment, which `storedIn` stores, whether it has a subscription. Undefined if that Pulsar topic is missing. */
+  isOnSegment?(name: string, segmentId: number, storedIn: string): Promise<boolean | undefined>;
+  /** @internal True if the topic has a subscription, but an active segment lacks it. An expiry deletes it only on the segments. */
+  hasExpired?(name: string): Promise<boolean>;
   /** @internal Returns whether any consumer, also one of isthmus, is connected to the subscription with this name. */
   hasConsumers?(name: string): Promise<boolean>;
   /**
@@ -92,6 +99,17 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
       messageCounts.set(name, await admin.idle.whileIdle(segmentTopics, name, messageCounts.get(name) ?? '', signal));
     },
     hasSubscription: async (name) => (await subscriptions()).has(name),
+    isOnSegment: (name, segmentId, storedIn) =>
+      isOnSegment(admin, isClassic(topic) ? storedIn : topic, segmentId, name),
+    async hasExpired(name) {
+      const { uncovered = [], unavailable = [] } = (await subscriptions()).get(name) ?? {};
+      const suspects = [...uncovered, ...unavailable];
+      if (suspects.length === 0) return false;
+      const asked = required(await admin.layout(topic), `the layout of ${topic}`)
+        .active.filter(({ segmentId }) => suspects.includes(segmentId))
+        .map(({ segmentId, legacyTopicName }) => isOnSegment(admin, legacyTopicName || topic, segmentId, name));
+      return (await Promise.all(asked)).includes(false);
+    },
     async backlog(name, segmentId) {
       if (pause !== undefined) await pause;
       const all = await subscriptions();
@@ -115,7 +133,10 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
 }
 
 /** The requests that differ between classic and scalable topics. */
-type KindRequests = Omit<TopicRequests, 'whileIdle' | 'hasSubscription' | 'backlog' | 'identity'>;
+type KindRequests = Omit<
+  TopicRequests,
+  'whileIdle' | 'hasSubscription' | 'isOnSegment' | 'hasExpired' | 'backlog' | 'identity'
+>;
 
 function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
   const partitions = async () => required(await admin.layout(topic), `the partitions of ${topic}`).active;
@@ -180,6 +201,20 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
   };
 }
 
+/** `topic` is a scalable topic, or the partition itself. */
+async function isOnSegment(
+  admin: PulsarAdmin,
+  topic: string,
+  segmentId: number,
+  name: string,
+): Promise<boolean | undefined> {
+  const read = await (isClassic(topic)
+    ? admin.persistentStats(topic)
+    : admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf));
+  if (read.type === 'notFound') return undefined;
+  return partitionIn(required(read, `the statistics of segment ${segmentId}`)).subscriptions.has(name);
+}
+
 async function deleteOnEach(admin: PulsarAdmin, partitions: readonly string[], name: string): Promise<void> {
   const calls = partitions.map(async (partition) => {
     const result = await admin.deletePersistentSubscription(partition, name);
@@ -193,12 +228,19 @@ async function deleteEverywhere(admin: PulsarAdmin, topic: string, name: string)
   const attempt = async () => {
     const deleted = await admin.deleteSubscription(topic, name);
     if (deleted.type !== 'notFound') required(deleted, `deleting subscription ${name}`);
-    const found = await admin.subscriptions(topic);
-    return found.type === 'notFound' ? undefined : required(found, 'the statistics').get(name);
+    const found = await admin.readTopic(topic, '/stats', (stats) => ({
+      own: subscriptionsOf(stats).get(name),
+      unreported: unreportedOf(stats),
+    }));
+    if (found.type === 'notFound') return undefined;
+    const { own, unreported } = required(found, 'the statistics');
+    if (own !== undefined) return [...own.backlogs.keys()];
+    for (const segmentId of unreported) if (await isOnSegment(admin, topic, segmentId, name)) return [segmentId];
+    return undefined;
   };
-  const left = await retry(attempt, RETRY.moment, { isFailure: (subscription) => subscription !== undefined });
+  const left = await retry(attempt, RETRY.moment, { isFailure: (segmentIds) => segmentIds !== undefined });
   if (left === undefined) return;
-  const what = `subscription ${name} remains on segment ${[...left.backlogs.keys()].join(', ')}`;
+  const what = `subscription ${name} remains on segment ${left.join(', ')}`;
   throw new RequestError('conflict', `${what}, because a consumer is still connected. End its process, and try again`);
 }
 

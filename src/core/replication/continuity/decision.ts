@@ -20,9 +20,10 @@ export interface ContinuityFacts {
   readonly gap?: 'nothing' | 'kept' | 'entries' | 'unknown' | 'beginning';
   /**
    * Whether isthmus had replicated entries in that range. `current`: it had not. `outdated`: it had, and a later cursor says so.
-   * `behind`: it had, and the cursor has gone back since.
+   * `behind`: it had, and the cursor has gone back since. `overtaken`: it had not, and the subscription is acknowledged up to an
+   * entry after the note, which isthmus never does.
    */
-  readonly cursor?: 'current' | 'outdated' | 'behind' | 'unknown';
+  readonly cursor?: 'current' | 'outdated' | 'behind' | 'overtaken' | 'unknown';
   /** Whether a limit of the source, or the loss of the subscription, can have deleted entries since the last catch-up. */
   readonly limit?: 'none' | 'struck' | 'unreadable';
   /** `brief`: the segment is known to have had no further entry less than two minutes ago. */
@@ -54,11 +55,13 @@ export const CONTINUITY: readonly Verdict[] = [
   row({ segment: ['undone'] }, 'wentBack', 'a split, a merge or a pruning is undone'),
   row({ segment: ['reopened'] }, 'wentBack', 'a sealed segment takes entries again'),
   row({ gap: ['kept'], cursor: ['outdated', 'behind'] }, 'continues', 'isthmus itself has moved the subscription'),
+  row({ gap: ['kept'], cursor: ['overtaken'] }, 'continues', 'the note on the source rules out restored cursors'),
   row({ gap: ['kept'], limit: ['struck'] }, 'continues', 'a limit has moved the subscription past stored entries'),
   row({ gap: ['kept'] }, 'wentBack', 'the cursors were restored, or an operator has moved the subscription'),
   row({ gap: ['entries'] }, 'lost', 'the source has deleted entries that the destination lacks'),
   row({ gap: ['unknown', 'beginning'], limit: ['struck'] }, 'maybeLost', 'a limit can have deleted entries'),
   row({ gap: ['unknown', 'beginning'], cursor: ['behind'] }, 'maybeLost', 'the destination has gone back in time'),
+  row({ gap: ['unknown'], cursor: ['overtaken'] }, 'maybeLost', 'a limit or an operator has moved the subscription'),
   row({ gap: ['unknown'], absence: ['brief'] }, 'continues', 'no known limit deletes entries so soon'),
   row({ gap: ['unknown'], limit: ['unreadable'] }, 'maybeLost', 'the limits of the source cannot be read'),
   row(
@@ -66,7 +69,7 @@ export const CONTINUITY: readonly Verdict[] = [
     'maybeLost',
     'the source keeps no notes that would rule out a restore',
   ),
-  row({ gap: ['unknown'] }, 'passed', 'only an operator can have deleted entries'),
+  row({ gap: ['unknown'] }, 'passed', 'nothing shows that the range had entries'),
   CONTINUES,
 ];
 

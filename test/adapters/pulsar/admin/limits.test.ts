@@ -1,6 +1,7 @@
 /** Reads namespace limits from stored policies and from the configuration of a 5.0.1 broker. */
 import { describe, expect, it } from 'vitest';
 import { type NamespaceLimits, namespaceLimits, PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
+import { deletingLimits } from '../../../../src/adapters/pulsar/source/index.js';
 import { serve } from '../../../support/http.js';
 
 const FRESH = {
@@ -62,6 +63,31 @@ async function limitsOf(policies: object | number, configuration: object | numbe
   });
   return namespaceLimits(new PulsarAdmin({ urls: [url] }), 't/n');
 }
+
+describe('a namespace with only a quota by age', () => {
+  const policy = 'consumer_backlog_eviction';
+  const own = {
+    ...{ message_ttl_in_seconds: 0, subscription_expiration_time_minutes: 0 },
+    backlog_quota_map: { message_age: { limitSize: -1, limitTime: 86_400, policy } },
+  };
+
+  it.each([
+    [policy, [60_000, 86_400_000]],
+    ['producer_exception', [86_400_000]],
+  ])("inherits the brokers' quota by size with the action %s", async (action, times) => {
+    const defaults = {
+      ...CONFIGURATION,
+      backlogQuotaDefaultLimitBytes: '500',
+      backlogQuotaDefaultRetentionPolicy: action,
+    };
+    expect(await limitsOf(own, defaults)).toHaveProperty('value.backlogQuota', { bytes: 500, seconds: 86_400, policy });
+    expect(deletingLimits(own, defaults).limits.map(({ afterMs }) => afterMs)).toEqual(times);
+  });
+
+  it("has unknown limits if the brokers' settings cannot be read", () => {
+    expect(deletingLimits(own, undefined).isComplete).toBe(false);
+  });
+});
 
 describe('namespaceLimits', () => {
   it('if a namespace sets no limits, the defaults of the broker are returned', async () => {

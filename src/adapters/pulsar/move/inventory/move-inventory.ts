@@ -1,9 +1,10 @@
 /** The inventory of a move that has begun: carries what is due, reads it back, and tells what is left behind. */
 import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
 import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
-import { sharedAbortController, systemClock } from '../../../../platform/index.js';
+import { sharedAbortController, systemClock, timeOfDay } from '../../../../platform/index.js';
 import { type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
+import { deletingLimits } from '../../source/index.js';
 import { directionOf, keeperOf, storeOf } from '../../topic/index.js';
 import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
@@ -136,9 +137,17 @@ export class MoveInventory {
   watch(begun: Begun, isLeader: () => boolean): InventoryWatch {
     const take = async () => {
       const facts = await this.surveyOf(begun).read(STATUS_MS);
+      await this.noteLimits(facts.source);
       return takeInventory(withTakenRights(facts, (await this.records.cutover())?.rights ?? [])).map(itemOf);
     };
     return new InventoryWatch(() => this.surveyOf(begun).move, take, isLeader);
+  }
+
+  /** A limit of the source explains a loss, also if an operator removes it before the replicator finds the gap. */
+  private async noteLimits({ namespace, broker, policies }: Facts['source']): Promise<void> {
+    if (typeof namespace === 'string' || policies === 'unreadable') return;
+    const { causes } = this.ends.from.state.notes(this.storeOf(this.ends.move));
+    await causes.noteLimits(deletingLimits(namespace, broker, policies).limits, timeOfDay(systemClock));
   }
 
   /** Carries the entries that `isDue` selects, until the destination shows them. Notes why it does not. */
