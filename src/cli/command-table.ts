@@ -124,7 +124,8 @@ const TABLE = {
     takes: ['[TOPIC]'],
     options: ['verbose'],
     summary: 'read the clusters, and say what is wrong and how to fix it',
-    details: 'It changes nothing. With TOPIC, it leaves out the findings about other topics.',
+    details:
+      'It changes nothing. With TOPIC, it leaves out the findings about other topics. If the configuration has only clusters, TOPIC names classic topics to check.',
   },
   run: {
     group: 'Set up and observe',

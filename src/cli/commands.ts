@@ -18,7 +18,7 @@ import { VERSION } from './version.js';
 
 const HANDLERS: Record<CommandName, (invocation: Invocation) => number | Promise<number>> = {
   init,
-  check: checkCommand,
+  check: (invocation) => withClusters(invocation, (config, clusters) => checkCommand(invocation, config, clusters)),
   run: replicate,
   status: statusCommand,
   verify: onClusters(operate),

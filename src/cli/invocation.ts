@@ -18,7 +18,7 @@ export interface Invocation {
 
 export function readConfig({ call: { config: file, command, suggest }, print }: Invocation): Config {
   if (!existsSync(file)) throw new ConfigError([`${file} does not exist. To write one: ${suggest(['init'])}`]);
-  const config = loadConfig(file, undefined, command === 'run' || command === 'check');
+  const config = loadConfig(file, undefined, command === 'run');
   for (const hint of config.hints ?? []) print.error(`${file}: ${hint}`);
   return config;
 }

@@ -1,6 +1,7 @@
 /** A classic topic on models of brokers that copy it with Pulsar's own replicator, on the virtual clock. */
 import { PulsarConnection } from '../../src/adapters/pulsar/cluster/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
+import { checkCommand } from '../../src/cli/check-command.js';
 import { loadConfig } from '../../src/cli/config/index.js';
 import { operate } from '../../src/cli/operate/index.js';
 import { defaultCodecs } from '../../src/platform/index.js';
@@ -134,7 +135,11 @@ export class Stage {
     const config = loadConfig('isthmus.yaml', JSON.stringify({ clusters: Object.fromEntries(urls), ...more }), false);
     const clusters = new Map(named.map(([name, cluster]) => [name, this.connect(name, cluster)]));
     const said: string[] = [];
-    const code = await operate(invocationOf(parseCall(line.split(' '), {}), said), config, clusters);
+    const code = await (line.startsWith('check') ? checkCommand : operate)(
+      invocationOf(parseCall(line.split(' '), {}), said),
+      config,
+      clusters,
+    );
     await Promise.all(Array.from(clusters.values(), (cluster) => cluster.close()));
     return { code, said };
   }

@@ -274,7 +274,7 @@ export function configSchema(surroundings: Surroundings) {
     topics: required(hasMoves || hasClassic || !needsTopics ? z.union([NO_TOPICS, topics]) : topics, {
       about:
         'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
-      absent: '`run` and `check` need it, unless there are moves or classic topics. For none, write `topics: {}`',
+      absent: '`run` needs it, unless there are moves or classic topics. For none, write `topics: {}`',
     }),
     moves: optional(movesSchema(surroundings.clusters, surroundings.warn, RATE), {
       about:

@@ -64,6 +64,26 @@ async function configuredTopics({ call, config: { moves }, clusters, topics }: S
   return [...[...moves.keys()].filter((entry) => !isPattern(entry)), ...(await Promise.all(lists)).flat()];
 }
 
+/** Returns why the command must fail although its group may succeed: the call names moves that the group lacks, or no move at all. */
+export async function whyIncomplete(
+  { call, topics }: Session,
+  { all, moved }: Awaited<ReturnType<typeof findGroup>>,
+): Promise<readonly string[]> {
+  const members = new Set(moved);
+  const others = all
+    .filter((topic) => !members.has(topic))
+    .flatMap((topic) => topics.get(topic) ?? [])
+    .filter(({ as }) => as !== undefined);
+  if (moved.length + others.length === 0)
+    return namesPattern(call, topics.keys()) ? [`${call.topic}: none of its topics is moved`] : [];
+  const reasons = await onAll(others, async ({ topic, to, state, store }) => {
+    const { stage } = (await new MoveRecords(state, store).cutover()) ?? {};
+    const isSettled = call.undo ? stage === undefined : stage === 'terminated' || (stage === 'done' && !call.terminate);
+    return isSettled ? [] : `${topic} is left out: its move to ${to} has begun, but this configuration lacks it`;
+  });
+  return reasons.flat();
+}
+
 export async function checkComplete(session: Session, topics: readonly string[]): Promise<void> {
   const late = (await findGroup(session)).moved.filter((topic) => !topics.includes(topic));
   if (late.length > 0) throw new Error(`the group has got ${listed(late)} during the cut-over, so repeat it`);

@@ -7,7 +7,15 @@ import type { Invocation } from '../invocation.js';
 import { type Job, NotApplicable, oneLine, runJobs } from '../jobs.js';
 import { namedAmong, namesPattern, otherTopics } from '../targets.js';
 import { addressOptions } from './cutover-address.js';
-import { begunMove, checkComplete, checkWhole, findGroup, type Moved, openMember } from './cutover-group.js';
+import {
+  begunMove,
+  checkComplete,
+  checkWhole,
+  findGroup,
+  type Moved,
+  openMember,
+  whyIncomplete,
+} from './cutover-group.js';
 import { endRedirection } from './cutover-redirect.js';
 import { briefly, reportCutover, reportUndo } from './cutover-text.js';
 import { Operator } from './operator.js';
@@ -79,7 +87,10 @@ async function topicsOf(session: Session): ReturnType<typeof findGroup> {
     const group = await findGroup(session);
     const found = call.topics.length === 1 ? group.all : group.moved;
     const unknown = call.topics.filter((topic) => namedAmong({ ...call, topic }, found).length === 0);
-    if (unknown.length === 0) return group;
+    if (unknown.length === 0) {
+      leftOut.push(...(await whyIncomplete(session, group)));
+      return group;
+    }
     // A topic is unknown only if all clusters have answered.
     for (const topic of leftOut.length === 0 ? unknown : []) {
       const others = call.all || known.has(topic) ? '' : otherTopics(topic, known.keys());

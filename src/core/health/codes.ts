@@ -116,6 +116,11 @@ export const PROBLEM_KINDS = Object.freeze({
    * replicator may not copy it. Do: Look up the reason with which the cause begins.
    */
   classicTopicDiffers: critical('give the topic the same partitions on all clusters', { afterMs: 20_000 }),
+  /**
+   * Only `check` reports it. It could not read something that it should cover. That is only advice if the credentials may not read
+   * policies, because isthmus works without that permission.
+   */
+  notChecked: critical('remove the cause, and check again'),
   /** A name under `subscriptions` exists on no cluster. */
   subscriptionUnknown: critical('correct the name under subscriptions, or create the subscription'),
   /**

@@ -1,9 +1,8 @@
 /** Does what a supervisor will do, as far as that changes nothing. Each finding names the place, the problem and the remedy. */
-import { isFault } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
 import type { ClassicTopics, Operations, SupervisedCluster } from '../../ports/index.js';
 import { checkClassic } from '../supervisor/classic-survey.js';
-import { costFindings } from './check-costs.js';
+import { coverageOfCheck } from './check-coverage.js';
 import { creationFindings } from './check-creation.js';
 import { placementFindings } from './check-placement.js';
 import { directionFindings, idleTopicFindings, patternCounts, patternFindings } from './check-selection.js';
@@ -28,14 +27,13 @@ export async function check(operations: Operations, selection: Selection, contex
   const findings = [
     ...found.findings,
     ...classic.findings,
-    ...(await costFindings(selection, new Map(ports), classic.topics)),
     ...(await creationFindings(found, admins)),
     ...directionFindings(found),
     ...(isListed ? [...patternFindings(found), ...idleTopicFindings(found)] : []),
     ...placementFindings(found, [context.nearCluster ?? [], nearClusters].flat()),
   ];
   return {
-    isReady: !findings.some(isFault),
+    isReady: coverageOfCheck(findings, selected).isReady,
     findings,
     patterns: [...(isListed ? patternCounts(found) : []), ...(moved?.patterns ?? []), ...classic.patterns],
     selected: [...new Set([...selected, ...classic.topics])],

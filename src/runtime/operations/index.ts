@@ -1,5 +1,6 @@
 /** What operators do besides replicating: verify and repair, reset, end and check. The supervisor and the program both call it. */
 export { check } from './check.js';
+export { coverageOfCheck } from './check-coverage.js';
 export { type EndStep, endTopic, STILL_SELECTED } from './end.js';
 export { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic } from './end-classic.js';
 export { operationsOnPorts } from './on-ports.js';

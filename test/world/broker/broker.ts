@@ -78,6 +78,8 @@ export class Broker implements Server {
   overloadedUntilMs = 0;
   /** The paths whose last deletion was refused for that reason. */
   readonly refusedDeletions = new Set<string>();
+  /** Each request for one of these paths gets the status 503. */
+  readonly failingPaths = new Set<string>();
   /** Further HTTP requests get the status 429. With 0, there is no limit. */
   maxRequestsPerSecond = 0;
   private readonly requests = new Allowance();

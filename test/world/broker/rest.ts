@@ -19,7 +19,7 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
   const role = credentialsOf(broker, token)?.role;
   if (role === undefined)
     return answer({ status: 401, text: '<html><h2>HTTP ERROR 401 Authentication required</h2></html>' });
-  const isRefused = broker.refusesForLoad();
+  const isRefused = broker.refusesForLoad() || broker.failingPaths.has(url.pathname);
   if (method === 'DELETE') broker.refusedDeletions[isRefused ? 'add' : 'delete'](url.pathname);
   if (isRefused) return answer(failure(503, 'The broker is too busy'));
   const line = `${method} ${url.pathname.replace(/^\/admin\/(v2\/)?/, '')}`;

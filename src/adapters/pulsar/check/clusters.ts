@@ -7,12 +7,12 @@ import {
   settingsFor,
   watchedNamespaces,
 } from '../../../core/selection/index.js';
-import { ConcurrencyLimit } from '../../../platform/index.js';
 import type { CheckedClusters, PlacedFinding, PoliciesRead } from '../../../ports/index.js';
 import { nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {
   checkAccess,
+  checkAnswers,
   checkBrokersOf,
   checkCluster,
   checkDistinct,
@@ -23,23 +23,29 @@ import {
   unknownName,
 } from '../connection/index.js';
 import { checkMoves } from '../move/index.js';
+import { checkClassicTopics } from './classic.js';
+import { each } from './each.js';
 import { leftovers } from './leftovers.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { scalingFindings } from './scaling.js';
-import { subscriptionFindings } from './subscriptions.js';
+import { subscriptionFindings, undeclaredStandbys } from './subscriptions.js';
 import { type ClusterSurvey, survey } from './survey.js';
 
 /** All namespaces have the same brokers, so a few are enough to reach them. */
 const PROBED_NAMESPACES = 3;
-/** How many topics or namespaces are checked at once. */
-const AT_ONCE = 16;
 
 export async function checkClusters(
   given: Selection,
   clusters: ReadonlyMap<string, PulsarConnection>,
 ): Promise<CheckedClusters> {
+  // A file with only clusters serves commands on classic topics, which need neither scalable topics nor a state namespace.
+  const isEmpty = given.topics.size === 0 && !given.moves?.size && !given.classicTopics?.size;
   const findings = await each(clusters.values(), async (cluster) =>
-    placed('clusterUnusable', { cluster: cluster.name }, await checkCluster(cluster, replicates(given, cluster.name))),
+    placed(
+      'clusterUnusable',
+      { cluster: cluster.name },
+      await (isEmpty ? checkAnswers(cluster, false) : checkCluster(cluster, replicates(given, cluster.name))),
+    ),
   );
   const isUsable = (name: string) => !findings.some((one) => isFault(one) && one.place.cluster === name);
   const usable = new Map([...clusters].filter(([name]) => isUsable(name)));
@@ -52,17 +58,19 @@ export async function checkClusters(
   }
   const isSelectionKnown = !findings.some(isFault);
   const selection = { ...given, policies };
-  const found = await survey(selection, usable);
+  const { unlisted, ...found } = await survey(selection, usable);
   const confused = await checkIdentities(found);
   // All other answers may come from the wrong cluster.
   if (confused.length > 0) return { ...found, findings: [...findings, ...confused], usable: [], isListed: false };
 
   const unreached = await each(usable.values(), (cluster) => checkReach(found, cluster));
-  const isListed = isSelectionKnown && !unreached.some(isFault);
+  const isListed = isSelectionKnown && !unreached.some(isFault) && unlisted.length === 0;
   const namespaces = new Set([...policies.values()].flatMap((all) => [...all.keys()]));
   const moved = await checkMoves(selection, usable);
   const rest = [
+    unlisted,
     moved.findings,
+    await checkClassicTopics(found, [...clusters.keys()]),
     await each(found.selected, (topic) => checkTopic(found, topic, isListed)),
     await each(found.selected, (topic) => scalingFindings(found, topic)),
     await creationRights(selection, usable, namespaces),
@@ -72,6 +80,8 @@ export async function checkClusters(
     isSelectionKnown || !followsPolicies(selection)
       ? await each(usable.values(), (one) => leftovers(one, selection))
       : [],
+    // The search for leftovers has connected to the state topics that exist.
+    await undeclaredStandbys(found),
   ];
   return {
     ...found,
@@ -82,14 +92,6 @@ export async function checkClusters(
     nearClusters: [...usable.values()].flatMap(({ state }) => state.nearClusters()),
     moved,
   };
-}
-
-async function each<T>(
-  items: Iterable<T>,
-  work: (item: T) => Promise<readonly PlacedFinding[]>,
-): Promise<PlacedFinding[]> {
-  const turns = new ConcurrencyLimit(AT_ONCE);
-  return (await Promise.all(Array.from(items, (item) => turns.run(() => work(item))))).flat();
 }
 
 /** Checks that the two kinds of URLs of each cluster lead to one cluster, and those of two clusters to two. */

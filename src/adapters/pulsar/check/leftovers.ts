@@ -9,6 +9,7 @@ import type { PulsarConnection } from '../connection/index.js';
 import { isConfiguredMove } from '../connection/index.js';
 import type { UnreadableRecord } from '../state/index.js';
 import { directionOf } from '../topic/index.js';
+import { notChecked } from './not-checked.js';
 
 export async function leftovers(
   { name: to, admin, state, stateTopic }: Pick<PulsarConnection, 'name' | 'admin' | 'state' | 'stateTopic'>,
@@ -16,6 +17,8 @@ export async function leftovers(
 ): Promise<readonly PlacedFinding[]> {
   const stateNamespace = namespaceOf(plainName(stateTopic));
   const topics = await admin.persistentTopics(stateNamespace);
+  if (topics.type === 'unavailable')
+    return [notChecked({ cluster: to, namespace: stateNamespace }, 'its records', topics.reason)];
   if (topics.type !== 'ok' || !topics.value.includes(stateTopic)) return [];
   try {
     const unused = (await state.storeNames()).flatMap((store): PlacedFinding | [] => {

@@ -10,10 +10,11 @@ import {
 } from '../../../core/selection/index.js';
 import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
-import { type NamespaceRules, namespaceRules } from '../admin/index.js';
+import { type AdminFailure, isAbsent, type NamespaceRules, namespaceRules } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { policyFindings, statePolicyFindings } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';
+import { notChecked, policiesHidden } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
 
 const TRANSACTIONS = {
@@ -42,17 +43,12 @@ export async function checkNamespace(found: ClusterSurvey, namespace: string): P
   const read = await Promise.all(used.map(({ admin }) => namespaceRules(admin, namespace)));
   const rules = new Map(read.map((one, i) => [used[i]?.name, one.type === 'ok' ? one.value : undefined]));
   const all = used.map(async (cluster, i) => {
-    if (read[i]?.type !== 'ok') return [];
     const own = rules.get(cluster.name);
     const place = { cluster: cluster.name, namespace };
     const where = `namespace ${namespace} on cluster ${cluster.name}`;
-    if (own === undefined) {
-      const [what, remedy] = [
-        'its policies were not checked',
-        'name a layoutToken of a tenant admin, who may read them',
-      ];
-      return placed('policyLimits', place, [{ severity: 'advice', where, what, remedy }]);
-    }
+    const result = read[i];
+    if (result !== undefined && result.type !== 'ok') return unread(place, 'its policies', result);
+    if (own === undefined) return [policiesHidden(place)];
     const topics = topicsOn(found, namespace, cluster.name);
     const uses = await Promise.all(topics.map((topic) => useOf(found, topic, cluster, own)));
     const sources = [...new Set(uses.flatMap(({ from }) => from))].map((name) => rules.get(name));
@@ -66,6 +62,11 @@ export async function checkNamespace(found: ClusterSurvey, namespace: string): P
     ];
   });
   return (await Promise.all(all)).flat();
+}
+
+/** Other checks report what a cluster should have and lacks. */
+function unread(place: PlacedFinding['place'], what: string, failure: AdminFailure): readonly PlacedFinding[] {
+  return isAbsent(failure) ? [] : [notChecked(place, what, failure.reason)];
 }
 
 function ownExpiry({ policies }: Selection, cluster: string, topic: string): readonly PlacedFinding[] {
@@ -89,7 +90,8 @@ async function useOf(
   const use = { from, sources: from.length, destinations: to.length, subscriptions: 0, findings: [] };
   if (!listed.get(topic)?.has(name) || (rules.maxSubscriptionsPerTopic === 0 && rules.createsSubscriptions)) return use;
   const [layout, stats] = await Promise.all([admin.scalableLayout(topic), admin.subscriptions(topic)]);
-  if (layout.type !== 'ok' || stats.type !== 'ok') return use;
+  if (layout.type !== 'ok') return { ...use, findings: unread({ cluster: name, topic }, 'its segments', layout) };
+  if (stats.type !== 'ok') return { ...use, findings: unread({ cluster: name, topic }, 'its subscriptions', stats) };
   const subscriptions = [...stats.value.keys()].filter((one) => !one.startsWith(`${subscriptionPrefix}.`)).length;
   // The admin REST API creates a subscription only on active segments. On the others, the first consumer creates it.
   const lacking = [...layout.value.segments.values()].filter(
@@ -119,7 +121,8 @@ export async function checkStatePolicies({
   stateNamespace,
 }: PulsarConnection): Promise<readonly PlacedFinding[]> {
   const read = await namespaceRules(admin, stateNamespace);
-  if (read.type !== 'ok' || read.value === undefined) return [];
+  if (read.type !== 'ok') return unread({ cluster: name, namespace: stateNamespace }, 'its policies', read);
+  if (read.value === undefined) return [];
   const where = `state namespace ${stateNamespace} on cluster ${name}`;
   const notes = statePolicyFindings(read.value).map((note) => ({ ...note, where }));
   return placed('policyBlocks', { cluster: name, namespace: stateNamespace }, notes);

@@ -1,23 +1,66 @@
+/** Checks the settings `subscriptions` and `active`. */
+import { messageOf } from '../../../core/errors.js';
 import { namespaceOf, settingsFor } from '../../../core/selection/index.js';
-import { didYouMean } from '../../../platform/index.js';
+import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
+import { didYouMean, getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
+import { each } from './each.js';
+import { notChecked } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
 
-/** Reports each name in `subscriptions` that none of the topics for which it is set has on any cluster. */
+interface Wanted {
+  readonly topic: string;
+  readonly names: readonly string[];
+  /** True if the entry of this very topic has the names. */
+  readonly isOwn: boolean;
+}
+
+/** Returns the subscriptions that a topic has on any cluster; undefined if they are not known. */
+type Existing = (topic: string) => Promise<readonly string[] | 'absent' | undefined>;
+
 export async function subscriptionFindings({
   selection,
   clusters,
   selected,
 }: ClusterSurvey): Promise<readonly PlacedFinding[]> {
+  const unread: PlacedFinding[] = [];
+  const read: Existing = async (topic) => {
+    const lists = [...clusters.values()]
+      .filter(({ name }) => settingsFor(selection, topic).directions.flat().includes(name))
+      .map(async ({ name: cluster, admin }) => {
+        const found = await admin.subscriptions(topic);
+        if (found.type === 'ok') return [...found.value.keys()];
+        if (found.type === 'notFound') return 'absent';
+        unread.push(notChecked({ topic, cluster }, 'its subscriptions', found.reason));
+        return undefined;
+      });
+    const present = (await Promise.all(lists)).filter((list) => list !== 'absent');
+    if (present.length === 0) return 'absent';
+    const names = present.flat();
+    return names.every((name) => name !== undefined) ? names : undefined;
+  };
+  const wanted = selected.map((topic) => ({
+    topic,
+    names: settingsFor(selection, topic).subscriptions,
+    isOwn: selection.topics.get(topic)?.subscriptions !== undefined,
+  }));
+  const known = new Map<string, ReturnType<Existing>>();
+  const unknown = await unknownSubscriptions(wanted, (topic) => getOrCreate(known, topic, () => read(topic)));
+  return [...unknown, ...unread];
+}
+
+/** Reports each name that none of the topics for which it is set has on any cluster. */
+export async function unknownSubscriptions(
+  wanted: readonly Wanted[],
+  existing: Existing,
+): Promise<readonly PlacedFinding[]> {
   const findings: PlacedFinding[] = [];
-  const wanted = new Set(selected.flatMap((topic) => settingsFor(selection, topic).subscriptions));
-  for (const subscription of wanted) {
-    const topics = selected.filter((topic) => settingsFor(selection, topic).subscriptions.includes(subscription));
+  for (const subscription of new Set(wanted.flatMap(({ names }) => names))) {
+    const topicsIf = (isOwn: boolean) =>
+      wanted.flatMap((one) => (one.isOwn === isOwn && one.names.includes(subscription) ? one.topic : []));
     // A topic that sets the name itself must have it. A name from a pattern or the defaults need not be on every topic.
-    const own = topics.filter((topic) => selection.topics.get(topic)?.subscriptions !== undefined);
-    const shared = topics.filter((topic) => !own.includes(topic));
-    for (const group of [...own.map((topic) => [topic]), shared]) {
-      const others = await otherSubscriptions(subscription, group, clusters);
+    for (const group of [...topicsIf(true).map((topic) => [topic]), topicsIf(false)]) {
+      const others = await otherSubscriptions(subscription, group, existing);
       const [topic] = group;
       if (others === undefined || topic === undefined) continue;
       const isOne = group.length === 1;
@@ -40,15 +83,37 @@ export async function subscriptionFindings({
 async function otherSubscriptions(
   name: string,
   topics: readonly string[],
-  clusters: ClusterSurvey['clusters'],
+  existing: Existing,
 ): Promise<ReadonlySet<string> | undefined> {
   let others: Set<string> | undefined;
   for (const topic of topics) {
-    for (const found of await Promise.all(Array.from(clusters.values(), ({ admin }) => admin.subscriptions(topic)))) {
-      if (found.type === 'notFound') continue;
-      if (found.type !== 'ok' || found.value.has(name)) return undefined;
-      others = new Set([...(others ?? []), ...found.value.keys()]);
-    }
+    const found = await existing(topic);
+    if (found === 'absent') continue;
+    if (found === undefined || found.includes(name)) return undefined;
+    others ??= new Set();
+    for (const other of found) others.add(other);
   }
   return others;
+}
+
+/** Names the scalable topics whose standby neither the settings nor a switch has declared. Reads only connected state topics. */
+export function undeclaredStandbys({
+  selection,
+  clusters,
+  selected,
+}: ClusterSurvey): Promise<readonly PlacedFinding[]> {
+  const states = [...clusters.values()].flatMap(({ state }) => (state.isConnected ? state : []));
+  const isDeclared = (roles: unknown) => roles !== undefined && CLUSTER_ROLES.parse(roles).declaredAtMs > 0;
+  return each(selected, async (topic) => {
+    const { subscriptions, active } = settingsFor(selection, topic);
+    if (active !== undefined || subscriptions.length === 0) return [];
+    const names = await Promise.all(states.map((state) => state.loadRoles(topic)))
+      .then((stored) => subscriptions.filter((name) => !stored.some((roles) => isDeclared(roles.get(name)))))
+      .catch(messageOf);
+    if (typeof names === 'string') return [notChecked({ topic }, 'the roles of its clusters', names)];
+    if (names.length === 0) return [];
+    const what = `the standby of ${names.join(', ')} is no mirror, so isthmus acknowledges nothing there, and its backlog grows`;
+    const remedy = 'set active to the cluster of the consumers';
+    return [{ severity: 'advice', code: 'failoverAtRisk', place: { topic }, where: `topic ${topic}`, what, remedy }];
+  });
 }

@@ -10,4 +10,5 @@ export { backlogsOf, type PulsarSubscriptionOptions } from './observe.js';
 export { ClassicPositions } from './positions.js';
 export { ScalablePositions } from './scalable-positions.js';
 export { completeSubscriptions, endsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
+export { parseStored } from './stored-properties.js';
 export { TopicCounter } from './topic-counter.js';

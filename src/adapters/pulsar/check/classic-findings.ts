@@ -1,0 +1,208 @@
+/** Decides what the policies and subscriptions of a classic topic mean for `verify`, the audit, syncing and `switch`. */
+import { placeText } from '../../../core/health/index.js';
+import type { ClassicTopicSettings } from '../../../core/selection/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import type { Site } from './classic-sites.js';
+
+export interface ClassicFacts {
+  readonly topic: string;
+  readonly settings: ClassicTopicSettings;
+  /** True if the configuration has its name, and not only a pattern. */
+  readonly isNamed: boolean;
+  /** The clusters that have the topic. */
+  readonly sites: readonly Site[];
+  /** The names of all clusters in the configuration. */
+  readonly configured: readonly string[];
+  readonly subscriptionPrefix: string;
+}
+
+type Note = Omit<PlacedFinding, 'where' | 'place'>;
+
+const note =
+  (severity: Note['severity'], code: Note['code']) =>
+  (what: string, remedy: string): Note => ({ severity, code, what, remedy });
+const blocks = note('fault', 'policyBlocks');
+const limits = note('advice', 'policyLimits');
+const risk = note('advice', 'failoverAtRisk');
+
+/** A switch and syncing use two readers of a partition at once, and `verify` one. */
+const READERS = 2;
+/** The follower knows only the expiry of the namespace. Without one, it connects to an idle subscription this often. */
+const TOUCH_MINUTES = 10;
+
+export function isObserved({ audit, subscriptions = [] }: ClassicTopicSettings): boolean {
+  return audit === true || subscriptions.length > 0;
+}
+
+/** The clusters to which a site replicates the topic; undefined if that is unknown. */
+export function destinationsOf({ cluster, rules, use }: Site): readonly string[] | undefined {
+  const listed = rules?.replicationClusters;
+  return typeof listed === 'object' ? listed.filter((name) => name !== cluster) : use?.replicators;
+}
+
+export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
+  const { topic, sites, settings, configured } = facts;
+  const at = (place: PlacedFinding['place'], notes: Iterable<Note>) =>
+    Array.from(notes, (one) => ({ ...one, place, where: placeText(place) }));
+  const misnamed = sites.flatMap((site) => at({ cluster: site.cluster }, wrongName(site)));
+  if (misnamed.length > 0) return misnamed;
+  const sources = sites.filter((site) => destinationsOf(site)?.some((name) => configured.includes(name)));
+  if (sources.length === 0) return at({ topic }, [unreplicated(facts)]);
+  const ofSites = sites.flatMap((site) => {
+    const notes = [
+      ...readerNotes(site, facts),
+      ...(isObserved(settings) ? [...timeToLiveNotes(site, sources), ...expiryNotes(site, settings)] : []),
+      ...roleNotes(site, facts),
+    ];
+    return at({ topic, cluster: site.cluster }, notes);
+  });
+  return [...ofSites, ...at({ topic }, activeNotes(facts, sources))];
+}
+
+function* wrongName({ cluster, rules }: Site): Iterable<Note> {
+  const listed = rules?.replicationClusters;
+  if (typeof listed !== 'object' || listed.length === 0 || listed.includes(cluster)) return;
+  yield note('fault', 'directionMissing')(
+    `its replication policies lack this name, and have ${listed.join(', ')}`,
+    'give the cluster the same name in the configuration as in Pulsar',
+  );
+}
+
+/** A pattern may select local topics too. */
+function unreplicated({ sites, settings, isNamed }: ClassicFacts): Note {
+  const others = [...new Set(sites.flatMap((site) => destinationsOf(site) ?? []))];
+  const missing = note(isObserved(settings) && (isNamed || others.length > 0) ? 'fault' : 'advice', 'directionMissing');
+  return others.length > 0
+    ? missing(
+        `Pulsar replicates it only to ${others.join(', ')}`,
+        'give the configuration these clusters, under the same names',
+      )
+    : missing(
+        'Pulsar does not replicate it',
+        'add the other cluster to its replication clusters, unless it is meant to be local',
+      );
+}
+
+function* readerNotes(site: Site, facts: ClassicFacts): Iterable<Note> {
+  const notes = [...policyNotes(site, facts)];
+  yield* notes;
+  const refusal = site.use?.refusal;
+  if (refusal === undefined || notes.some(({ severity }) => severity === 'fault')) return;
+  yield blocks(
+    `the brokers refuse a reader of isthmus: ${refusal}`,
+    /prefixed/.test(refusal)
+      ? 'set subscriptionPrefix to the name of the role, as subscriptionAuthMode demands'
+      : 'grant the permission or change the policy that they name',
+  );
+}
+
+function* policyNotes(
+  { cluster, rules, use }: Site,
+  { settings, sites, subscriptionPrefix }: ClassicFacts,
+): Iterable<Note> {
+  if (rules === undefined) return;
+  if (!rules.allowsExclusive)
+    yield blocks(
+      'exclusive subscriptions are disabled, so isthmus cannot read it',
+      'add Exclusive to subscriptionTypesEnabled',
+    );
+  if (rules.entryFilters !== '')
+    yield limits(
+      `the entry filters ${rules.entryFilters} can hide entries from isthmus`,
+      `let them pass all entries to the subscriptions that begin with ${subscriptionPrefix}`,
+    );
+  const keepers = (settings.audit ? sites : []).flatMap((site) =>
+    (destinationsOf(site) ?? []).flatMap((to) => {
+      if (to === cluster) return `from-${site.cluster}`;
+      return site.cluster === cluster && sites.some((other) => other.cluster === to) ? `to-${to}` : [];
+    }),
+  );
+  if (
+    !rules.createsSubscriptions &&
+    keepers.some((name) => !use?.subscriptions.has(`${subscriptionPrefix}.audit.${name}`))
+  )
+    yield blocks(
+      'consumers may not create subscriptions, so the audit cannot create its own',
+      'allow autoSubscriptionCreation until the audit has begun',
+    );
+  const mirrors =
+    settings.subscriptions?.filter(
+      (name) => !use?.subscriptions.has(name) && sites.some((site) => site.use?.subscriptions.has(name)),
+    ) ?? [];
+  const kinds = [
+    ['consumers', 'maxConsumersPerTopic', READERS + keepers.length],
+    ['subscriptions', 'maxSubscriptionsPerTopic', READERS + 2 * keepers.length + mirrors.length],
+  ] as const;
+  for (const [kind, policy, own] of kinds) {
+    const limit = rules[policy];
+    if (limit === 'unknown' || limit === 0) continue;
+    const needed = own + (use?.taken[kind] ?? 0);
+    const what = `${policy} is ${limit}, and isthmus needs ${own} of these ${kind} on each partition`;
+    yield limit < needed
+      ? blocks(what, `raise it to ${needed}, plus the ${kind} that applications will add`)
+      : limits(what, 'leave them free');
+  }
+}
+
+function* timeToLiveNotes(site: Site, sources: readonly Site[]): Iterable<Note> {
+  const seconds = site.rules?.messageTtlSeconds;
+  if (typeof seconds !== 'number' || seconds === 0) return;
+  const longer = sources.find((source) => {
+    const there = source.rules?.messageTtlSeconds;
+    return (
+      destinationsOf(source)?.includes(site.cluster) && typeof there === 'number' && (there === 0 || there > seconds)
+    );
+  });
+  if (longer !== undefined)
+    yield risk(
+      `messages expire after ${seconds} s, sooner than on ${longer.cluster}, so a failover can skip some`,
+      'give the clusters the same time to live',
+    );
+  if (sources.includes(site))
+    yield limits(`messages expire after ${seconds} s`, "Pulsar's replicator drops them if it stands still for longer");
+}
+
+function* expiryNotes({ rules }: Site, { subscriptions = [] }: ClassicTopicSettings): Iterable<Note> {
+  const minutes = rules?.subscriptionExpirationMinutes;
+  if (rules === undefined || typeof minutes !== 'number' || minutes === 0) return;
+  const what = `unused subscriptions expire after ${minutes} min`;
+  if (subscriptions.length > 0 && minutes !== rules.namespaceExpiryMinutes && minutes <= TOUCH_MINUTES) {
+    yield risk(
+      `by its own policy, ${what}, so an idle standby can lose its subscription while isthmus runs`,
+      `set that expiry on the namespace instead, or raise it above ${TOUCH_MINUTES} min`,
+    );
+  }
+  const loser = subscriptions.length > 0 ? 'a standby loses its subscription' : 'the audit loses its subscriptions';
+  yield limits(what, `if isthmus is down for longer, ${loser}, and the messages that nothing else keeps`);
+}
+
+function* roleNotes({ use }: Site, { sites }: ClassicFacts): Iterable<Note> {
+  for (const [name, { mirrorOf }] of use?.subscriptions ?? []) {
+    if (sites.find(({ cluster }) => cluster === mirrorOf)?.use?.subscriptions.has(name) !== false) continue;
+    yield risk(
+      `${name} is the mirror of a subscription that ${mirrorOf} no longer has, so its backlog grows`,
+      'delete it here too, unless its consumers will come back',
+    );
+  }
+}
+
+function* activeNotes(
+  { settings: { active, subscriptions = [] }, sites }: ClassicFacts,
+  sources: readonly Site[],
+): Iterable<Note> {
+  if (active !== undefined && subscriptions.length > 0 && sources.every(({ cluster }) => cluster !== active))
+    yield risk(
+      `Pulsar does not replicate it from the active cluster ${active}, so a failover would miss what is published there`,
+      `add the standby to its replication clusters on ${active}, or correct active`,
+    );
+  for (const name of active === undefined ? subscriptions : []) {
+    const plain = sites
+      .flatMap(({ use }) => use?.subscriptions.get(name) ?? [])
+      .filter(({ mirrorOf }) => mirrorOf === undefined);
+    if (plain.length > 1)
+      yield risk(
+        `the standby of ${name} is no mirror, so expired and skipped messages stay in its backlog`,
+        'set active to the cluster of its consumers',
+      );
+  }
+}

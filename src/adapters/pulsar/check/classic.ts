@@ -1,0 +1,116 @@
+/** Checks whether the topics of `classicTopics` can be compared, and whether their subscriptions can be synced and switched. */
+import { observerCosts } from '../../../core/comparison/index.js';
+import { messageOf } from '../../../core/errors.js';
+import { placeText } from '../../../core/health/index.js';
+import { type ClassicTopicSettings, classicSettingsFor, namespaceOf } from '../../../core/selection/index.js';
+import { getOrCreate } from '../../../platform/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import { namesMissingRight } from '../connection/index.js';
+import { classicFindings, destinationsOf, isObserved } from './classic-findings.js';
+import { type Site, Sites } from './classic-sites.js';
+import { each } from './each.js';
+import { notChecked, policiesHidden } from './not-checked.js';
+import { unknownSubscriptions } from './subscriptions.js';
+import type { ClusterSurvey } from './survey.js';
+
+/** `configured` also has the names of the clusters that cannot be used. */
+export async function checkClassicTopics(
+  { selection, clusters }: ClusterSurvey,
+  configured: readonly string[],
+): Promise<readonly PlacedFinding[]> {
+  const { classicTopics: entries = new Map<string, ClassicTopicSettings>() } = selection;
+  const settingsOf = (topic: string) => classicSettingsFor(entries, topic) ?? {};
+  const all = Array.from(clusters.values(), (one) => new Sites(one));
+  const having = new Map<string, Sites[]>();
+  const unlisted = await each(new Set([...entries.keys()].map(namespaceOf)), async (namespace) => {
+    const findings: PlacedFinding[] = [];
+    for (const sites of all) {
+      const { name: cluster, classicTopics } = sites.connection;
+      try {
+        for (const topic of await classicTopics.names(namespace))
+          if (isRead(classicSettingsFor(entries, topic))) getOrCreate(having, topic, () => []).push(sites);
+      } catch (error) {
+        findings.push(notChecked({ cluster, namespace }, 'its classic topics', messageOf(error)));
+      }
+    }
+    return findings;
+  });
+  // The cluster that does not answer may be the one with the replicator or the subscription.
+  const isKnown = (topic: string) =>
+    clusters.size === configured.length && unlisted.every(({ place }) => place.namespace !== namespaceOf(topic));
+  const topics = [...having.keys()].filter(isKnown).sort();
+  const subscriptionPrefix = all[0]?.connection.subscriptionPrefix ?? '';
+  const subscriptions = new Map<string, readonly string[] | 'absent'>();
+  const ofTopics = await each(topics, async (topic) => {
+    const settings = settingsOf(topic);
+    const { sites, findings } = await readTopic(topic, having.get(topic) ?? [], settings);
+    if (sites === undefined) return findings;
+    const uses = sites.flatMap(({ use }) => use ?? []);
+    subscriptions.set(topic, uses.length === 0 ? 'absent' : uses.flatMap((use) => [...use.subscriptions.keys()]));
+    return [
+      ...findings,
+      ...classicFindings({ topic, settings, sites, configured, subscriptionPrefix, isNamed: entries.has(topic) }),
+    ];
+  });
+  const wanted = topics.map((topic) => ({
+    topic,
+    names: settingsOf(topic).subscriptions ?? [],
+    isOwn: entries.get(topic)?.subscriptions !== undefined,
+  }));
+  return [...unlisted, ...ofTopics, ...(await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic)))];
+}
+
+/** False for a topic that isthmus only creates. */
+function isRead(settings: ClassicTopicSettings | undefined): boolean {
+  return settings !== undefined && (isObserved(settings) || settings.createTopics !== true);
+}
+
+/** Returns no sites if a cluster fails. */
+async function readTopic(topic: string, clusters: readonly Sites[], settings: ClassicTopicSettings) {
+  const findings: PlacedFinding[] = [];
+  const onEach = async (read: (sites: Sites, index: number) => Promise<Site>) => {
+    const results = await Promise.allSettled(clusters.map(read));
+    const sites = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+    for (const [i, { connection }] of clusters.entries()) {
+      const result = results[i];
+      if (result?.status === 'rejected')
+        findings.push(
+          notChecked({ topic, cluster: connection.name }, 'its policies and subscriptions', messageOf(result.reason)),
+        );
+    }
+    return sites.length === clusters.length ? sites : undefined;
+  };
+  const policies = await onEach((sites) => sites.policies(topic));
+  const hidden = policies?.filter(({ rules }) => rules === undefined) ?? [];
+  findings.push(...hidden.map(({ cluster }) => policiesHidden({ cluster, namespace: namespaceOf(topic) })));
+  // A request for statistics loads a topic, and the broker may then delete it for being idle.
+  const isReplicated = policies?.some((site) => destinationsOf(site)?.length);
+  if (hidden.length === 0 && !(isReplicated && isObserved(settings))) return { sites: policies, findings };
+  const costs: PlacedFinding[][] = [];
+  const sites = await onEach(async (one, i) => {
+    costs[i] = isObserved(settings) ? await costFindings(topic, one, settings) : [];
+    return { ...policies?.[i], cluster: one.connection.name, use: await one.use(topic) };
+  });
+  return { sites, findings: [...findings, ...costs.flat()] };
+}
+
+/** Names the limits under which the audit or the follower can disturb applications. */
+async function costFindings(
+  topic: string,
+  { connection }: Sites,
+  { audit = false, subscriptions = [] }: ClassicTopicSettings,
+): Promise<PlacedFinding[]> {
+  const place = { topic, cluster: connection.name };
+  const limits = await connection.classicTopics.limits(topic).catch((error: unknown) => {
+    // The quotas of older brokers are among the policies, which have a finding of their own if they are hidden.
+    if (!namesMissingRight(messageOf(error))) throw error;
+  });
+  const costs = limits ? observerCosts(limits, { isAudited: audit, isFollowed: subscriptions.length > 0 }) : [];
+  return Array.from(costs, (cost) => ({
+    severity: 'advice',
+    code: 'policyLimits',
+    place,
+    where: placeText(place),
+    ...cost,
+  }));
+}
