@@ -81,7 +81,7 @@ export const OPTIONS = {
   terminate: { type: 'boolean', default: false, help: 'close the source for good at the end. This cannot be undone' },
   trace: { type: 'string', value: 'TOPIC', help: 'print each step of the replication of a topic' },
   undo: { type: 'boolean', default: false, help: 'let producers and consumers continue on the source again' },
-  verbose: { type: 'boolean', default: false, help: 'print each topic of a move with all its details' },
+  verbose: { type: 'boolean', default: false, help: 'print each topic with all its details' },
   version: { type: 'boolean', short: 'v', default: false, help: 'print the version' },
   watch: { type: 'boolean', default: false, help: 'print the status every two seconds' },
   yes: { type: 'boolean', short: 'y', default: false, help: 'do not ask before data is destroyed' },
@@ -144,7 +144,7 @@ const TABLE = {
   verify: {
     group: 'Set up and observe',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'log'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'verbose', 'log'],
     summary: 'find messages that are missing, changed, stored twice or out of order',
     details:
       'For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',
@@ -223,7 +223,7 @@ const TABLE = {
   switch: {
     group: 'Move applications',
     takes: ['TOPIC', '[SUBSCRIPTION]'],
-    options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes'],
+    options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes', 'verbose'],
     meanings: {
       from: { help: 'the cluster on which the consumers have stopped' },
       cluster: { help: 'the same as --from' },

@@ -51,7 +51,9 @@ export interface Batch {
   /** Reasons why jobs may be missing. Any of them makes the command fail. */
   readonly leftOut: readonly string[];
   /** Replaces the lines of each job, unless the call has `--json` or `--verbose`. */
-  readonly brief?: Brief;
+  readonly brief?: Brief | undefined;
+  /** If given, the command names each job to which it does not apply, and fails with this reason if those are all. */
+  readonly ifNoneApplies?: string | undefined;
   /** The exit code of a failure; default 1. */
   readonly failureCode?: number | undefined;
 }
@@ -94,13 +96,17 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   const brief = call.json || call.verbose ? undefined : batch.brief;
   const output = call.json || brief ? { log: () => undefined, error: print.error } : print;
   const results = await runAll(batch, output, { isDryRun, confirm }, shown);
+  const isVoid = results.length > 0 && results.every(({ outcome, failure }) => outcome === 'unchanged' && failure);
+  const late = isVoid && batch.ifNoneApplies !== undefined ? [batch.ifNoneApplies] : [];
+  for (const reason of late) print.error(oneLine(reason));
+  const leftOut = [...batch.leftOut, ...late];
   if (brief) await brief(results, summaryOf(batch, results, isDryRun));
   else printEnd(batch, results, isDryRun, output);
   if (call.json) {
     const items = results.map(({ job: { topic, subscription }, ...rest }) => ({ topic, subscription, ...rest }));
-    print.log(JSON.stringify({ command: call.command, isDryRun, leftOut: batch.leftOut, items }));
+    print.log(JSON.stringify({ command: call.command, isDryRun, leftOut, items }));
   }
-  const unknown = batch.leftOut.map((reason): Coverage => ({ type: 'notChecked', reason }));
+  const unknown = leftOut.map((reason): Coverage => ({ type: 'notChecked', reason }));
   return verdictOf([...results.map(coverageOf), ...unknown], batch.failureCode).exitCode;
 }
 
@@ -147,6 +153,8 @@ function printEnd(batch: Batch, results: readonly Result[], isDryRun: boolean, p
   if (withLines) for (const line of results.flatMap(({ lines }) => lines)) print.log(line);
   for (const { job, outcome, failure } of results) {
     if (outcome === 'failed' && failure !== undefined) print.error(oneLine(`${nameOf(job)}: ${failure}`));
+    else if (failure !== undefined && batch.ifNoneApplies !== undefined)
+      print.log(oneLine(`${nameOf(job)}: ${failure}`));
   }
   const summary = summaryOf(batch, results, isDryRun);
   if (summary !== undefined) print.log(summary);
@@ -171,7 +179,7 @@ function factsOf(results: readonly Result[], name: string): readonly unknown[] {
   return results.flatMap((result) => result.results.flatMap((facts) => (name in facts ? [facts[name]] : [])));
 }
 
-function nameOf({ topic, subscription }: Job): string {
+export function nameOf({ topic, subscription }: Job): string {
   return subscription === undefined ? topic : `${subscription} of ${topic}`;
 }
 

@@ -2,12 +2,11 @@
 import { storedRanges } from '../adapters/pulsar/admin/index.js';
 import { classicSettingsFor } from '../core/selection/index.js';
 import { hasConsumers } from '../core/subscriptions/index.js';
-import { sharedAbortController, systemClock } from '../platform/index.js';
+import { RETRY, retry, sharedAbortController, systemClock } from '../platform/index.js';
 import {
   classicNames,
   declareStandby,
   LACKS_POSITIONS,
-  NotReplicated,
   switchClassic as switchSubscription,
 } from '../runtime/index.js';
 import type { Call } from './arguments.js';
@@ -16,7 +15,7 @@ import { type Config, isPattern, matches, namespaceOf } from './config/index.js'
 import { type Job, NotApplicable, type Report } from './jobs.js';
 import { plural } from './status/index.js';
 import { describeSwitch } from './switch.js';
-import { namedAmong } from './targets.js';
+import { namedAmong, namesPattern } from './targets.js';
 
 export interface ClassicMove {
   readonly call: Call;
@@ -28,8 +27,8 @@ export interface ClassicMove {
   readonly isMany: boolean;
 }
 
-/** The classic topics of the destination that a call names. An entry of `topics` or `moves` needs one of `classicTopics` too. */
-export async function classicTargets(call: Call, config: Config, destination: Cluster) {
+/** The classic topics of a cluster that a call names. An entry of `topics` or `moves` needs one of `classicTopics` too. */
+export async function classicTargets(call: Call, config: Config, cluster: Cluster) {
   const entries = config.classicTopics ?? new Map();
   const others = [...config.topics.keys(), ...(config.moves?.keys() ?? [])];
   const isClassic = (topic: string) =>
@@ -39,13 +38,13 @@ export async function classicTargets(call: Call, config: Config, destination: Cl
   const isPossible = /^[^/]+\/[^/]+\/[^/]+$/.test(name) && (isClassic(name) || (isPattern(name) && entries.size > 0));
   const namespaces = isWide ? [...entries.keys()].map(namespaceOf) : isPossible ? [namespaceOf(name)] : [];
   const patterns = namespaces.map((namespace) => `${namespace}/*`);
-  const { topics, failures } = await classicNames(new Map([[destination.name, destination.classicTopics]]), patterns);
+  const { topics, failures } = await classicNames(new Map([[cluster.name, cluster.classicTopics]]), patterns);
   const isWanted = (topic: string) => (isWide ? classicSettingsFor(entries, topic) !== undefined : isClassic(topic));
   const isExpected = entries.size > 0 || config.topics.size === 0;
   return {
     topics: namedAmong(call, topics.filter(isWanted)),
     leftOut: isExpected
-      ? Array.from(failures, ([cluster, why]) => `the classic topics of ${cluster} cannot be listed: ${why}`)
+      ? Array.from(failures, ([, why]) => `the classic topics of ${cluster.name} cannot be listed: ${why}`)
       : [],
   };
 }
@@ -55,12 +54,22 @@ export async function classicSubscriptions(move: ClassicMove, topic: string): Pr
   const { subscription, lost, 'dry-run': isDryRun } = move.call;
   const listed = classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.subscriptions ?? [];
   const names = subscription === undefined ? listed : [subscription];
-  if (!move.isMany || (names.length === 0 && !isDryRun)) return names;
-  const listing = (lost === undefined ? move.source : move.destination).followedTopic(topic).subscriptions();
+  if (!move.isMany || (names.length === 0 && !isDryRun) || (names.length > 0 && lost !== undefined)) return names;
+  const cluster = lost === undefined ? move.source : move.destination;
+  // Statistics would load a topic without subscriptions, and the broker would then delete it.
+  const listing = cluster.classicTopics
+    .storedCursors(topic)
+    .then((cursors) => (cursors ? cluster.followedTopic(topic).subscriptions() : undefined));
   // With names, each switch tries again and reports its own failure.
   const all = await (names.length === 0 ? listing : listing.catch(() => new Map(names.map((name) => [name, {}]))));
   const isOwn = (name: string) => name.startsWith(`${move.config.subscriptionPrefix}.`);
-  return [...(all?.keys() ?? [])].filter((name) => (names.length > 0 ? names.includes(name) : !isOwn(name))).sort();
+  if (names.length > 0) return names.filter((name) => all?.has(name) || isDeclared(move, topic, name)).sort();
+  return [...(all?.keys() ?? [])].filter((name) => !isOwn(name)).sort();
+}
+
+/** The subscriptions of a pattern need not exist on each of its topics. Those of a topic's own entry must. */
+function isDeclared({ config }: ClassicMove, topic: string, subscription: string): boolean {
+  return config.classicTopics?.get(topic)?.subscriptions?.includes(subscription) === true;
 }
 
 export async function switchClassic(
@@ -73,13 +82,20 @@ export async function switchClassic(
   const { isDryRun, log } = report;
   const [from, to] = [source.followedTopic(topic), destination.followedTopic(topic)];
   const where = `${subscription} of ${topic}`;
-  const there = (await to.subscriptions())?.get(subscription);
+  const subscriptionsOn = (one: typeof to) => retry(() => one.subscriptions(), RETRY.moment);
+  const all = await subscriptionsOn(to);
+  const there = all?.get(subscription);
   if (call.lost !== undefined) {
+    // Only the lost cluster knows which topics of a pattern had the subscription.
+    if (there === undefined && namesPattern(call) && !isDeclared(move, topic, subscription))
+      throw new NotApplicable(`not on ${to.cluster}. If ${from.cluster} had it, create it at the earliest position`);
     if (there === undefined)
       throw new Error(`${to.cluster} does not have ${where}. Create it there at the earliest position`);
     log(`${where} needs no command: its consumers continue on ${to.cluster} from the position that it has there`);
+    report.add({ from: from.cluster, to: to.cluster, needsNoCommand: true });
     return 'unchanged';
   }
+  if (all === undefined) return refuseAbsent(move, topic);
   const settings = await destination.admin.brokerConfiguration();
   const others = [...move.clusters.values()].filter((one) => one !== source && one !== destination);
   const given = {
@@ -97,13 +113,13 @@ export async function switchClassic(
   };
   const doubt = (messages: number, on: string, other: string) =>
     `${plural(messages, 'message')} of ${where} would be acknowledged on ${on} without evidence that a consumer has processed them on ${other}`;
-  if (hasConsumers(there) && !hasConsumers((await from.subscriptions())?.get(subscription))) {
+  if (hasConsumers(there) && !hasConsumers((await subscriptionsOn(from))?.get(subscription))) {
     let question: string | undefined;
     const confirm = async (messages: number) => {
       question = `${from.cluster} would become the standby of ${to.cluster}, and ${doubt(messages, from.cluster, to.cluster)}`;
       return !isDryRun && report.confirm(`${question}. Continue?`);
     };
-    const messages = await declareStandby({ ...given, confirm }).catch(unlessNotReplicated);
+    const messages = await declareStandby({ ...given, confirm });
     if (messages !== undefined) {
       log(
         `${where} on ${from.cluster} is now a mirror of ${to.cluster}. That has acknowledged ${plural(messages, 'message')} there`,
@@ -116,10 +132,10 @@ export async function switchClassic(
     if (isMany) return 'unchanged';
   }
   const confirm = (messages: number) => report.confirm(`${doubt(messages, to.cluster, from.cluster)}. Continue?`);
-  const { failover, lacksPositions, withoutEvidence, ...result } = await switchSubscription({
+  const { failover, lost, lacksPositions, withoutEvidence, ...result } = await switchSubscription({
     ...given,
     confirm,
-  }).catch(unlessNotReplicated);
+  });
   const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
   if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
     throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
@@ -128,11 +144,12 @@ export async function switchClassic(
     const { missing, repeated, skipped } = failover;
     const counts = `miss ${plural(missing, 'message')}, repeat ${plural(repeated, 'message')} and skip ${plural(skipped, 'message')}`;
     log(`if ${from.cluster} was lost now, ${where} would ${counts} on ${to.cluster}`);
+    if (lost > 0 && !call.force)
+      log(`a switch would not succeed now: ${plural(lost, 'message')} would not come on ${to.cluster}`);
     if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
     if (there === undefined)
       log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
   }
-  // The missing messages of a dry run are usually on their way, and the switch waits for them. So they are no failure.
   const isBrief = isDryRun && !call.force;
   const options = {
     topic,
@@ -143,11 +160,33 @@ export async function switchClassic(
     isForced: call.force || isDryRun,
   };
   const facts = { ...describeSwitch(result, { ...options, log: isBrief ? () => undefined : log }), withoutEvidence };
-  report.add(isDryRun ? { ...facts, failover, ...failover } : facts);
+  report.add(isDryRun ? { ...facts, failover, ...failover, lost, lacksSubscription: there === undefined } : facts);
+  if (isBrief && lacksPositions) return 'cannotTell';
+  if (isBrief && lost > 0) return 'different';
   const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
   return isSafe ? 'unchanged' : 'done';
 }
 
-function unlessNotReplicated(error: unknown): never {
-  throw error instanceof NotReplicated ? new NotApplicable(error.message) : error;
+/** Copies and cursors have the names that Pulsar gives the clusters. Under others, all messages would seem to be missing. */
+export async function wrongNames({ source, destination }: ClassicMove): Promise<readonly string[]> {
+  const lists = await Promise.all(
+    [source, destination].map(async (one) => (await one.classicTopics.brokers()).clusters),
+  );
+  if (lists.includes(undefined)) return [];
+  const known = [...new Set(lists.flat())];
+  return [source.name, destination.name]
+    .filter((name) => !known.includes(name))
+    .map((name) => `the brokers of ${name} know only the clusters ${known.join(', ')}: give it its name in Pulsar`);
+}
+
+/** Throws for a topic that the destination lacks. It does not apply only if it belongs to other clusters of the configuration. */
+async function refuseAbsent({ source, destination, clusters }: ClassicMove, topic: string): Promise<never> {
+  const receivers = [...((await source.classicTopics.replication(topic))?.cursors.keys() ?? [])];
+  const isOther = (name: string) => clusters.has(name) && name !== source.name && name !== destination.name;
+  if (receivers.length > 0 && receivers.every(isOther))
+    throw new NotApplicable(`replicated only to ${receivers.sort().join(', ')}`);
+  const remedy = receivers.includes(destination.name) ? 'Create it there' : `${source.name} has no replicator to it`;
+  throw new Error(
+    `${destination.name} does not have the topic, so consumers would miss their whole backlog. ${remedy}`,
+  );
 }

@@ -3,13 +3,15 @@ import { directionsTo, topicsOn } from '../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../core/errors.js';
 import { ConcurrencyLimit } from '../platform/index.js';
 import { UsageError } from './arguments.js';
+import { briefOf } from './brief.js';
 import type { Cluster } from './cluster.js';
 import { type Config, clustersOf, followsPolicies, settingsFor } from './config/index.js';
 import type { Invocation } from './invocation.js';
 import { type Job, type Report, runJobs } from './jobs.js';
 import { plural } from './status/index.js';
 import { declareOnly, replaceLost, switchConsumers } from './switch.js';
-import { type ClassicMove, classicSubscriptions, classicTargets, switchClassic } from './switch-classic.js';
+import { switchBrief } from './switch-brief.js';
+import { type ClassicMove, classicSubscriptions, classicTargets, switchClassic, wrongNames } from './switch-classic.js';
 import { namedAmong, namesPattern, otherTopics } from './targets.js';
 
 interface Move extends ClassicMove {
@@ -26,38 +28,41 @@ export async function switchCommand(
   clusters: ReadonlyMap<string, Cluster>,
 ): Promise<number> {
   const { call } = invocation;
-  const { topic: name = '', subscription, cluster: from, lost, to = '', force } = call;
+  const { subscription, cluster: from, lost, to = '', force } = call;
   const [source, destination] = [clusters.get(from ?? lost ?? ''), clusters.get(to)];
   const isOne = (from === undefined) !== (lost === undefined);
   if (source === undefined || destination === undefined || source === destination || !isOne) {
     const names = [...clusters.keys()].join(', ');
     throw new UsageError(`isthmus switch: --from or --lost, and --to, are two of the clusters ${names}`, 'switch');
   }
-  const classic = await classicTargets(call, config, destination);
-  const mayBeScalable = config.topics.size > 0 || classic.topics.length === 0;
-  const scalable =
-    namesPattern(call) && mayBeScalable
-      ? await sharedTopics(config, source, destination)
-      : { known: namesPattern(call) ? [] : [name], leftOut: [] };
-  const known = [...scalable.known, ...classic.topics];
-  const leftOut = [...scalable.leftOut, ...classic.leftOut];
-  const isManyTopics = namesPattern(call) && namesPattern(call, known);
-  const topics = namedAmong(call, known);
-  const move = { invocation, call, config, clusters, source, destination, isMany: isManyTopics || !subscription };
-  const [first] = topics;
+  const ends = { invocation, call, config, clusters, source, destination };
+  const there = await targetsOn(ends, destination);
+  const [first] = namedAmong(call, there.known);
+  const isManyTopics = namesPattern(call) && namesPattern(call, there.known);
+  const move = { ...ends, isMany: isManyTopics || !subscription };
   const reaching = lost === undefined && first !== undefined ? reaches(move, first) : true;
   // One subscription is tried again for a while. For many, those times would add up.
   if (move.isMany && !(await reaching)) return 1;
+  const asksSource = lost === undefined && (isManyTopics || there.classic.length === 0);
+  const targets = asksSource ? [there, await targetsOn(ends, source)] : [there];
+  const classic = new Set(targets.flatMap((one) => one.classic));
+  const known = targets.flatMap((one) => one.known);
+  const misnamed = classic.size > 0 && lost === undefined ? await wrongNames(move) : [];
+  const leftOut = [...misnamed, ...targets.flatMap((one) => one.leftOut)];
+  const topics = misnamed.length > 0 ? [] : namedAmong(call, known);
   const limit = new ConcurrencyLimit(AT_ONCE);
-  const jobs = topics.map(async (topic) => {
-    const [list, run] = classic.topics.includes(topic)
-      ? [classicSubscriptions, switchClassic]
-      : [subscriptionsOf, moveOne];
-    const names = await limit.run(() => list(move, topic, isManyTopics));
-    return names.map((one): Job => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
+  const jobs = topics.map(async (topic): Promise<readonly Job[]> => {
+    const [list, run] = classic.has(topic) ? [classicSubscriptions, switchClassic] : [subscriptionsOf, moveOne];
+    try {
+      const names = await limit.run(() => list(move, topic, isManyTopics));
+      return names.map((one) => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
+    } catch (error) {
+      leftOut.push(`the subscriptions of ${topic} cannot be listed: ${messageOf(error)}`);
+      return [];
+    }
   });
   const found = (await Promise.all(jobs)).flat();
-  const isForecast = call['dry-run'] && topics.every((topic) => classic.topics.includes(topic));
+  const isForecast = call['dry-run'] && topics.every((topic) => classic.has(topic));
   const code = await runJobs(
     {
       jobs: found,
@@ -72,7 +77,9 @@ export async function switchCommand(
         skipped: (sum) => `skip ${plural(sum, 'message')}`,
         ...(force ? { notDelivered: (sum: number) => `${plural(sum, 'message')} not delivered there` } : {}),
       },
-      leftOut: found.length === 0 ? [...leftOut, whyNone(move, topics, known)] : leftOut,
+      leftOut: found.length + leftOut.length === 0 ? [whyNone(move, topics, known)] : leftOut,
+      brief: briefOf(found.length, invocation.print, switchBrief(to, call['dry-run'])),
+      ifNoneApplies: `no subscription can continue on ${to}`,
     },
     invocation,
   );
@@ -80,20 +87,32 @@ export async function switchCommand(
   return code;
 }
 
-/** The topics that are replicated between the two clusters, in either direction. The source is not contacted. */
-async function sharedTopics(config: Config, source: Cluster, destination: Cluster) {
+type Ends = Omit<Move, 'isMany'>;
+
+/** What one of the two clusters has of the topics. Each can have some that the other lacks. */
+async function targetsOn(ends: Ends, cluster: Cluster) {
+  const { call, config, destination } = ends;
+  const { topics: classic, leftOut } = await classicTargets(call, config, cluster);
+  const mayBeScalable = config.topics.size > 0 || (cluster === destination && classic.length === 0);
+  const scalable =
+    namesPattern(call) && mayBeScalable
+      ? await sharedTopics(ends, cluster)
+      : { known: namesPattern(call) ? [] : [call.topic ?? ''], leftOut: [] };
+  return { classic, known: [...scalable.known, ...classic], leftOut: [...scalable.leftOut, ...leftOut] };
+}
+
+/** The scalable topics that are replicated between the two clusters, in either direction. Only `cluster` is contacted. */
+async function sharedTopics({ config, source, destination }: Ends, cluster: Cluster) {
   const [started, present] = await Promise.all([
-    directionsTo(destination),
-    // The records of the other direction are on the source, so the topics of the destination are listed too.
-    topicsOn(destination, config).catch(messageOf),
+    cluster === destination ? directionsTo(destination) : [],
+    topicsOn(cluster, config).catch(messageOf),
   ]);
   const known = started.flatMap(({ topic, from, as }) => (from === source.name && as === undefined ? topic : []));
-  if (typeof present === 'string') {
+  if (typeof present === 'string')
     return {
       known,
-      leftOut: [`what is not replicated from ${source.name} to ${destination.name} is left out: ${present}`],
+      leftOut: [`the topics of ${cluster.name} without records on ${destination.name} are left out: ${present}`],
     };
-  }
   const isShared = (pair: readonly string[]) => pair.includes(source.name) && pair.includes(destination.name);
   for (const [topic, { directions }] of present) if (directions.some(isShared)) known.push(topic);
   return { known, leftOut: [] };

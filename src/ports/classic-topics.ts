@@ -18,6 +18,10 @@ export interface Replication {
   readonly keepers: ReadonlyMap<string, number>;
   /** The names of the other cursors of any partition, also those of readers. */
   readonly subscriptions: ReadonlySet<string>;
+  /** The partitions that have a compacted view. */
+  readonly compacted: readonly Segment[];
+  /** True if a partition has stored an entry since it was loaded. */
+  readonly wasWritten: boolean;
 }
 
 /** Reads the persistent classic topics of a cluster, each named `tenant/namespace/topic`. A method rejects if the cluster fails. */
@@ -26,9 +30,13 @@ export interface ReplicatedTopics {
   names(namespace: string): Promise<readonly string[]>;
   /** Undefined if the cluster lacks the topic. */
   replication(topic: string): Promise<Replication | undefined>;
+  /** The number of subscriptions and replicators of the first partition that has any. It loads no topic. Undefined without the topic. */
+  storedCursors(topic: string): Promise<number | undefined>;
   /** The version of one broker, and the clusters that it knows. Each is undefined if it cannot be read. */
   brokers(): Promise<{ readonly version: string | undefined; readonly clusters: readonly string[] | undefined }>;
   audited(topic: string): AuditedTopic;
+  /** Like `audited`, but reads the result of the last compaction before the log. */
+  compactedView(topic: string): AuditedTopic;
   /** Keeps the progress of the audit of the direction from the cluster `from` to this one. */
   auditStore(topic: string, from: string): AuditStore;
   /**

@@ -2,7 +2,7 @@
 import { type ExpectedDirection, expectedDirections, type TopicSigns } from '../core/comparison/index.js';
 import { messageOf } from '../core/errors.js';
 import { isPattern, matches, namespaceOf } from '../core/selection/index.js';
-import type { ReplicatedTopics, Replication } from '../ports/index.js';
+import type { ClassicTopics, ReplicatedTopics, Replication } from '../ports/index.js';
 import { keepersOf } from './audit/index.js';
 
 type Clusters = ReadonlyMap<string, ReplicatedTopics>;
@@ -46,6 +46,37 @@ export async function replicationOf(clusters: Clusters, topic: string): Promise<
     names.filter((to) => to !== from && facts.get(from)?.cursors.has(to)).map((to) => ({ from, to })),
   );
   return { facts, directions, failures };
+}
+
+export interface FoundClassic extends ReplicatedTopic {
+  /** By cluster: its replication policy, if that was needed and could be read. */
+  readonly policies: ReadonlyMap<string, readonly string[]>;
+}
+
+/**
+ * Like `replicationOf`, but has no facts of a topic that is on one cluster and has no cursor. Reading them would load it, and a
+ * broker deletes a loaded topic that has no subscription. Undefined if all clusters say that they lack the topic.
+ */
+export async function findClassic(
+  clusters: ReadonlyMap<string, ClassicTopics>,
+  topic: string,
+): Promise<FoundClassic | undefined> {
+  const counts = new Map<string, number>();
+  const unread = await onEach(clusters, async (cluster, name) => {
+    const cursors = await cluster.storedCursors(topic);
+    if (cursors !== undefined) counts.set(name, cursors);
+  });
+  if (counts.size + unread.size === 0) return undefined;
+  const having = new Map([...clusters].filter(([name]) => counts.has(name)));
+  const policies = new Map<string, readonly string[]>();
+  // A role that may only consume cannot read a policy.
+  for (const [name, cluster] of having.size === 1 ? having : []) {
+    const policy = await cluster.destinations(topic).catch(() => undefined);
+    if (policy?.includes(name)) policies.set(name, policy);
+    if (counts.get(name) === 0 && (policy ?? []).length <= 1) having.clear();
+  }
+  const found = await replicationOf(having, topic);
+  return { ...found, policies, failures: new Map([...unread, ...found.failures]) };
 }
 
 /** Each direction between the named clusters. `more` adds what the caller has read of a cluster beyond its cursors. */

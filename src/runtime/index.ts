@@ -4,7 +4,14 @@
  * `createSupervisor` for many topics.
  */
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
-export { classicNames, expectedOf, type ReplicatedTopic, replicationOf } from './classic-topics.js';
+export {
+  classicNames,
+  expectedOf,
+  type FoundClassic,
+  findClassic,
+  type ReplicatedTopic,
+  replicationOf,
+} from './classic-topics.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
 export * from './cutover/index.js';
 export * from './exchange.js';

@@ -124,6 +124,33 @@ it('a process removes the subscriptions of an audit that was switched off before
     expect(keepers(stage)).toEqual([]);
   }));
 
+it('an audit whose replicator vanishes says so, keeps the new messages, and finds them missing when it is back', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    stage.replicate('a');
+    await stage.write('a', 3);
+    stage.roll('a');
+    const supervisor = await started(stage);
+    expect(supervisor.status().audits[0]?.failure).toContain('a has no replicator to b');
+    stage.replicate('a', 'b');
+    await pass(60_000);
+    const [audit] = supervisor.status().audits;
+    expect([audit?.failure, audit?.difference]).toEqual([undefined, expect.stringMatching(/^3 messages missing/)]);
+  }));
+
+it('end removes the running audit of a direction that is switched off, and leaves the other one', () =>
+  onStage({ senders: ['a', 'b'] }, async (stage) => {
+    const supervisor = await started(stage);
+    stage.replicate('b');
+    await stage.write('b', 1);
+    await pass(40_000);
+    expect(supervisor.status().audits.filter(({ failure }) => failure)).toMatchObject([{ from: 'b' }]);
+    await stage.call(`end ${TOPIC}`, { classicTopics: settingsOf(true).classicTopics });
+    await pass(60_000);
+    expect(keepers(stage)).toEqual(['isthmus.audit.to-b', 'isthmus.audit.from-a']);
+    expect(supervisor.status().audits).toMatchObject([{ from: 'a' }]);
+  }));
+
 it('check and the audit name a source whose copies lack the position, and nothing is kept for it', () =>
   onStage({ settings: { olderVersion: '3.0.7' } }, async (stage) => {
     const supervisor = await started(stage);

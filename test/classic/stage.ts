@@ -2,8 +2,10 @@
 import { PulsarConnection } from '../../src/adapters/pulsar/cluster/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { checkCommand } from '../../src/cli/check-command.js';
+import { Cluster } from '../../src/cli/cluster.js';
 import { loadConfig } from '../../src/cli/config/index.js';
 import { operate } from '../../src/cli/operate/index.js';
+import { switchCommand } from '../../src/cli/switch-command.js';
 import { defaultCodecs } from '../../src/platform/index.js';
 import { invocationOf } from '../cli/calls.js';
 import { tokenOf } from '../world/broker/access.js';
@@ -71,6 +73,12 @@ export class Stage {
     namespaces.set(NAMESPACE, { ...namespaces.get(NAMESPACE), ...policies });
   }
 
+  /** Sets the clusters to which `cluster` replicates. */
+  replicate(cluster: string, ...others: string[]): void {
+    this.setPolicies(cluster, { replication: [cluster, ...others] });
+    this.broker(cluster).checkReplication();
+  }
+
   entry(outer: Partial<Outer> = {}): Content {
     const sequenceId = this.written++;
     const message = { key: `key ${sequenceId}`, payload: `message ${sequenceId}` };
@@ -133,13 +141,14 @@ export class Stage {
       return [name, { serviceUrls: serviceUrl, adminUrls: adminUrl }];
     });
     const config = loadConfig('isthmus.yaml', JSON.stringify({ clusters: Object.fromEntries(urls), ...more }), false);
-    const clusters = new Map(named.map(([name, cluster]) => [name, this.connect(name, cluster)]));
     const said: string[] = [];
-    const code = await (line.startsWith('check') ? checkCommand : operate)(
-      invocationOf(parseCall(line.split(' '), {}), said),
-      config,
-      clusters,
-    );
+    const invocation = invocationOf(parseCall(line.split(' '), {}), said);
+    if (invocation.call.command === 'switch') {
+      const own = new Map(Array.from(config.clusters, ([name, one]) => [name, new Cluster(name, one, config)]));
+      return { code: await switchCommand(invocation, config, own), said };
+    }
+    const clusters = new Map(named.map(([name, cluster]) => [name, this.connect(name, cluster)]));
+    const code = await (line.startsWith('check') ? checkCommand : operate)(invocation, config, clusters);
     await Promise.all(Array.from(clusters.values(), (cluster) => cluster.close()));
     return { code, said };
   }

@@ -44,9 +44,7 @@ it('verify names the entries that a cleared backlog has dropped, by their partit
     const dropped = await stage.drop(2, 1);
     expect(await verified(stage)).toEqual([
       1,
-      ...dropped.map(
-        ({ position }) => `missing on b: 1 message of entry ${showPosition(position)} in partition 1 of a`,
-      ),
+      `missing on b: 2 messages of entries ${dropped.map(({ position }) => showPosition(position)).join(' to ')} in partition 1 of a`,
       `${A_B}: different: 4 messages compared: 2 messages missing`,
     ]);
   }));
@@ -198,13 +196,13 @@ it.each([
   ['a wrong name of the destination', `verify ${TOPIC}`, { b: 'west' }, /has no cluster with the name b/],
   ['swapped names', `verify ${TOPIC}`, { a: 'b', b: 'a' }, /b replicates to its own name/],
   ['an unknown topic', `verify ${TOPIC}s`, {}, /^Pulsar replicates no classic topic with the name geo\/shop\/orderss$/],
-  ['a direction that Pulsar lacks', `verify ${TOPIC} --to a`, {}, /replicates no classic topic .* to a$/],
+  ['a direction that Pulsar lacks', `verify ${TOPIC} --to a`, {}, /orders: not replicated by Pulsar to a$/],
   ['a pattern over namespaces', 'verify --all', {}, /Name one namespace/],
 ])('verify explains %s, and reports no difference', (_, line, as, text) =>
   onStage({}, async (stage) => {
     await stage.write('a', 1);
     const { code, said } = await stage.call(line, {}, as);
-    expect([code, said[0]]).toEqual([3, expect.stringMatching(text)]);
+    expect([code, said]).toEqual([3, expect.arrayContaining([expect.stringMatching(text)])]);
   }),
 );
 
@@ -213,9 +211,9 @@ it('messages of a cluster that the configuration lacks are in doubt', () => {
   return onStage({ names, senders: names }, async (stage) => {
     for (const name of names) await stage.write(name, 1);
     const { code, said } = await stage.call(`verify ${TOPIC} --cluster a`, {}, { c: '' });
-    expect([code, said[0], said[1]]).toEqual([
+    expect([code, said[1], said[0]]).toEqual([
       3,
-      `${TOPIC}, a -> c: not compared: the configuration has no cluster with the name c`,
+      `${TOPIC}, a -> c: cannot tell: the configuration has no cluster with the name c`,
       expect.stringContaining('1 message that came from "c", which is not known to replicate to b'),
     ]);
   });

@@ -73,6 +73,7 @@ export function adminOf(
       PulsarAdmin['classic']
     > as PulsarAdmin['classic'],
     scalableLayout: async () => ({ type: 'ok', value: topic.layout }),
+    scalableTopics: async () => ({ type: 'ok', value: [`topic://${TOPIC}`] }),
     layout: PulsarAdmin.prototype.layout,
     deleteSubscription: async (_, name) => (names.delete(name) ? done : { type: 'notFound', reason: 'there is none' }),
     autoScalePolicy: async () => ({ type: 'ok', value: policies[0] }),
@@ -128,7 +129,11 @@ export async function called(
   line: string | readonly string[],
   settings: Settings = {},
 ) {
-  const { config = configOf([TOPIC]), admins = topics.map((topic) => adminOf(topic)), confirm } = settings;
+  const {
+    config = configOf({ [TOPIC]: { directions: 'a -> b' } }),
+    admins = topics.map((topic) => adminOf(topic)),
+    confirm,
+  } = settings;
   const call = parseCall(typeof line === 'string' ? line.split(/ +/) : line, {});
   const said: string[] = [];
   const clusters = clustersOf(connect(`operator ${Math.random()}`), admins);

@@ -403,6 +403,18 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       expect([partition?.ledgers.entries, west.open]).toEqual([[], []]);
     }));
 
+  it('goes on syncing the other partitions while one cannot be read, and reports that one', () =>
+    onStage({}, async ({ east, west, run }) => {
+      const supervisor = run();
+      east.publish('m', 2);
+      await wait(30);
+      east.broker.unreadable.add(`persistent://${TOPIC}-partition-1`);
+      east.consume();
+      await wait(30);
+      const [line] = supervisor.status().topics.flatMap(({ subscriptions }) => subscriptions);
+      expect([west.open, line?.failure]).toEqual([['m1'], expect.stringContaining('partition 1 cannot be read')]);
+    }));
+
   it('does not take the messages of a running producer for missing', () =>
     onStage({}, async ({ east, west, command }) => {
       west.subscribe();
@@ -426,11 +438,12 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       const before = structuredClone([east.broker.disk.topics, west.broker.disk.topics]);
       const { code, said } = await command(`geo/shop/* ${WAY} --dry-run`);
       expect([code, said[0]]).toEqual([
-        0,
+        1,
         `if east was lost now, billing of ${TOPIC} would miss 2 messages, repeat 3 messages and skip 1 message on west`,
       ]);
       expect(said.slice(1)).toEqual([
-        'dry run of 1 subscription: 1 to do; a failover now would miss 2 messages; repeat 3 messages; skip 1 message',
+        `billing of ${TOPIC}: a switch would not succeed now: 3 messages would not come on west`,
+        'dry run of 1 subscription: 1 with differences; a failover now would miss 2 messages; repeat 3 messages; skip 1 message',
       ]);
       await wait(10);
       expect([east.broker.disk.topics, west.broker.disk.topics]).toEqual(before);

@@ -162,3 +162,14 @@ it('verify --repair ends the report of the audit, and isthmus end removes its pr
   await called(topics, `end ${TOPIC}`, { config: configOf(['public/default/other']) });
   expect(await store.load()).toBeUndefined();
 });
+
+it.each([TOPIC, '--all'])('verify %s covers a configured direction that no process has begun', async (name) => {
+  await replicated([0], [0]);
+  const options = { producerName: 'app', publishTimeMs: Date.now() };
+  brokers.get('b')?.append(SEGMENT, joinBuffers(writeEntry([{ payload: Buffer.from('local') }], options)));
+  const { code, said } = await called(topics, `verify ${name}`, { config: configOf([TOPIC]) });
+  expect([code, said]).toEqual([
+    3,
+    expect.arrayContaining([`${TOPIC}, b -> a: not compared: 1 message not replicated yet`]),
+  ]);
+});

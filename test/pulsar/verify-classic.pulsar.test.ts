@@ -126,7 +126,7 @@ it('verify counts the messages that a cleared backlog has lost, while Pulsar rep
     1,
     expect.stringContaining(`different: 300 messages compared: ${lost} messages missing`),
   ]);
-  expect(output).toMatch(/^missing on west: 1 message of entry \d+:\d+ in partition 0 of east$/m);
+  expect(output).toMatch(/^missing on west: \d+ messages? of .*\d+:\d+ in partition 0 of east$/m);
 
   const { east: misnamed, ...others } = clustersOf('reader', [east, west]);
   expect(await isthmus({ clusters: { old: misnamed, ...others } }, 'verify', topic)).toEqual({

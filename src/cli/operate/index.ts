@@ -5,6 +5,7 @@
 import { movedTopicsOn, topicsOn } from '../../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../../core/errors.js';
 import { namespaceOf } from '../../core/selection/index.js';
+import { briefOf } from '../brief.js';
 import type { Config } from '../config/index.js';
 import type { Invocation } from '../invocation.js';
 import { type Batch, type Job, runJobs } from '../jobs.js';
@@ -24,7 +25,9 @@ import { retryTopicsAmong } from './retry-topics.js';
 import { type Direction, type OperatedCluster, Session } from './session.js';
 import { skip } from './skip.js';
 import { verify } from './verify.js';
+import { VERIFY_BRIEF } from './verify-brief.js';
 import { auditAdvice, classicJobs } from './verify-classic.js';
+import { addExpected } from './verify-expected.js';
 
 export type { OperatedCluster };
 
@@ -104,6 +107,10 @@ export async function operate(
       atOnce: TOPICS_AT_ONCE,
       leftOut,
       ...action,
+      ...(call.command === 'verify' && {
+        brief: briefOf(jobs.length, invocation.print, VERIFY_BRIEF),
+        ifNoneApplies: whyNone(session, isPattern),
+      }),
     },
     invocation,
   );
@@ -126,19 +133,22 @@ async function survey(session: Session): Promise<readonly Job[]> {
   const hasOwn = hasOwnTopics(config);
   if (hasOwn || call.command !== 'verify') await session.survey();
   if (!['verify', 'end', 'accept-loss'].includes(call.command)) return [];
+  const isUnread = leftOut.length > 0;
+  if (hasOwn && call.command === 'verify' && !isUnread) await addExpected(session);
   const hasFound = namedAmong(call, session.topics.keys()).length > 0;
   const classic = await (call.command === 'end'
     ? classicEndJobs(session)
     : call.command === 'accept-loss'
       ? classicLossJobs(session)
-      : classicJobs(session, hasFound || leftOut.length > 0));
+      : classicJobs(session, hasFound || isUnread));
   if (call.command === 'verify' && !hasOwn && classic.jobs.length + classic.leftOut.length === 0) {
     // Directions that have left the configuration still have records. A cluster without a readable state topic has none.
     await session.survey();
     if (session.topics.size === 0) leftOut.length = 0;
   }
   if (!hasOwn || classic.jobs.length > 0 || config.classicTopics !== undefined) leftOut.push(...classic.leftOut);
-  return classic.jobs;
+  // A move leaves copies too, and has no replicator of Pulsar.
+  return [...classic.jobs, ...(classic.unreplicated ?? []).filter(({ topic }) => !session.topics.has(topic))];
 }
 
 async function topicsOnClusters({ call, config, clusters, leftOut }: Session): Promise<readonly string[]> {

@@ -10,7 +10,7 @@ import {
 import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
 import { messageOf } from '../../core/errors.js';
 import { getOrCreate } from '../../platform/index.js';
-import type { DirectionOperations, FollowedTopic, NamedDirection, ReplicatedTopics } from '../../ports/index.js';
+import type { ClassicTopics, DirectionOperations, FollowedTopic, NamedDirection } from '../../ports/index.js';
 import type { Call } from '../arguments.js';
 import type { Config } from '../config/index.js';
 import type { CommandNotice, NoticeRequest } from '../operator-requests.js';
@@ -18,7 +18,7 @@ import { askProcesses } from '../processes.js';
 import type { StatusDocument } from '../status/index.js';
 
 export type OperatedCluster = Operated & {
-  readonly classicTopics?: ReplicatedTopics;
+  readonly classicTopics?: ClassicTopics;
   followedTopic?(topic: string): FollowedTopic;
 };
 
@@ -55,7 +55,7 @@ export class Session {
     this.operations = pulsarOperations(this.clusters, config.subscriptionPrefix);
   }
 
-  get classicClusters(): ReadonlyMap<string, ReplicatedTopics> {
+  get classicClusters(): ReadonlyMap<string, ClassicTopics> {
     return new Map(
       [...this.clusters].flatMap(([name, { classicTopics }]) => (classicTopics ? [[name, classicTopics]] : [])),
     );

@@ -2,21 +2,30 @@
 
 import { classicSettingsFor, isPattern, namespaceOf } from '../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { ReplicatedTopics } from '../../ports/index.js';
 import { withSpool } from '../../runtime/audit/index.js';
-import { classicNames, type ReplicatedTopic, replicationOf } from '../../runtime/index.js';
-import type { Job } from '../jobs.js';
+import { classicNames, type FoundClassic, findClassic } from '../../runtime/index.js';
+import {
+  coveredBy,
+  type DirectionVerdict,
+  verifyClassicTopic,
+} from '../../runtime/operations/index.js';
+import { type Job, NotApplicable } from '../jobs.js';
 import { namedAmong, namesPattern } from '../targets.js';
 import { Operator } from './operator.js';
 import { compareClassic, repairLines } from './repair-classic.js';
 import type { Session } from './session.js';
-import { verifyEach } from './verify.js';
+import { outcomeOf, reportDoubt, verificationOf, withOutput } from './verify.js';
 import { resultLines } from './verify-text.js';
 
 const AT_ONCE = 8;
+const SWITCH_ON = 'switch replication on before a repair, because the gap grows until then';
+
+type Pair = Pick<DirectionVerdict, 'from' | 'to'>;
 
 export interface ClassicJobs {
   readonly jobs: readonly Job[];
+  /** The jobs of `verify` whose topics have no replicator now. */
+  readonly unreplicated?: readonly Job[];
   /** One sentence for each cluster that cannot be read. */
   readonly leftOut: readonly string[];
 }
@@ -32,52 +41,76 @@ export async function classicJobs(session: Session, isListedOnly: boolean): Prom
   const patterns = isListedOnly || isPattern(namespaceOf(name)) ? entries.keys() : [name];
   const listed = namesPattern(call) ? await classicNames(clusters, patterns) : { topics: [name], failures: [] };
   const failures = new Map(listed.failures);
+  const unlisted = new Map(failures);
+  const answering = new Map([...clusters].filter(([cluster]) => !unlisted.has(cluster)));
+  // One sentence stands for all directions from a cluster that cannot list its topics.
+  const isNamed = (pair: Pair) => isSource(pair.from) && (to ?? pair.to) === pair.to && !unlisted.has(pair.from);
   const turns = new ConcurrencyLimit(AT_ONCE);
-  const jobOf = async (topic: string): Promise<Job | []> => {
+  const jobOf = async (topic: string): Promise<(Job & { readonly isReplicated: boolean }) | []> => {
     if (isListedOnly && classicSettingsFor(entries, topic) === undefined) return [];
-    const found = await turns.run(() => replicationOf(clusters, topic));
-    for (const [cluster, reason] of found.failures) failures.set(cluster, reason);
-    const pairs = [...found.facts]
-      .flatMap(([from, { cursors }]) => Array.from(cursors.keys(), (to) => ({ topic, from, to })))
-      .filter((pair) => isSource(pair.from) && (to ?? pair.to) === pair.to)
-      .sort((a, b) => a.from.localeCompare(b.from) || a.to.localeCompare(b.to));
-    if (pairs.length === 0) return [];
-    return { topic, run: (report) => verifyTopic(new Operator(session, topic, report), pairs, found, clusters) };
+    const read = await turns.run(() => findClassic(answering, topic));
+    if (read === undefined) return [];
+    if (read.facts.size === 0 && read.failures.size > 0) {
+      for (const [cluster, reason] of read.failures) failures.set(cluster, reason);
+      return [];
+    }
+    const found = { ...read, failures: new Map([...unlisted, ...read.failures]) };
+    const isReplicated = [...found.facts.values()].some(({ cursors }) => cursors.size > 0);
+    return { topic, isReplicated, run: (report) => verifyTopic(new Operator(session, topic, report), found, isNamed) };
   };
-  const jobs = (await Promise.all(namedAmong(call, listed.topics).map(jobOf))).flat();
+  const all = (await Promise.all(namedAmong(call, listed.topics).map(jobOf))).flat();
+  const jobs = all.filter(({ isReplicated }) => isReplicated);
   const leftOut = [...failures].filter(([cluster]) => isSource(cluster));
-  return { jobs, leftOut: leftOut.map(([from, why]) => `what Pulsar replicates from ${from} is left out: ${why}`) };
+  return {
+    jobs,
+    unreplicated: all.filter(({ isReplicated }) => !isReplicated),
+    leftOut: leftOut.map(([from, why]) => `what Pulsar replicates from ${from} is left out: ${why}`),
+  };
 }
 
-async function verifyTopic(
+function verifyTopic(
   operator: Operator,
-  pairs: readonly { readonly topic: string; readonly from: string; readonly to: string }[],
-  { directions }: ReplicatedTopic,
-  clusters: ReadonlyMap<string, ReplicatedTopics>,
+  found: FoundClassic,
+  isNamed: (pair: Pair) => boolean,
 ): ReturnType<Job['run']> {
-  const { topic } = operator.operation;
-  const known = pairs.filter(({ to }) => clusters.has(to));
-  for (const pair of pairs.filter((one) => !known.includes(one)))
-    operator.report(pair, `not compared: the configuration has no cluster with the name ${pair.to}`);
-  if (known.length === 0) return 'cannotTell';
-  return withSpool(known, (spool) =>
-    verifyEach(operator, known, {
-      unit: 'partition',
-      async compare({ from, to }, verification) {
-        if (from === to) throw new Error(`${from} replicates to its own name: give each cluster its name in Pulsar`);
-        const [source, destination] = [from, to].map((name) => clusters.get(name)) as [
-          ReplicatedTopics,
-          ReplicatedTopics,
-        ];
-        const senders = directions.flatMap((one) => (one.to === to ? one.from : []));
-        return compareClassic(operator, { topic, from, to, source, destination }, senders, { ...verification, spool });
+  const { topic, repair, cluster, to } = operator.operation;
+  const { call, classicClusters: clusters } = operator.session;
+  const directions = found.directions.filter(isNamed).map((pair) => ({ topic, ...pair }));
+  return withSpool(directions, async (spool) => {
+    const verdicts = verifyClassicTopic({
+      ...{ topic, clusters, found, isNamed },
+      needsMessages: !namesPattern(call),
+      reading: await verificationOf(operator),
+      async compare(direction, senders, hasReplicator) {
+        if (repair && !hasReplicator) throw new Error(SWITCH_ON);
+        return withOutput(operator, direction, 'partition', (verification) =>
+          compareClassic(operator, direction, senders, { ...verification, spool }),
+        );
       },
-      report(pair, result) {
-        operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result });
-        for (const line of repairLines(operator, pair, result)) operator.report(pair, line);
-      },
-    }),
-  );
+    });
+    const all: DirectionVerdict[] = [];
+    for await (const verdict of verdicts) {
+      report(operator, verdict);
+      all.push(verdict);
+    }
+    const covered = coveredBy(all);
+    if (covered.length > 0) return outcomeOf(covered);
+    const way = `${cluster === undefined ? '' : ` from ${cluster}`}${to === undefined ? '' : ` to ${to}`}`;
+    throw new NotApplicable(`not replicated by Pulsar${way}`);
+  });
+}
+
+function report(operator: Operator, { coverage, result, ...pair }: DirectionVerdict): void {
+  if (coverage.type === 'notApplicable') {
+    const { reason } = coverage;
+    operator.report(pair, `nothing to compare: ${reason}`, {
+      ...(result ?? { noReplicator: reason }),
+      notApplicable: reason,
+    });
+  } else if (result !== undefined) {
+    operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result });
+    for (const line of repairLines(operator, pair, result)) operator.report(pair, line);
+  } else if (coverage.type === 'notChecked') reportDoubt(operator, pair, coverage.reason);
 }
 
 /** Undefined if all these topics have an audit. */

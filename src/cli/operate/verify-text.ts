@@ -1,9 +1,9 @@
 /** The lines that the command `verify` prints. */
 import { describeDifferences, type NotCompared } from '../../core/comparison/index.js';
-import { entryKey } from '../../core/entry/index.js';
-import type { Difference, MovedCopy } from '../../core/index.js';
+import { entryKey, type SourcePosition } from '../../core/entry/index.js';
 import { formatRange } from '../../core/ring/index.js';
 import type { CompareStep, VerifyEvent, VerifyResult } from '../../runtime/audit/index.js';
+import type { DirectionVerdict } from '../../runtime/operations/index.js';
 import { plural } from '../status/index.js';
 
 interface Pair {
@@ -12,18 +12,25 @@ interface Pair {
 }
 
 export type Unit = 'segment' | 'partition';
-type Words = Pair & { readonly unit: Unit };
+export type Words = Pair & { readonly unit: Unit };
 
 const VERDICTS = { equal: 'equal', different: 'different', cannotTell: 'cannot tell' };
 
 /** The result, and then one line for each reason for which messages were not compared. */
-export function* resultLines(result: VerifyResult, pair: Pair, isClassic = false): Iterable<string> {
-  const { compared, repaired, sentAgain, doubt } = result;
+export function* resultLines(
+  result: NonNullable<DirectionVerdict['result']>,
+  pair: Pair,
+  isClassic = false,
+): Iterable<string> {
+  const { compared, repaired, sentAgain, doubt, compactedKeys: keys, noReplicator } = result;
   const found = [
     ...describeDifferences(result),
+    ...(keys?.missing ? [`${plural(keys.missing, 'key')} of the compacted view missing or outdated`] : []),
     ...(repaired > 0 ? [`${plural(repaired, 'message')} sent again`] : []),
   ];
-  yield `${VERDICTS[result.result]}: ${plural(compared, 'message')} compared: ${found.join(', ') || 'no difference'}`;
+  const ofView = keys?.compared ? ` and ${plural(keys.compared, 'compacted key')}` : '';
+  yield `${VERDICTS[result.result]}: ${plural(compared, 'message')}${ofView} compared: ${found.join(', ') || 'no difference'}`;
+  if (noReplicator !== undefined) yield noReplicator;
   for (const group of result.notCompared) yield `not compared: ${notComparedText(group, pair, isClassic)}`;
   if (sentAgain > 0)
     yield `not compared: the order of ${plural(sentAgain, 'message that was', 'messages that were')} sent again`;
@@ -57,28 +64,36 @@ function notComparedText(
   return texts[reason];
 }
 
-export function* eventLines(event: VerifyEvent, { from, to, unit }: Words): Iterable<string> {
+/** One kind of difference in one entry of the source. */
+export interface EntryFinding {
+  readonly kind: string;
+  readonly segmentId: number;
+  readonly position: SourcePosition;
+  readonly messages?: number;
+  /** The end of its line. `detail` is left out if the line has several entries. */
+  readonly ending?: string;
+  readonly detail?: string;
+}
+
+export function* findingsOf(event: VerifyEvent, { to, unit }: Words): Iterable<EntryFinding> {
+  const { segmentId, position } = event.type === 'outOfOrder' ? event.copy : event.difference;
+  const entry = { segmentId, position };
   if (event.type === 'outOfOrder') {
-    const { copy } = event;
-    const place = `${entryKey(copy.at)} in ${unit} ${copy.copySegmentId}`;
-    yield `out of order on ${to}: ${entryText(copy, from, unit)}, stored at ${place} after a later message of the same ${unit === 'partition' ? unit : 'key'}`;
+    const place = `${entryKey(event.copy.at)} in ${unit} ${event.copy.copySegmentId}`;
+    const detail = `, stored at ${place} after a later message of the same ${unit === 'partition' ? unit : 'key'}`;
+    yield { ...entry, kind: `out of order on ${to}`, detail };
     return;
   }
-  const entry = entryText(event.difference, from, unit);
   if (event.type === 'notRepaired') {
-    yield `not sent again: ${entry}: ${event.reason}`;
+    yield { ...entry, kind: 'not sent again', ending: `: ${event.reason}` };
     return;
   }
   const { missing, changed = 0, keys, extra, copies } = event.difference;
   const hashes = keys === undefined || unit === 'partition' ? '' : `, with key hashes ${formatRange(keys)}`;
-  const places = copies.map(({ segmentId, at }) => `${entryKey(at)} in ${unit} ${segmentId}`).join(' and ');
-  if (missing > 0) yield `missing on ${to}: ${plural(missing, 'message')} of ${entry}${hashes}`;
-  if (changed > 0) yield `changed on ${to}: ${plural(changed, 'message')} of ${entry}, stored at ${places}`;
-  if (extra > 0) yield `too many on ${to}: ${plural(extra, 'message')} of ${entry}, stored at ${places}`;
-}
-
-function entryText({ position, segmentId }: Difference | MovedCopy, cluster: string, unit: Unit): string {
-  return `entry ${entryKey(position)} in ${unit} ${segmentId} of ${cluster}`;
+  const places = copies.map((copy) => `${entryKey(copy.at)} in ${unit} ${copy.segmentId}`).join(' and ');
+  if (missing > 0) yield { ...entry, kind: `missing on ${to}`, messages: missing, detail: hashes };
+  if (changed > 0) yield { ...entry, kind: `changed on ${to}`, messages: changed, detail: `, stored at ${places}` };
+  if (extra > 0) yield { ...entry, kind: `too many on ${to}`, messages: extra, detail: `, stored at ${places}` };
 }
 
 /** `entries` is the number of entries that the step has read. */

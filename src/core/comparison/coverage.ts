@@ -15,3 +15,8 @@ export function verdictOf(
   const isComplete = expected.length > 0 && expected.every(({ type }) => type !== 'notChecked');
   return isComplete ? { verdict: 'equal', exitCode: 0 } : { verdict: 'cannotTell', exitCode: doubtCode };
 }
+
+export function coverageOf(verdict: Verdict): Coverage {
+  if (verdict === 'cannotTell') return { type: 'notChecked', reason: 'some messages are in doubt' };
+  return { type: 'checked', hasFault: verdict === 'different' };
+}

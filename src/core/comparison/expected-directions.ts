@@ -55,5 +55,9 @@ function stateOf(from: string, source: TopicSigns, to: string, destination: Topi
     return stopped('audit', 'the audit has seen one');
   if (there?.origins?.includes(from)) return stopped('copies', `${to} has copies from it`);
   if (destination.type === 'unread') return notChecked(`${to} cannot be read: ${destination.reason}`);
+  // That is all that shows of a stopped direction once the destination has deleted its copies.
+  const isOnlyWriter = source.origins?.includes(from) && !source.origins.includes(to) && there?.origins?.length === 0;
+  if (isOnlyWriter && there.cursors.includes(from))
+    return notChecked(`only ${from} has messages, and it has no replicator to ${to}`);
   return { type: 'notApplicable', reason: `${from} does not replicate the topic to ${to}` };
 }

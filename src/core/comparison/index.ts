@@ -2,6 +2,7 @@
 export { skippedIn } from './absences.js';
 export * from './audit-progress.js';
 export { BrokerCopies } from './broker-copies.js';
+export { CompactedKeys } from './compacted-keys.js';
 export * from './comparison.js';
 export { CopyReader, eachMessage } from './copies.js';
 export * from './copy-marks.js';

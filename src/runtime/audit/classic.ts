@@ -71,7 +71,7 @@ export async function verifyClassic(
   const { result, bookmark } = await verifyAfter((await spool?.around(ports, options)) ?? ports, options, undefined, {
     findDoubt: async (_, { compared, notCompared }) =>
       compared === 0 && notCompared.every(({ reason }) => reason === 'gone')
-        ? `${ports.source.cluster} stores no message of the topic`
+        ? noMessageText(ports.source.cluster)
         : undefined,
   });
   const reasons = await Promise.all([
@@ -80,6 +80,10 @@ export async function verifyClassic(
   ]);
   for (const reason of reasons) if (reason !== undefined) throw new Error(`${reason}. Repeat the command`);
   return result;
+}
+
+export function noMessageText(cluster: string): string {
+  return `${cluster} stores no message of the topic`;
 }
 
 /** The names of the audit's subscriptions on the source and on the destination, without the prefix. */

@@ -58,7 +58,8 @@ export async function* endClassic(
     for (const keeper of facts.keepers.keys()) {
       const direction = directionOfKeeper(cluster, keeper);
       if (direction === undefined || !isNamed(direction)) continue;
-      if (settings.audit && direction.from !== lost && direction.to !== lost) continue;
+      const isSwitchedOff = clusters.get(direction.from)?.facts.cursors.has(direction.to) === false;
+      if (settings.audit && !isSwitchedOff && direction.from !== lost && direction.to !== lost) continue;
       if (!isDryRun) {
         await ports.release(topic, keeper, facts);
         if (cluster === direction.to) await ports.auditStore(topic, direction.from).save(undefined);

@@ -7,3 +7,4 @@ export { operationsOnPorts } from './on-ports.js';
 export { resetDirection } from './reset.js';
 export type * from './types.js';
 export { type Verification, verifyReplicated, verifyStored } from './verify.js';
+export { coveredBy, type DirectionVerdict, verifyClassicTopic } from './verify-classic.js';

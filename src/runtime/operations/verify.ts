@@ -31,7 +31,7 @@ export interface Verification
   readonly signal: AbortSignal;
 }
 
-function withRate({ bytesPerSecond, ...verification }: Verification): Verification {
+export function withRate({ bytesPerSecond, ...verification }: Verification): Verification {
   if (bytesPerSecond === undefined) return verification;
   const { clock, signal, spool, pace } = verification;
   const limit = new SharedLimit({ bytesPerSecond }, clock);

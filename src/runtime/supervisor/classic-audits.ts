@@ -4,18 +4,34 @@ import { auditConditions, type Condition, type DirectionAudit } from '../../core
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { ReplicatedTopics } from '../../ports/index.js';
-import { Auditor, classicAuditPorts, classicIdleCheck, keepersOf, QuotaGuard } from '../audit/index.js';
-import { classicNames, replicationOf } from '../classic-topics.js';
+import {
+  Auditor,
+  type AuditSettings,
+  classicAuditPorts,
+  classicIdleCheck,
+  keepersOf,
+  QuotaGuard,
+} from '../audit/index.js';
+import { classicNames, expectedOf, replicationOf } from '../classic-topics.js';
 import type { Context } from './context.js';
 import type { DirectionPlace } from './types.js';
 
+const SWITCHED_OFF =
+  'The audit keeps the new messages. If replication is off on purpose, run isthmus end for the topic';
 const AT_ONCE = 8;
 /** Finding the directions costs a request for each partition, so an audited topic is asked only this often, in milliseconds. */
 const DIRECTIONS_MS = 120_000;
 
+interface RunningAudit {
+  readonly place: DirectionPlace;
+  readonly auditor: Auditor;
+  /** Set while the direction has no replicator. The audit then keeps the messages that a repair will need. */
+  stopped?: string | undefined;
+}
+
 export class ClassicAudits {
   /** By topic, then by direction. A topic stays here until the subscriptions of its ended audits are removed. */
-  private readonly running = new Map<string, Map<string, { place: DirectionPlace; auditor: Auditor }>>();
+  private readonly running = new Map<string, Map<string, RunningAudit>>();
   /** By topic without an audit: the clusters that this process led when it found no subscription of an earlier audit. */
   private readonly clean = new Map<string, string>();
   /** By audited topic: when all clusters last answered. */
@@ -64,7 +80,11 @@ export class ClassicAudits {
   }
 
   get statuses(): readonly DirectionAudit[] {
-    return this.all().map(({ place, auditor }) => ({ ...place, ...auditor.state() }));
+    return this.all().map(({ place, auditor, stopped }) => ({
+      ...place,
+      ...auditor.state(),
+      ...(stopped && { failure: stopped }),
+    }));
   }
 
   get conditions(): readonly Condition[] {
@@ -78,6 +98,33 @@ export class ClassicAudits {
 
   private all() {
     return [...this.running.values()].flatMap((directions) => [...directions.values()]);
+  }
+
+  private start(
+    place: DirectionPlace,
+    ends: Readonly<Record<'source' | 'destination', ReplicatedTopics>>,
+    settings: AuditSettings,
+  ): RunningAudit {
+    const { clock, random, codecs } = this.context;
+    const { topic, from, to } = place;
+    let isEnded = false;
+    // Each comparison reads the cursors anyway, and so notices first that the replicator is gone.
+    const replication = async () => {
+      const facts = await ends.source.replication(topic);
+      const isOff = facts?.cursors.has(to) === false;
+      if (isOff) this.askedAtMs.delete(topic);
+      isEnded = isOff && !facts.keepers.has(keepersOf(place).source);
+      return facts;
+    };
+    const direction = { ...place, ...ends, source: { ...ends.source, replication } };
+    const ports = async (signal: AbortSignal) => {
+      const given = await classicAuditPorts(direction, { clock, signal });
+      // The subscriptions that `end` has removed must not come back.
+      const keep: typeof given.keep = async (...progress) => (isEnded ? undefined : given.keep?.(...progress));
+      return { ...given, keep };
+    };
+    const options = { ports, idle: classicIdleCheck(direction), isResponsible: () => this.leads(from) };
+    return { place, auditor: new Auditor({ ...options, codecs, clock, random }, settings) };
   }
 
   /** Starts and ends audits, as the settings and the cursors of the replicators demand. Never rejects. */
@@ -95,29 +142,33 @@ export class ClassicAudits {
       const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
       if (isAudited && isRecent && this.running.get(topic)?.size) return;
       const { facts, failures: unread } = await replicationOf(clusters, topic);
-      if (isAudited && facts.size === this.context.clusters.size) this.askedAtMs.set(topic, nowMs);
+      const expected = expectedOf(clusters.keys(), { facts, failures: unread });
+      const isSteady =
+        facts.size > 1 &&
+        clusters.size - unread.size === this.context.clusters.size &&
+        expected.every(({ type }) => type !== 'stopped');
+      if (isAudited && isSteady) this.askedAtMs.set(topic, nowMs);
       else this.askedAtMs.delete(topic);
       const fail = (cluster: string, cause: string) =>
         failures.push({ code: 'auditStalled', place: { topic, cluster }, cause });
       if (this.context.stopping.aborted) return;
       if (isAudited) for (const [cluster, cause] of unread) fail(cluster, cause);
-      const running = getOrCreate(this.running, topic, () => new Map());
+      const running = getOrCreate(this.running, topic, () => new Map<string, RunningAudit>());
       // A comparison that is stopped now can still create its subscriptions, so the next call looks for them again.
       let isClean = !isAudited && running.size === 0 && clusters.size - unread.size === this.context.clusters.size;
       const ended: [from: string, to: string][] = [];
       for (const [from, source] of clusters) {
         for (const [to, destination] of clusters) {
           const [key, place] = [JSON.stringify([from, to]), { topic, from, to }];
-          if (from === to || (isAudited && unread.has(from))) continue;
-          if (isAudited && facts.get(from)?.cursors.has(to)) {
-            const { clock, random, codecs } = this.context;
-            const ports = (signal: AbortSignal) =>
-              classicAuditPorts({ ...place, source, destination }, { clock, signal });
-            const idle = classicIdleCheck({ ...place, source, destination });
-            const options = { ports, idle, isResponsible: () => this.leads(from), codecs, clock, random };
-            getOrCreate(running, key, () => ({ place, auditor: new Auditor(options, settings) }));
+          const direction = expected.find((one) => one.from === from && one.to === to);
+          if (from === to || (isAudited && direction?.type === 'notChecked')) continue;
+          if (isAudited && direction?.type !== 'notApplicable') {
+            const audit = getOrCreate(running, key, () => this.start(place, { source, destination }, settings));
+            audit.stopped = direction?.type === 'stopped' ? `${direction.reason}. ${SWITCHED_OFF}` : undefined;
             continue;
           }
+          if (isAudited && running.has(key) && direction?.type === 'notApplicable')
+            this.context.emit({ type: 'notice', place, message: `the audit ends, because ${direction.reason}` });
           running.get(key)?.auditor.stop();
           running.delete(key);
           if (this.leads(from)) ended.push([from, to]);
@@ -138,7 +189,10 @@ export class ClassicAudits {
       if (isClean && this.running.delete(topic)) this.clean.set(topic, led);
     };
     const turns = new ConcurrencyLimit(AT_ONCE);
-    const topics = new Set([...(await classicNames(clusters, entries.keys())).topics, ...this.running.keys()]);
+    const listed = await classicNames(clusters, entries.keys());
+    for (const [cluster, why] of [...entries.values()].some(({ audit }) => audit) ? listed.failures : [])
+      failures.push({ code: 'auditStalled', place: { cluster }, cause: `its topics cannot be listed: ${why}` });
+    const topics = new Set([...listed.topics, ...this.running.keys()]);
     await Promise.all(Array.from(topics, (topic) => turns.run(() => followTopic(topic))));
     this.failures = failures;
   }

@@ -137,7 +137,7 @@ describe('a refusal of rights', () => {
 
   it.each<[string, object, (admin: PulsarAdmin) => Promise<unknown>]>([
     [
-      'the role mover of the setting token needs produce and consume on t/n',
+      'the role mover of the setting token needs consume on t/n, if that namespace exists there',
       BOTH,
       (admin) => admin.persistentTopics('t/n'),
     ],
@@ -157,7 +157,7 @@ describe('a refusal of rights', () => {
       (admin) => admin.namespacePolicies('t/n'),
     ],
     [
-      'a client without the setting token needs produce and consume on t/n',
+      'a client without the setting token needs consume on t/n, if that namespace exists there',
       {},
       (admin) => admin.classic.statistics('persistent://t/n/x'),
     ],

@@ -80,6 +80,10 @@ export class Broker implements Server {
   readonly refusedDeletions = new Set<string>();
   /** Each request for one of these paths gets the status 503. */
   readonly failingPaths = new Set<string>();
+  /** The partitions whose statistics cannot be read, as if another broker had owned them and died. */
+  readonly unreadable = new Set<string>();
+  /** The namespaces that it knows from a shared configuration store, and does not serve. */
+  readonly foreignNamespaces = new Set<string>();
   /** Further HTTP requests get the status 429. With 0, there is no limit. */
   maxRequestsPerSecond = 0;
   private readonly requests = new Allowance();

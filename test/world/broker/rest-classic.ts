@@ -8,10 +8,11 @@ import type { Topic } from './topic.js';
 
 const missing = (name: string, status = 404) => failure(status, `Topic persistent://${name} not found`);
 
-export function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>, statusIfMissing = 404): Handler {
+export function ofClassic(handle: (call: Call, topic: Topic) => ReturnType<Handler>): Handler {
   return ofNamespace((call) => {
+    if (call.broker.unreadable.has(`persistent://${call.name}`)) return failure(503, 'Connection refused');
     const topic = call.broker.topic(`persistent://${call.name}`);
-    return topic ? handle(call, topic) : missing(call.name, statusIfMissing);
+    return topic ? handle(call, topic) : missing(call.name);
   });
 }
 
@@ -29,7 +30,9 @@ function byPartition(describe: (topic: Topic, query: URLSearchParams) => object)
   return ofNamespace(({ broker, name, query }) => {
     const partitions = broker.disk.partitions.get(name);
     if (partitions === undefined) return failure(404, 'Partitioned Topic not found');
-    const topics = partitionNames(broker.disk, name).flatMap((one) => broker.topic(one) ?? []);
+    const topics = partitionNames(broker.disk, name)
+      .filter((one) => !broker.unreadable.has(one))
+      .flatMap((one) => broker.topic(one) ?? []);
     const all = topics.map((topic) => [topic.name, describe(topic, query)]);
     return ok({ metadata: { partitions }, partitions: Object.fromEntries(all) });
   });
@@ -97,16 +100,19 @@ export const CLASSIC_ROUTES: readonly Route[] = [
   ),
   route(
     'GET persistent/TOPIC/internal-info',
-    ofClassic(
-      ({ broker }, { stored: { createdAtMs, terminatedAt, ledgers } }) =>
-        ok({
-          creationDate: new Date(createdAtMs).toISOString(),
-          // The open ledger has the time of the request.
-          ledgers: ledgers.map(({ id, closedAtMs = broker.loop.nowMs }) => ({ ledgerId: id, timestamp: closedAtMs })),
-          terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
-        }),
-      500,
-    ),
+    // This request loads no topic.
+    ofNamespace(({ broker, name }) => {
+      const stored = broker.disk.topics.get(`persistent://${name}`);
+      if (stored === undefined) return missing(name, 500);
+      const { createdAtMs, terminatedAt, ledgers, cursors } = stored;
+      return ok({
+        creationDate: new Date(createdAtMs).toISOString(),
+        // The open ledger has the time of the request.
+        ledgers: ledgers.map(({ id, closedAtMs = broker.loop.nowMs }) => ({ ledgerId: id, timestamp: closedAtMs })),
+        terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
+        cursors: Object.fromEntries(Array.from(cursors.keys(), (cursor) => [cursor, {}])),
+      });
+    }),
   ),
   route(
     'POST persistent/TOPIC/createMissedPartitions',

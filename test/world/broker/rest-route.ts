@@ -42,6 +42,8 @@ export function failure(status: number, reason: string): HttpAnswer {
 
 export function ofNamespace(handle: (call: Call, policies: Policies) => ReturnType<Handler>): Handler {
   return (call) => {
+    if (call.broker.foreignNamespaces.has(partsOf(call.name).namespace))
+      return failure(412, 'Namespace missing local cluster name in clusters list');
     const policies = call.broker.disk.namespaces.get(partsOf(call.name).namespace);
     return policies ? handle(call, policies) : failure(404, 'Namespace does not exist');
   };

@@ -141,6 +141,7 @@ export function internalStatistics({ stored, ledgers, subscriptions, added }: To
   };
   return {
     entriesAddedCounter: added.entries,
+    compactedLedger: { entries: stored.compacted?.entries.length ?? -1 },
     lastConfirmedEntry: showPosition(ledgers.last),
     ledgers: stored.ledgers.map((one) => ({
       ledgerId: one.id,

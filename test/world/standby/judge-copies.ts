@@ -17,6 +17,8 @@ interface Verdict extends Omit<Direction, 'topic'> {
   readonly outOfOrder: number;
 }
 
+const NOTICE_MS = 120_000;
+
 const keyOf = ({ topic, from, to }: Direction) => `${topic} ${from} ${to}`;
 const messagesIn = (entries: readonly Entry[]) => countOf(entries.map((entry) => ({ entry })));
 
@@ -48,16 +50,32 @@ export class CopyJudge {
   }
 
   /** Looks at the clusters before the command, and returns the judge of its results. */
-  watchVerify(topic: string): (verdicts: readonly Verdict[]) => void {
+  watchVerify(topic: string): (result: { readonly isGreen: boolean; readonly verdicts: readonly Verdict[] }) => void {
     const { world } = this;
     const directions = this.directions().filter((one) => one.topic === topic);
     const before = new Map(directions.map((one) => [keyOf(one), this.truthOf(one)]));
     const startMs = world.loop.nowMs;
-    return (verdicts) => {
+    return ({ isGreen, verdicts }) => {
       const isCalm = world.calmAtMs <= startMs && world.flowsAtMs <= startMs;
       if (isCalm && verdicts.length !== directions.length)
         world.report('truth: silent loss', `verify shows ${verdicts.length} of ${directions.length} directions`);
       if (world.setbacks.some(({ atMs }) => atMs >= startMs)) return;
+      const states = directions.map((one) => ({ ...one, earlier: before.get(keyOf(one)), now: this.truthOf(one) }));
+      for (const { from, to, earlier, now } of states) {
+        const lost = now.lost.find((entry) => earlier?.lost.includes(entry) && now.stored.has(idOf(entry)));
+        if (lost === undefined || earlier?.looksOneWay || now.looksOneWay) continue;
+        if (world.isOff(from, to)) world.count('verify:loss without a replicator');
+        if (isGreen) world.report('truth: silent loss', `verify of ${topic} is green, but ${to} lacks ${idOf(lost)}`);
+      }
+      if (
+        isCalm &&
+        world.setbacks.length === 0 &&
+        states.every(({ earlier, now }) => earlier?.isHealthy && now.isHealthy)
+      ) {
+        world.count('verify:healthy');
+        if (!isGreen)
+          world.report('truth: false difference', `verify of the healthy ${topic} says ${JSON.stringify(verdicts)}`);
+      }
       for (const verdict of verdicts) {
         const direction = { topic, from: verdict.from, to: verdict.to };
         world.count(`verify:${verdict.result}`);
@@ -92,6 +110,7 @@ export class CopyJudge {
       };
       if (!this.keptSinceMs.has(keyOf(direction)) && keeps(from, `to-${to}`) && keeps(to, `from-${from}`))
         this.keptSinceMs.set(keyOf(direction), world.loop.nowMs);
+      if (world.isOff(from, to)) this.judgeSwitchedOff(statuses, direction);
       const problem = this.problemOf(statuses, direction, 'copiesDiffer');
       if (problem === undefined || this.reported.has(keyOf(direction))) continue;
       this.reported.add(keyOf(direction));
@@ -131,6 +150,18 @@ export class CopyJudge {
     const open = messagesOn(this.world.broker(from), topic, `isthmus.audit.to-${to}`).filter(({ isOpen }) => isOpen);
     const missing = new Set(isReported ? this.truthOf(direction).mayLack.map(idOf) : []);
     return open.find(({ id, partition }, i) => partition !== open[i - 1]?.partition && !missing.has(id));
+  }
+
+  /** An audit that was running does not end in silence when its replicator vanishes. */
+  private judgeSwitchedOff(statuses: readonly SupervisorStatus[], direction: Direction): void {
+    const { world } = this;
+    const { atMs = 0 } = world.switchedOff ?? {};
+    const wasRunning = (this.keptSinceMs.get(keyOf(direction)) ?? atMs) < atMs;
+    const isUndisturbed = world.disturbances.every((one) => one.atMs === atMs || one.calmAtMs < atMs);
+    if (!wasRunning || !isUndisturbed || world.loop.nowMs - atMs < NOTICE_MS) return;
+    world.count('audit:without a replicator');
+    if (!statuses.some(({ audits }) => audits.some((one) => keyOf(one) === keyOf(direction) && one.failure)))
+      world.report('truth: silent loss', `the audit of ${keyOf(direction)} says nothing about its replicator`);
   }
 
   private judgeVerdict(
@@ -174,7 +205,7 @@ export class CopyJudge {
   private truthOf({ topic, from, to }: Direction) {
     const [source, destination] = [this.world.broker(from), this.world.broker(to)];
     const all = messagesOn(source, topic, cursorName(to));
-    const pending = new Set(all.flatMap(({ id, isOpen }) => (isOpen ? id : [])));
+    const pending = new Set(all.flatMap(({ id, isOpen }) => (isOpen && !this.world.isOff(from, to) ? id : [])));
     const originals = historyOf(source, topic).filter(
       ({ origin, replicateTo }) => !origin && replicateTo?.includes(to) !== false,
     );
@@ -195,7 +226,24 @@ export class CopyJudge {
         lost.includes(entry) ||
         this.world.setbacks.some(({ cluster, atMs }) => cluster === to && entry.publishedAtMs <= atMs),
     );
+    const there = messagesOn(destination, topic, '');
+    const hasCopy = there.some(({ entry }) => entry.origin === from);
+    const isAudited = partitionsOf(source, topic).some(({ subscriptions }) =>
+      subscriptions.has(`isthmus.audit.to-${to}`),
+    );
+    const looksReversed = this.world.mix.isOneWay && all.length === 0 && !hasCopy && there.length > 0;
+    const isWhole = all.every(
+      ({ entry, id }) => pending.has(id) || now.has(id) || entry.origin || entry.replicateTo?.includes(to) === false,
+    );
     return {
+      /** True if nothing on the clusters shows that a direction which is switched off has existed. */
+      looksOneWay: this.world.isOff(from, to) && !hasCopy && !isAudited,
+      /** True if the destination has one copy of each message that the source stores. */
+      isHealthy:
+        isWhole &&
+        mayLack.length + superfluous(ever).length === 0 &&
+        !looksReversed &&
+        !this.world.lacksPositions(from),
       hasAllCopies,
       /** True if the destination retains all, or still has the copy of an earlier entry of the partition. */
       rulesDeletionOut(original: Entry): boolean {

@@ -36,10 +36,16 @@ export function watchDryRun(world: World, topic: string, from: string, to: strin
   };
   const [truth, { changes }, { length }] = [look(), world, world.disturbances];
   const wereUp = world.brokers.every(({ isUp }) => isUp);
-  return ({ failover: told }: { readonly failover: Forecast }) => {
+  return ({ failover: told, lost }: { readonly failover: Forecast; readonly lost: number }) => {
     const isSame = world.changes === changes && JSON.stringify(look()) === JSON.stringify(truth);
     if (!wereUp || !isSame || world.disturbances.length > length) return;
     for (const name of ['missing', 'skipped', 'repeated'] as const) if (truth[name] > 0) world.count(`dryRun:${name}`);
+    const lacking = truth.missing + truth.skipped;
+    if (hasPositions(world) ? lost !== lacking : lost < lacking)
+      world.report(
+        'truth: dry run',
+        `${topic} from ${from} to ${to} lacks ${lacking} messages, and the verdict counts ${lost}`,
+      );
     const isExact = told.missing === truth.missing && told.skipped === truth.skipped;
     const isSafe = told.missing + told.skipped >= truth.missing + truth.skipped;
     if ((hasPositions(world) ? isExact : isSafe) && truth.repeated <= told.repeated && told.repeated <= truth.open)

@@ -1,9 +1,15 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
+import { verdictOf } from '../../../src/core/comparison/index.js';
 import type { CheckResult } from '../../../src/index.js';
 import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
-import type { FollowedTopic, ReplicatedTopics } from '../../../src/ports/index.js';
-import { declareStandby, replicationOf, switchClassic } from '../../../src/runtime/index.js';
-import { verifyReplicated } from '../../../src/runtime/operations/index.js';
+import type { FollowedTopic } from '../../../src/ports/index.js';
+import { declareStandby, findClassic, switchClassic } from '../../../src/runtime/index.js';
+import {
+  coveredBy,
+  type DirectionVerdict,
+  verifyClassicTopic,
+  verifyReplicated,
+} from '../../../src/runtime/operations/index.js';
 import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
 import { show } from '../actors/program.js';
@@ -27,25 +33,27 @@ interface Answers {
 }
 
 export class Operator extends Commands<World> {
-  /** Compares each direction that the clusters show, as `isthmus verify` does. */
+  /** Compares each direction as `isthmus verify` does for a topic of a pattern. */
   verify(topic: string): void {
     const { world } = this;
     const judge = world.copies.watchVerify(topic);
     this.judged('verify', judge, async (process) => {
-      const clusters = new Map<string, ReplicatedTopics>(
+      const clusters = new Map(
         Array.from(world.product.connect(process, READER), ([name, one]) => [name, one.classicTopics]),
       );
-      const { directions } = await replicationOf(clusters, topic);
-      const options = { repair: false, codecs: CODECS, onEvent: () => undefined, ...running() };
-      const all = directions.map(async ({ from, to }) => {
-        const [source, destination] = [from, to].map((name) => clusters.get(name)) as [
-          ReplicatedTopics,
-          ReplicatedTopics,
-        ];
-        const senders = directions.flatMap((one) => (one.to === to ? one.from : []));
-        return { from, to, ...(await verifyReplicated({ topic, from, to, source, destination }, senders, options)) };
+      const found = await findClassic(clusters, topic);
+      if (found === undefined) throw new Error('no cluster has the topic');
+      const reading = { repair: false, codecs: CODECS, onEvent: () => undefined, ...running() };
+      const directions = verifyClassicTopic({
+        ...{ topic, clusters, found, reading, needsMessages: false, isNamed: () => true },
+        compare: (direction, senders) => verifyReplicated(direction, senders, reading),
       });
-      return Promise.all(all);
+      const all: DirectionVerdict[] = [];
+      for await (const one of directions) all.push(one);
+      return {
+        isGreen: verdictOf(coveredBy(all)).exitCode === 0,
+        verdicts: all.flatMap(({ from, to, result }) => (result ? { from, to, ...result } : [])),
+      };
     });
   }
 

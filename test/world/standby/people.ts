@@ -129,6 +129,29 @@ export const PEOPLE: Readonly<Record<string, Kind>> = {
       world.setPolicies(broker, dice.chance(0.7) ? drawLimit(dice) : dice.pick(others));
     },
   },
+  /** A cluster loses a destination from its policy while messages arrive. The operator looks before it is put back. */
+  switchReplicationOff: {
+    share: 0.12,
+    most: 1,
+    ms: [40_000, 200_000],
+    disturbs: true,
+    apply(world, happening) {
+      const { topic, ms } = happening;
+      const application = world.application(topic);
+      const from = application.home.name;
+      const to = chosen(
+        happening,
+        world.mix.clusters.filter((name) => world.replicates(from, name)),
+      );
+      if (to === undefined) return;
+      world.switchOff(from, to, ms);
+      application.produce(ms / 4);
+      world.later(ms / 2, () => {
+        world.operator.verify(topic);
+        world.operator.dryRun(application, to);
+      });
+    },
+  },
   timeToLive: {
     share: 0.1,
     most: 1,

@@ -54,6 +54,8 @@ export class World {
   readonly writers = new Set<string>();
   /** By `FROM TO`: what happens when the next copy is stored. */
   readonly onNextCopy = new Map<string, () => void>();
+  /** The direction that people have taken out of the policy for a while. */
+  switchedOff: { readonly from: string; readonly to: string; readonly atMs: number } | undefined;
   /** The happenings that wait for a step of a broker. */
   waiting: Happening[] = [];
   calmAtMs: number;
@@ -182,6 +184,7 @@ export class World {
       broker.start();
       this.upAtMs.set(broker, this.loop.nowMs);
       if (!broker.disk.namespaces.has(NAMESPACE)) this.furnish(broker);
+      this.setReplication(broker);
       // A process creates the state topic only at its start.
       if (!broker.disk.topics.has(STATE_TOPIC)) for (const program of this.programs) program.restart('killed', 1_000);
       for (const name of broker.disk.topics.keys()) broker.topic(name);
@@ -191,6 +194,20 @@ export class World {
   stall(from: string, to: string, ms: number): void {
     this.flowsAtMs = Math.max(this.flowsAtMs, this.loop.nowMs + ms + START_MS);
     this.loop.after(ms, routeBetween(this.network, from, to).block());
+  }
+
+  switchOff(from: string, to: string, ms: number): void {
+    this.switchedOff = { from, to, atMs: this.loop.nowMs };
+    this.flowsAtMs = Math.max(this.flowsAtMs, this.loop.nowMs + ms + START_MS);
+    this.setReplication(this.broker(from));
+    this.loop.after(ms, () => {
+      this.switchedOff = undefined;
+      this.setReplication(this.broker(from));
+    });
+  }
+
+  isOff(from: string, to: string): boolean {
+    return this.switchedOff?.from === from && this.switchedOff.to === to;
   }
 
   /** Without a backup, the cluster starts on an empty storage. */
@@ -283,14 +300,21 @@ export class World {
   }
 
   private furnish(broker: Broker): void {
-    const { clusters, topics, retentionMinutes, limits, deduplication } = this.mix;
-    broker.disk.namespaces.set(NAMESPACE, {
-      replication: clusters.filter((to) => to === broker.name || this.replicates(broker.name, to)),
-      deduplication,
-    });
+    const { topics, retentionMinutes, limits, deduplication } = this.mix;
+    broker.disk.namespaces.set(NAMESPACE, { deduplication });
+    this.setReplication(broker);
     this.setPolicies(broker, { ...retentionOf(retentionMinutes), ...limits[broker.name] });
     broker.setRights(NAMESPACE, READER, ['consume']);
     for (const topic of topics) this.create(broker, topic);
+  }
+
+  private setReplication(broker: Broker): void {
+    const { name } = broker;
+    const replication = this.mix.clusters.filter(
+      (to) => to === name || (this.replicates(name, to) && !this.isOff(name, to)),
+    );
+    Object.assign(broker.disk.namespaces.get(NAMESPACE) ?? {}, { replication });
+    broker.checkReplication();
   }
 
   private create(broker: Broker, topic: string): void {

@@ -91,6 +91,22 @@ export class ClassicAdmin {
     return isMissing ? { type: 'ok', value: 0 } : created;
   }
 
+  /** The number of cursors of the first partition that has any. The broker reads them from its metadata, and loads no topic. */
+  async storedCursors(topic: string): Reply<number> {
+    const count = await this.partitionCount(topic);
+    if (count.type !== 'ok') return count;
+    const cursorsIn = (value: unknown) => Object.keys(objectOf(objectOf(value).cursors ?? {})).length;
+    for (const partition of partitionNames(topic, count.value)) {
+      const cursors = await this.requests.read(`${persistentPath(partition)}/internal-info`, cursorsIn);
+      const isMissing =
+        cursors.type !== 'ok' &&
+        cursors.type !== 'unavailable' &&
+        (await this.ofPartition(partition)).type === 'notFound';
+      if (cursors.type === 'ok' ? cursors.value > 0 : !isMissing) return cursors;
+    }
+    return { type: 'ok', value: 0 };
+  }
+
   /** Names the broker too, because another cluster may have created a topic of this name in the same millisecond. */
   async identity(topic: string): Reply<string> {
     const layout = await this.layout(topic);

@@ -1,4 +1,5 @@
 /** Reads what Pulsar's own replicator has copied of classic topics. A role that may consume is enough for all but the audit's store. */
+import { z } from 'zod';
 import { hasReached, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
 import type { Segment } from '../../../core/layout/index.js';
 import { prefixOf } from '../../../core/subscriptions/index.js';
@@ -12,8 +13,14 @@ import { parseCursors } from '../subscriptions/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { auditBacklogs, giveWay } from './audit-backlogs.js';
 import { type AuditedCluster, auditedTopic } from './audited.js';
+import { compactedView } from './compacted-view.js';
 
 type Cluster = AuditedCluster & { readonly subscriptionPrefix: string };
+
+const CONTENT = z.object({
+  entriesAddedCounter: z.number().catch(0),
+  compactedLedger: z.object({ entries: z.number() }).nullish(),
+});
 
 export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
   const { admin, subscriptionPrefix } = cluster;
@@ -26,6 +33,11 @@ export function replicatedTopics(cluster: Cluster): ReplicatedTopics {
       return [...new Set(topics)].filter((topic) => !SYSTEM_TOPIC.test(topic));
     },
     replication: (topic) => replicationOf(cluster, topic, auditPrefix),
+    async storedCursors(topic) {
+      const stored = await admin.classic.storedCursors(`persistent://${topic}`);
+      return isAbsent(stored) ? undefined : resultOf(stored);
+    },
+    compactedView: (topic) => compactedView(cluster, topic, `${subscriptionPrefix}.verify`),
     async brokers() {
       const [version, clusters] = await Promise.all([admin.version(), admin.read('clusters', texts)]);
       return {
@@ -71,11 +83,15 @@ async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: str
   const ends = new Map<number, SourcePosition | undefined>();
   const keepers = new Map<string, number>();
   const subscriptions = new Set<string>();
+  const compacted: Segment[] = [];
+  let wasWritten = false;
   const reads = Array.from(layout.segments.values(), async (segment) => {
     const path = `${persistentPath(segmentTopic(topic, segment))}/internalStats`;
-    const read = await admin.read(path, parseCursors);
+    const read = await admin.read(path, (value) => ({ ...parseCursors(value), ...CONTENT.parse(value) }));
     if (read.type === 'notFound') return;
-    const { floor, ledgers, acknowledged, replicated } = resultOf(read);
+    const { floor, ledgers, acknowledged, replicated, compactedLedger, entriesAddedCounter } = resultOf(read);
+    if ((compactedLedger?.entries ?? 0) > 0) compacted.push(segment);
+    wasWritten ||= entriesAddedCounter > 0;
     floors.set(segment.segmentId, floor);
     ends.set(segment.segmentId, ledgers.at(-1));
     for (const name of acknowledged.keys()) {
@@ -87,7 +103,7 @@ async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: str
       getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
   });
   await Promise.all(reads);
-  return { layout, cursors, floors, ends, keepers, subscriptions };
+  return { layout, cursors, floors, ends, keepers, subscriptions, compacted, wasWritten };
 }
 
 async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {

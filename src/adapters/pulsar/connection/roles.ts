@@ -9,11 +9,19 @@ interface Credentials extends Pick<AdminOptions, 'token' | 'layoutToken' | 'cert
 /** Only a super-user may send these requests. */
 const OF_SUPER_USER = /^(tenants|brokers|broker-stats|clusters|segments)(\/|$)/;
 
+const PREFIX =
+  'subscriptions that begin with its name, as subscriptionAuthMode demands; see the setting subscriptionPrefix';
+
 export function adminWithRoles(credentials: AdminOptions & Credentials): AdminOptions {
-  const explainRefusal: AdminOptions['explainRefusal'] = ({ path, as = 'data' }, said) => {
+  const explainRefusal: AdminOptions['explainRefusal'] = ({ method, path, as = 'data' }, said) => {
     const [, tenant, namespace] = path.split(/[/?]/);
     const admin = OF_SUPER_USER.test(path) ? 'to be a super-user' : `to be an admin of the tenant ${tenant}`;
-    return refusalText(credentials, as, as === 'data' ? `produce and consume on ${tenant}/${namespace}` : admin, said);
+    // Brokers also refuse a role if the namespace does not exist.
+    const rights =
+      method === 'GET'
+        ? `consume on ${tenant}/${namespace}, if that namespace exists there`
+        : `produce and consume on ${tenant}/${namespace}`;
+    return refusalText(credentials, as, as === 'data' ? rights : admin, said);
   };
   return { ...credentials, explainRefusal };
 }
@@ -48,7 +56,8 @@ async function refusalText(given: Credentials, as: 'data' | 'layout', need: stri
       ? 'the role of the setting certificate'
       : 'a client without the setting token';
   const absent = as === 'layout' && !layoutToken ? ', because no layoutToken is set' : '';
-  return `on cluster ${name}, ${who} needs ${need}${absent} (${said})`;
+  const lacking = said.includes('prefixed by the authentication role') ? PREFIX : need;
+  return `on cluster ${name}, ${who} needs ${lacking}${absent} (${said})`;
 }
 
 /** True if an error, however it was passed on, has the text of a refusal of rights. */

@@ -5,7 +5,7 @@
 import { isAfter, isSameEntry, later, type SourcePosition } from '../../../core/entry/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
-import { CompactedReader } from './compacted-reader.js';
+import { CompactedReader } from '../reading/index.js';
 
 export interface CompactedPartition {
   readonly topic: string;

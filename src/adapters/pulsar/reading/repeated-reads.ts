@@ -18,6 +18,14 @@ export class RepeatedReads {
 
   constructor(private readonly place: ProbePlace) {}
 
+  /** Closes the reader that is kept. */
+  async close(): Promise<void> {
+    const { kept } = this;
+    this.kept = undefined;
+    kept?.cancel();
+    await kept?.feed.close();
+  }
+
   /** Visits the entries of a range until `visit` returns false. */
   async read(range: Range, visit: (entry: StoredEntry) => boolean, signal: AbortSignal): Promise<void> {
     const { place, kept } = this;

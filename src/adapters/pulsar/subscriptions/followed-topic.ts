@@ -98,6 +98,11 @@ export class PulsarFollowedTopic implements FollowedTopic {
       topic: this.nameOf(partition),
       readerName: `${subscriptionPrefix}.switch`,
     };
+    if (range.onHeldBack === undefined) {
+      // Only the follower reads on where it has stopped. A kept reader would count against the topic's limit of consumers.
+      const once = new RepeatedReads(place);
+      return once.read(range, visit, signal).finally(() => once.close());
+    }
     return getOrCreate(this.readers, place.topic, () => new RepeatedReads(place)).read(range, visit, signal);
   }
 

@@ -1,11 +1,12 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
+import { isAfter } from '../../../core/entry/index.js';
 import { IsthmusError } from '../../../core/errors.js';
 import { compareBacklogs, grantOf, hasConsumers, latestOf, openRuns } from '../../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../../platform/index.js';
 import type { Clock, FollowedTopic } from '../../../ports/index.js';
 import { eachOnce, withAttempts } from '../attempts.js';
 import type { SwitchResult } from '../switch.js';
-import { ClusterView, sideOf } from './cluster-view.js';
+import { ClusterView, type Partitions, sideOf } from './cluster-view.js';
 import { StandbyDirection, sumOf } from './direction.js';
 import { createMissing, storeRoles } from './mirrors.js';
 import { runReadings } from './reads.js';
@@ -19,7 +20,7 @@ export interface ClassicSwitchOptions {
   readonly subscription: string;
   /** The setting `active`. A switch stores it as applied, so that a follower which starts later does not undo the switch. */
   readonly active?: string | undefined;
-  /** If true, nothing is changed, nothing is awaited, and consumers may run. */
+  /** If true, nothing is changed, and consumers may run. */
   readonly isDryRun: boolean;
   readonly isForced: boolean;
   /** Asks whether this many messages may be acknowledged without evidence that consumers have processed them. */
@@ -34,12 +35,16 @@ export interface ClassicSwitchOptions {
 export interface ClassicSwitchResult extends SwitchResult {
   /** The messages that consumers would lack or get again if they had continued on `to` without the switch. */
   readonly failover: { readonly missing: number; readonly repeated: number; readonly skipped: number };
+  /** The missing and skipped messages, without those that have arrived while a dry run waited for the replicators. */
+  readonly lost: number;
   /** The messages that need a confirmation. */
   readonly withoutEvidence: number;
   readonly lacksPositions: boolean;
 }
 
 const POLL_MS = 200;
+/** How long a dry run waits for missing messages, to tell those on their way from the others. */
+const ARRIVAL_MS = 5_000;
 const QUIET_MS = 2_000;
 /** A round of the follower, and the time that it takes. */
 const FOLLOWER_MS = ROUND_MS + 1_500;
@@ -99,7 +104,7 @@ class Attempt {
     const { isDryRun, isForced, storedRanges, confirm } = this.options;
     const partitions = await this.refuseRunning();
     if (!isDryRun) await this.letFollowerFinish();
-    const differences = await this.compare(partitions);
+    const { differences, stillMissing } = await this.compare(partitions);
     const missing = sumOf(differences, 'missing');
     const skipped = sumOf(differences, 'skipped');
     const direction = new StandbyDirection(from, to, this.reading);
@@ -126,6 +131,7 @@ class Attempt {
       remaining: Math.max(0, sumOf(differences, 'open') - messages),
       ...(unstoredRanges > 0 && { unstoredRanges }),
       failover: { missing, repeated: messages + unproven, skipped },
+      lost: stillMissing + skipped,
       withoutEvidence,
       lacksPositions: plans.some(({ lacksPositions }) => lacksPositions),
     };
@@ -217,12 +223,28 @@ class Attempt {
   }
 
   private async compare(partitions: readonly number[]) {
-    const { from, to, others, isDryRun, subscription: name } = this.options;
+    const { from, to, others, isDryRun } = this.options;
     // In this order, an acknowledgement that follows meanwhile does not look skipped, and a message on its way does not look missing.
     const earlier = await to.partitions();
     const sources = await from.partitions();
     if (!isDryRun) await allEnded([from, ...others].map((source) => untilReplicated(source, this.options)));
     const later = await to.partitions();
+    const differences = await this.compareBacklogs(partitions, { earlier, sources, later });
+    const missing = sumOf(differences, 'missing');
+    if (!isDryRun || missing === 0) return { differences, stillMissing: missing };
+    await Promise.allSettled([from, ...others].map((source) => untilReplicated(source, this.options)));
+    const latest = await to.partitions();
+    const hasGrown = [...latest].some(([id, { ledgers }]) => isAfter(ledgers.at(-1), later.get(id)?.ledgers.at(-1)));
+    const again = hasGrown ? await this.compareBacklogs(partitions, { earlier, sources, later: latest }) : differences;
+    return { differences, stillMissing: Math.min(missing, sumOf(again, 'missing')) };
+  }
+
+  /** `earlier` and `later` are readings of the destination. */
+  private async compareBacklogs(
+    partitions: readonly number[],
+    { earlier, sources, later }: Readonly<Record<'earlier' | 'sources' | 'later', Partitions>>,
+  ) {
+    const { from, to, subscription: name } = this.options;
     const compared = partitions.map(async (partition) => {
       if (!sources.has(partition)) throw new Error(`${from.cluster} does not report partition ${partition} now`);
       const there = {
@@ -239,7 +261,7 @@ class Attempt {
 /** Waits until the replicator has passed the entries that a cluster has now. The comparison shows whether they have arrived. */
 async function untilReplicated(
   source: FollowedTopic,
-  { to, clock, signal, onWaiting }: ClassicSwitchOptions,
+  { to, clock, signal, onWaiting, isDryRun }: ClassicSwitchOptions,
 ): Promise<void> {
   if ((await source.subscriptions()) === undefined) return;
   const first = await source.partitions();
@@ -249,8 +271,8 @@ async function untilReplicated(
       const passed = now.get(partition)?.replicated.get(to.cluster) ?? [];
       return replicated.has(to.cluster) && openRuns(passed, ledgers).length > 0;
     });
-    if (late.length === 0) return;
-    if (clock.now() - sinceMs >= QUIET_MS)
+    if (late.length === 0 || (isDryRun && clock.now() - sinceMs >= ARRIVAL_MS)) return;
+    if (!isDryRun && clock.now() - sinceMs >= QUIET_MS)
       onWaiting(`waiting until Pulsar has replicated all messages of ${source.cluster} to ${to.cluster}`);
     await clock.sleep(POLL_MS, signal);
   }

@@ -5,7 +5,11 @@ import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
-import { entryAt, newReaderName, Prefetch, ReaderMemory, readerStart } from '../reading/index.js';
+import type { PacedFlow } from './paced-flow.js';
+import { entryAt, readerStart } from './positions.js';
+import { Prefetch } from './prefetch.js';
+import { ReaderMemory } from './reader-memory.js';
+import { newReaderName } from './reader-name.js';
 
 /** The reader asks for about this many bytes at once, if the memory budget allows it. */
 const PREFETCH_BYTES = 4 * 1024 * 1024;
@@ -19,6 +23,8 @@ interface ReaderOptions {
   readonly name: string;
   /** The last position that is read. */
   readonly end: SourcePosition;
+  /** Keeps the reader to its share of a dispatch rate. */
+  readonly flow?: PacedFlow | undefined;
 }
 
 /** Reads once, from one position on. It acknowledges nothing, because that could move it to the first entry of the log. */
@@ -43,12 +49,12 @@ export class CompactedReader {
 
   /** Returns the next entries, or none at the end. */
   async read({ signal, ...limits }: ReadLimits & { readonly signal: AbortSignal }): Promise<readonly StoredEntry[]> {
-    const { topic, end } = this.options;
+    const { topic, end, flow } = this.options;
     const [consumer, codecs] = await Promise.all([this.consumer, defaultCodecs()]);
     while (this.buffer.isEmpty && isAfter(end, this.newest)) {
       if (this.failure !== undefined) throw new Error(`reading the compacted view of ${topic}: ${this.failure}`);
       this.buffer.isAwaited = true;
-      const permits = this.buffer.grant(MAX_PERMITS);
+      const permits = flow && this.buffer.hasPermits ? 0 : this.buffer.grant(flow ? await flow.next(signal) : MAX_PERMITS);
       if (permits > 0) consumer.flow(permits);
       await this.changed.changedWithin(systemClock, POLL_MS, signal);
       // Let more entries arrive, because each read has its cost.
@@ -89,6 +95,7 @@ export class CompactedReader {
           const position = { ledgerId, entryId };
           const isNew = isAfter(position, this.newest);
           if (isNew) this.newest = position;
+          this.options.flow?.received(bytes);
           this.buffer.receive({ position, bytes }, isNew && !isAfter(position, end));
           this.changed.wake();
         },

@@ -1,0 +1,182 @@
+/** Verifies a classic topic in each direction in which Pulsar replicates it, or should. */
+import { type Coverage, coverageOf, type ExpectedDirection, originOf } from '../../core/comparison/index.js';
+import { parseEntry, positionBefore } from '../../core/entry/index.js';
+import { messageOf } from '../../core/errors.js';
+import type { ReplicatedTopics, StoredEntry } from '../../ports/index.js';
+import { type ClassicDirection, noMessageText } from '../audit/classic.js';
+import { TopicReader } from '../audit/reader.js';
+import type { VerifyResult } from '../audit/verify.js';
+import { expectedOf, type FoundClassic } from '../classic-topics.js';
+import { type Verification, withRate } from './verify.js';
+import { type KeyCounts, verifyCompacted } from './verify-compacted.js';
+
+type Pair = Pick<ClassicDirection, 'from' | 'to'>;
+
+export interface DirectionVerdict extends Pair {
+  readonly coverage: Coverage;
+  /** Absent if the clusters were not compared. */
+  readonly result?: VerifyResult & { readonly compactedKeys?: KeyCounts; readonly noReplicator?: string };
+}
+
+export interface ClassicVerification {
+  readonly topic: string;
+  readonly clusters: ReadonlyMap<string, ReplicatedTopics>;
+  readonly found: FoundClassic;
+  /** True if a source that has deleted all its messages is in doubt. Otherwise it counts as empty. */
+  readonly needsMessages: boolean;
+  /** For the reads beside the comparisons. */
+  readonly reading: Verification;
+  isNamed(pair: Pair): boolean;
+  compare(direction: ClassicDirection, senders: readonly string[], hasReplicator: boolean): Promise<VerifyResult>;
+}
+
+/** How many entries at each end of a partition are asked for their origin, if no comparison has read them all. */
+const SAMPLE_ENTRIES = 100;
+
+/** Leaves out a direction that does not apply, unless its source has messages that no replicator carries. Never rejects. */
+export async function* verifyClassicTopic(given: ClassicVerification): AsyncIterable<DirectionVerdict> {
+  const options = { ...given, reading: withRate(given.reading) };
+  const { clusters, found, isNamed, reading } = options;
+  const origins = new Map<string, readonly string[]>();
+  const failures = new Map(found.failures);
+  const signsOf = (name: string) => ({ policy: found.policies.get(name), origins: origins.get(name) });
+  const expected = () => expectedOf(clusters.keys(), { ...found, failures }, signsOf).filter(isNamed);
+  const replicated = expected().filter(({ type }) => type === 'replicated');
+  for (const direction of replicated) {
+    const verdict = await verifyDirection(direction, options);
+    if (verdict.result?.result === 'equal' && reading.sinceMs === undefined)
+      origins.set(direction.from, originsIn(verdict.result, direction));
+    yield verdict;
+  }
+  const unclear = expected().filter(
+    ({ type, from, to }) => type === 'notApplicable' && found.facts.has(from) && found.facts.has(to),
+  );
+  for (const [name, cluster] of clusters) {
+    if (origins.has(name) || !unclear.some(({ from, to }) => name === from || name === to)) continue;
+    await sampleOrigins(name, cluster, options).then(
+      (sampled) => origins.set(name, sampled),
+      (error: unknown) => failures.set(name, messageOf(error)),
+    );
+  }
+  for (const direction of expected()) {
+    const { from, to, type } = direction;
+    if (replicated.some((one) => one.from === from && one.to === to)) continue;
+    if (type === 'stopped') yield await verifyDirection(direction, options);
+    else if (type === 'notChecked') yield { from, to, coverage: { type, reason: direction.reason } };
+    else if (type === 'notApplicable' && found.facts.has(to) && origins.get(from)?.includes(from))
+      yield { from, to, coverage: { type, reason: `${from} has messages of its own, and no replicator to ${to}` } };
+  }
+}
+
+/** The directions that count for the verdict. A topic without any is not replicated. */
+export function coveredBy(verdicts: readonly DirectionVerdict[]): readonly Coverage[] {
+  return verdicts.flatMap(({ result, coverage }) =>
+    result !== undefined || coverage.type === 'notChecked' ? coverage : [],
+  );
+}
+
+async function verifyDirection(expected: ExpectedDirection, options: ClassicVerification): Promise<DirectionVerdict> {
+  const { from, to } = expected;
+  const { found, needsMessages } = options;
+  const stopped = expected.type === 'stopped' ? expected : undefined;
+  try {
+    const compared = await compareAll(expected, options);
+    const wasUsed = found.facts.get(from)?.wasWritten || compared.notCompared.length > 0;
+    const isEmpty = compared.result === 'cannotTell' && compared.doubt === noMessageText(from);
+    // Old copies are all that is left of a setup that has become one-way on purpose.
+    const isOneWay = stopped?.sign === 'copies' && found.facts.get(to)?.cursors.has(from);
+    const isInDoubt = stopped !== undefined && !isOneWay;
+    const verdict = isInDoubt && compared.result === 'equal' ? 'cannotTell' : compared.result;
+    const result = { ...compared, result: verdict, ...(stopped && { noReplicator: stopped.reason }) };
+    if (isEmpty && !isInDoubt && !(needsMessages && wasUsed))
+      return {
+        from,
+        to,
+        result: withoutDoubt(result),
+        coverage: { type: 'notApplicable', reason: noMessageText(from) },
+      };
+    return { from, to, result, coverage: coverageOf(verdict) };
+  } catch (error) {
+    const reason = [stopped?.reason ?? [], messageOf(error)].flat().join('; ');
+    return { from, to, coverage: { type: 'notChecked', reason } };
+  }
+}
+
+/** Compares the log, and then what only the compacted view has. */
+async function compareAll(
+  { from, to, type }: ExpectedDirection,
+  { topic, clusters, found, reading, compare }: ClassicVerification,
+): Promise<NonNullable<DirectionVerdict['result']>> {
+  const [ports, destination] = [from, to].map((name) => clusters.get(name)) as [ReplicatedTopics, ReplicatedTopics];
+  const direction = { topic, from, to, destination, source: type === 'stopped' ? withCursorAtEnd(ports, to) : ports };
+  const senders = found.directions.flatMap((one) => (one.to === to ? one.from : []));
+  const ofLog = await compare(direction, senders, type === 'replicated');
+  const partitions = found.facts.get(from)?.compacted ?? [];
+  if (partitions.length === 0) return ofLog;
+  const doubting = (why: string): VerifyResult => ({
+    ...ofLog,
+    result: ofLog.result === 'different' ? 'different' : 'cannotTell',
+    doubt: `the compacted view was not compared in full: ${why}`,
+  });
+  const compactedKeys = await verifyCompacted(direction, partitions, reading).catch(messageOf);
+  if (typeof compactedKeys === 'string') return doubting(compactedKeys);
+  const { compared, missing, unread } = compactedKeys;
+  const isOnlyView = compared > 0 && ofLog.result === 'cannotTell' && ofLog.doubt === noMessageText(from);
+  const known = isOnlyView ? withoutDoubt(ofLog) : ofLog;
+  const result = unread > 0 ? doubting('it has batches that cannot be opened, or too many keys') : known;
+  return { ...result, compactedKeys, ...(missing > 0 && { result: 'different' }) };
+}
+
+function withoutDoubt({ doubt: _, ...counts }: VerifyResult): VerifyResult {
+  return { ...counts, result: 'equal' };
+}
+
+/** Without a replicator, no message is on its way. A new one would begin at the end. */
+function withCursorAtEnd(source: ReplicatedTopics, to: string): ReplicatedTopics {
+  return {
+    ...source,
+    async replication(topic) {
+      const facts = await source.replication(topic);
+      return facts && { ...facts, cursors: new Map([[to, facts.ends], ...facts.cursors]) };
+    },
+  };
+}
+
+function originsIn({ compared, notCompared }: VerifyResult, { from, to }: Pair): readonly string[] {
+  const others = notCompared.flatMap(({ reason, clusters = [] }) => {
+    if (reason === 'fromOtherCluster') return clusters;
+    return reason === 'fromDestination' ? to : [];
+  });
+  return compared > 0 ? [from, ...others] : others;
+}
+
+async function sampleOrigins(
+  name: string,
+  cluster: ReplicatedTopics,
+  { topic, reading }: ClassicVerification,
+): Promise<readonly string[]> {
+  const facts = await cluster.replication(topic);
+  if (facts === undefined) return [];
+  const origins = new Set<string>();
+  const add = ({ bytes, position }: StoredEntry) => {
+    const origin = originOf(parseEntry(bytes), name, position);
+    if (origin !== undefined) origins.add(origin.cluster);
+  };
+  const reader = new TopicReader(cluster.audited(topic), reading);
+  await reader.each(facts.layout, async (partition) => {
+    const end = facts.ends.get(partition.segmentId);
+    if (end === undefined) return true;
+    const entryId = BigInt(Math.max(0, Number(end.entryId) + 1 - SAMPLE_ENTRIES));
+    const beforeLast = positionBefore({ ...end, entryId });
+    await reader.read(partition, beforeLast, end, add);
+    // Old ledgers can be in a slow tier, which a comparison of recent messages must not touch.
+    if (reading.sinceMs !== undefined) return true;
+    let left = SAMPLE_ENTRIES;
+    await reader.read(partition, undefined, beforeLast, (entry) => {
+      add(entry);
+      return --left > 0;
+    });
+    return true;
+  });
+  return [...origins];
+}
