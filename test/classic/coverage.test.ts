@@ -176,6 +176,12 @@ describe.each(['', ' --dry-run'])('switch%s', (flags) => {
   );
 });
 
+it('the total of a dry run says that it lacks the figures of a failed subscription', () =>
+  onStage({ senders: [] }, async (stage) => {
+    create(stage, 'refunds', ['a']);
+    await expectCall(stage, `switch ${ALL} ${WAY} --dry-run`, 1, 'would miss 0 messages, and an unknown number more');
+  }));
+
 it('a dry run is green if the missing messages arrive while it waits', () =>
   onStage({}, async (stage) => {
     stage.topic('a').subscribe('billing', 'earliest');
