@@ -72,7 +72,12 @@ function isDeclared({ config }: ClassicMove, topic: string, subscription: string
   return config.classicTopics?.get(topic)?.subscriptions?.includes(subscription) === true;
 }
 
-export function switchClassic(move: ClassicMove, topic: string, subscription: string, report: Report): ReturnType<Job['run']> {
+export function switchClassic(
+  move: ClassicMove,
+  topic: string,
+  subscription: string,
+  report: Report,
+): ReturnType<Job['run']> {
   return switchOne(move, topic, subscription, report).catch((error: unknown) => {
     // Otherwise the total of a dry run would say that a failover misses nothing.
     if (report.isDryRun && !(error instanceof NotApplicable)) report.add({ missing: null });

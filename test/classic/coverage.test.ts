@@ -129,7 +129,7 @@ describe('verify of a compacted topic', () => {
     }));
 
   it.each([[['a']], [['a', 'b']]])('is green if %j have compacted and deleted their logs', (clusters) =>
-    onStage({ retaining: [] }, async (stage) => {
+    onStage({ retaining: [], settings: { hasTokens: true } }, async (stage) => {
       await put(stage, { one: '1', two: '1' });
       await put(stage, { one: '2' });
       await compact(stage, ...clusters);
@@ -218,8 +218,10 @@ it('the output for a namespace has the worst topic first, and one line for the h
     expect(await output('verify --all')).toMatchInlineSnapshot(`
       "geo/shop/t4, a -> b: different: 31 messages compared: 30 messages missing
         missing on b: 30 messages of entries L:1 to L:30 in partition 0 of a
+        a -> b: to send the missing messages again: isthmus verify geo/shop/t4 --cluster a --to b --repair
       geo/shop/t1, a -> b: different: 3 messages compared: 2 messages missing
         missing on b: 2 messages of entries L:1 to L:2 in partition 0 of a
+        a -> b: to send the missing messages again: isthmus verify geo/shop/t1 --cluster a --to b --repair
       equal: 4 topics, 4 messages compared
       no messages to compare: geo/shop/orders
       7 topics: 4 done, 1 with nothing to do, 2 with differences; look at geo/shop/t4, geo/shop/t1

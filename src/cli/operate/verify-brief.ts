@@ -13,8 +13,11 @@ export const VERIFY_BRIEF: BriefForm = {
       line.startsWith(oneLine(`${job.topic}, ${facts.from} -> ${facts.to}: `));
     const notable = results.filter((one) => one.result === 'different' || one.result === 'cannotTell' || one.repaired);
     if (notable.length > 0) {
-      const verdicts = notable.flatMap((facts) => lines.find((line) => isAbout(line)(facts) && VERDICT.test(line)) ?? []);
-      const isDetail = (line: string) => !verdicts.includes(line) && (notable.some(isAbout(line)) || !results.some(isAbout(line)));
+      const verdicts = notable.flatMap(
+        (facts) => lines.find((line) => isAbout(line)(facts) && VERDICT.test(line)) ?? [],
+      );
+      const isDetail = (line: string) =>
+        !verdicts.includes(line) && (notable.some(isAbout(line)) || !results.some(isAbout(line)));
       return {
         weight: totalOf([result], 'missing', 'changed'),
         lines: verdicts,

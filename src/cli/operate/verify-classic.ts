@@ -4,11 +4,7 @@ import { classicSettingsFor, isPattern, namespaceOf } from '../../core/selection
 import { ConcurrencyLimit } from '../../platform/index.js';
 import { withSpool } from '../../runtime/audit/index.js';
 import { classicNames, type FoundClassic, findClassic } from '../../runtime/index.js';
-import {
-  coveredBy,
-  type DirectionVerdict,
-  verifyClassicTopic,
-} from '../../runtime/operations/index.js';
+import { coveredBy, type DirectionVerdict, verifyClassicTopic } from '../../runtime/operations/index.js';
 import { type Job, NotApplicable } from '../jobs.js';
 import { namedAmong, namesPattern } from '../targets.js';
 import { Operator } from './operator.js';

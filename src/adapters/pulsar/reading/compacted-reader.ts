@@ -54,7 +54,8 @@ export class CompactedReader {
     while (this.buffer.isEmpty && isAfter(end, this.newest)) {
       if (this.failure !== undefined) throw new Error(`reading the compacted view of ${topic}: ${this.failure}`);
       this.buffer.isAwaited = true;
-      const permits = flow && this.buffer.hasPermits ? 0 : this.buffer.grant(flow ? await flow.next(signal) : MAX_PERMITS);
+      const permits =
+        flow && this.buffer.hasPermits ? 0 : this.buffer.grant(flow ? await flow.next(signal) : MAX_PERMITS);
       if (permits > 0) consumer.flow(permits);
       await this.changed.changedWithin(systemClock, POLL_MS, signal);
       // Let more entries arrive, because each read has its cost.
