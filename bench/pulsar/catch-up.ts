@@ -70,6 +70,7 @@ async function catchUp(bed: Testbed, fleet: Fleet, load: CatchUpLoad, say: Say):
     const delays = probe.delaysMs(before.atMs).map((ms) => ms / 1_000);
     const status = await fleet.process?.status();
     for (const line of catchUpLines(status ?? {})) say(`  ${line}`);
+    for (const code of new Set(status?.problems?.map((one) => one.code))) say(`  problem: ${code}`);
     return [
       (await peakMemory(fleet.process?.pid)) ?? Number.NaN,
       (1_000 * (after.bytes - before.bytes)) / (bytesPerSecond * (after.atMs - before.atMs)),

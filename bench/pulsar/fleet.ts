@@ -51,12 +51,11 @@ export class Fleet {
     );
   }
 
-  /** With `retains`, the source keeps the messages from before the start. */
+  /** With `retains`, the source keeps the messages from before the start. A move expects the same policy on its destination. */
   async create(retains = false): Promise<void> {
     const { source, far } = this.bed;
     for (const { broker, admin, name } of [far, source]) {
-      const retention = retains &&
-        name === source.name && { retention_policies: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
+      const retention = retains && { retention_policies: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
       await rest(broker, 'PUT', `namespaces/${this.namespace}`, {
         bundles: { numBundles: 1 },
         replication_clusters: [name],
