@@ -3,7 +3,7 @@
 import { earliest } from '../../core/entry/index.js';
 import { type ContinuityFacts, hasCopy, type LastCopy } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
-import { within } from '../../platform/index.js';
+import { after, deferred, orAborted } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
@@ -81,7 +81,11 @@ export class StepBackChecker {
     const { source, clock } = this.context;
     if (source.notes === undefined) return record;
     const write = async () => source.notes?.write(this.segment.segmentId, record, this.record(), isShared);
-    const result = await within(clock, NOTE_MS, write, this.ending).catch(() => 'late');
+    // `within` would create an abort signal, which costs more than a shared note.
+    const late = deferred<'late'>();
+    const cancel = after(clock, NOTE_MS, () => late.resolve('late'));
+    const result = await orAborted(Promise.race([write(), late.promise]), this.ending).catch(() => 'late');
+    cancel();
     const noted = result === 'late' ? earliest(this.record().noted, record.settled) : record.settled;
     return noted === undefined ? record : { ...record, noted };
   }
