@@ -24,7 +24,7 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
   [
     'a backlog without a known cause is no problem',
     'core/health/direction-conditions.ts',
-    'yield* lateness(direction);',
+    'yield* lateness(direction, isMoving);',
     '',
   ],
   [

@@ -9,7 +9,9 @@ const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'runtime/step-backs/check.ts': {
     'a source has gone back in time': 'when.entry',
   },
-  'runtime/step-backs/watched-cursors.ts': { 'a cursor is lost': 'before.some(isLost) || loaded.some(hasLostSession)' },
+  'runtime/step-backs/watched-cursors.ts': {
+    'a cursor is lost': 'before.some(isLost) || [...loaded].some(hasLostSession)',
+  },
   'runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },
   'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
   'adapters/pulsar/state/log.ts': {
