@@ -25,6 +25,7 @@ const CORE = {
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],
   'core/health': ['core/entry', 'core/replication', 'core/convergence'],
+  'core/recovery-point': ['core/entry', 'core/subscriptions', 'core/health'],
 };
 
 /** The entry points of the five modules. They only list names of the core. */

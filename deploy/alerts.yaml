@@ -42,7 +42,7 @@ groups:
       - alert: IsthmusBlocked
         expr: >-
           max by (code, namespace, topic, cluster, remote_cluster)
-          (isthmus_problem{code=~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled"})
+          (isthmus_problem{code=~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled|replicatorStalled|replicatorMissing"})
         for: 5m
         labels: { severity: critical }
         annotations: *problem
@@ -87,7 +87,7 @@ groups:
           (isthmus_problem{severity="critical",
           code!~"messagesLost|topicMissing|entryHeld|segmentStopped|segmentFailed",
           code!~"clusterUnreachable|clusterUnusable|namespaceUnreadable|topicUnusable",
-          code!~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled"})
+          code!~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled|replicatorStalled|replicatorMissing"})
         for: 5m
         labels: { severity: critical }
         annotations: *problem
@@ -109,5 +109,25 @@ groups:
         annotations:
           summary: >-
             If {{ $labels.cluster }} was lost now, {{ $value }} messages of {{ $labels.topic }}
-            would come again for {{ $labels.subscription }} on {{ $labels.remote_cluster }}
+            would be redelivered to {{ $labels.subscription }} on {{ $labels.remote_cluster }}
           runbook: docs/reference/problems.md#isthmusmanyrepeats
+
+      # Set this to your recovery point objective, in seconds.
+      - alert: IsthmusRecoveryPoint
+        expr: max by (topic, subscription, cluster, remote_cluster) (isthmus_subscription_recovery_point_seconds) > 300
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            A failover of {{ $labels.subscription }} to {{ $labels.remote_cluster }} would miss messages of {{ $labels.topic }}
+            that are up to {{ $value | humanizeDuration }} old
+          runbook: docs/reference/problems.md#isthmusrecoverypoint
+
+      - alert: IsthmusFailoverSkips
+        expr: max by (topic, subscription, cluster, remote_cluster) (isthmus_subscription_skips) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            A failover of {{ $labels.subscription }} to {{ $labels.remote_cluster }} would skip {{ $value }} messages of {{ $labels.topic }}
+          runbook: docs/reference/problems.md#isthmusfailoverskips

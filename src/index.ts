@@ -29,6 +29,7 @@ export {
   type Condition,
   type DirectionAudit,
   type DirectionLag,
+  type FailoverEffect,
   type Health,
   PROBLEM_KINDS,
   type Problem,

@@ -1,6 +1,7 @@
 import type { AuditBacklog, TopicLimits } from '../core/comparison/index.js';
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout, Segment } from '../core/layout/index.js';
+import type { ReplicatorSigns } from '../core/recovery-point/index.js';
 import type { Creation, TopicShape } from '../core/topic-creation/index.js';
 import type { AuditedTopic, AuditStore } from './audited-topic.js';
 
@@ -68,5 +69,7 @@ export interface ClassicTopics extends ReplicatedTopics {
   destinations(topic: string): Promise<readonly string[]>;
   /** Undefined if the cluster lacks the topic. */
   limits(topic: string): Promise<TopicLimits | undefined>;
+  /** Undefined if the cluster lacks the partition. */
+  replicatorSigns(topic: string, partition: number): Promise<ReplicatorSigns | undefined>;
   create(topic: string, creation: Creation): Promise<void>;
 }

@@ -34,6 +34,8 @@ export interface SubscriptionCluster {
    * subscription, and rejects if the state of a segment is unknown.
    */
   observe(subscription: string): Promise<ObservedSegments>;
+  /** @internal The backlogs of `observe`, for a cluster on which they alone cost less. */
+  backlogs?(subscription: string): Promise<ReadonlyMap<number, number>>;
   /** Returns a handle that locks the subscription at its first call. Rejects if the topic has no such subscription. */
   lock(subscription: string): Promise<LockedSubscription>;
   /** The stored cursors of the replication from another cluster to this one, by source segment. */

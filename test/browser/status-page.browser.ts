@@ -13,7 +13,7 @@ import {
   type TopicView,
 } from '../../src/cli/status/index.js';
 import { problemOf } from '../../src/core/health/index.js';
-import { HELD, measured, thousandTopics } from '../cli/status-fleet.js';
+import { fiftyClassicTopics, HELD, measured, thousandTopics } from '../cli/status-fleet.js';
 import {
   convergedTopic,
   divergedTopic,
@@ -415,19 +415,38 @@ it('sleeping topics outside of the page are counted, and the filter asks the pro
   expect(complaints).toEqual([]);
 });
 
-it('a classic topic shows how many messages would come again, unless that number is out of date', async () => {
-  const line = { subscription: 'billing', from: 'east', to: 'west', repeats: 12 };
-  const viewOf = (...subscriptions: NonNullable<TopicView['subscriptions']>) =>
-    statusView([{ topic: 'geo/shop/orders', isClassic: true, subscriptions, clusters: [], directions: [] }]);
-  const { page, complaints, tell } = await shown(viewOf(line, { ...line, subscription: 'audit', repeats: 3 }));
-  const text = () => page.locator('#topics').textContent();
-  await expect.poll(text).toContain('15 repeats');
-  const toggle = page.getByRole('button', { name: 'geo/shop/orders' });
-  if ((await toggle.getAttribute('aria-expanded')) === 'false') await toggle.click();
-  await expect.poll(text).toContain('subscription billing: if east was lost now, 12 messages would come again on west');
-  tell(viewOf({ ...line, failure: 'west does not answer' }));
-  await expect.poll(text).toMatch(/repeats unknown.*not up to date: west does not answer/s);
-  tell(viewOf());
-  await expect.poll(text).toContain('no consumers');
+it('classic topics show what a failover would do, the worst first, and nothing about layouts', async () => {
+  const { page, complaints } = await shown(fiftyClassicTopics());
+  const effects = ['Would miss', 'Recovery point', 'Would repeat', 'Would skip'];
+  expect((await page.locator('.tiles dt').allTextContents()).slice(3)).toEqual(effects);
+  expect(await page.locator('.tiles dd').last().textContent()).toBe('≥ 100 unknown for 1 subscription');
+  expect(await page.locator('.list > thead th').allTextContents()).toEqual([
+    'Topic',
+    'State',
+    'Lag',
+    'Backlog',
+    'Active',
+    ...effects,
+  ]);
+  expect((await page.locator('.row .state').allTextContents()).slice(0, 4)).toEqual([
+    'replicatorStalled',
+    'at risk',
+    'not checked',
+    'up to date',
+  ]);
+  await page.locator('[data-toggle="shop/eu/orders-7"]').click();
+  const cells = page.getByRole('region', { name: 'what a failover would do' }).locator('td');
+  expect(await cells.allTextContents()).toEqual(['billing', 'east → west', '~12,400', '1 min 35 s', '3', '0']);
   expect(complaints).toEqual([]);
+});
+
+it('a number of repeats that is out of date is unknown in the table, and the topic says why', async () => {
+  const subscriptions = [
+    { subscription: 'billing', from: 'east', to: 'west', repeats: 12, failure: 'west does not answer' },
+  ];
+  const { page } = await shown(
+    statusView([{ topic: 'geo/shop/orders', isClassic: true, subscriptions, clusters: [], directions: [] }]),
+  );
+  expect(await page.locator('.row').textContent()).toMatch(/at risk.*east(unknown){4}$/);
+  expect(await page.locator('.detail').textContent()).toContain('not up to date: west does not answer');
 });

@@ -5,7 +5,7 @@ import { Cluster } from '../../src/cli/cluster.js';
 import { type Config, parseConfig } from '../../src/cli/config/index.js';
 import { Program } from '../../src/cli/program.js';
 import { switchCommand } from '../../src/cli/switch-command.js';
-import { createSupervisor, type Supervisor } from '../../src/index.js';
+import { type ClassicTopicSettings, createSupervisor, type Supervisor } from '../../src/index.js';
 import { CODECS } from '../world/actors/product.js';
 import type { Broker, BrokerSettings } from '../world/broker/broker.js';
 import { partitionNames } from '../world/broker/disk.js';
@@ -111,7 +111,7 @@ export interface Stage {
   readonly north: Site;
   readonly network: Network;
   /** Starts the program, which follows `billing`. */
-  run(settings?: { readonly active?: string }): Supervisor;
+  run(settings?: ClassicTopicSettings): Supervisor;
   /** Like `run`, with the status and the metrics of the command line. */
   program(log?: string[]): Program;
   /** Runs `isthmus switch` with a file that has only the clusters, or also the setting `active`. */

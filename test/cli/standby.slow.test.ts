@@ -328,7 +328,7 @@ it(
       const metric = () => /^isthmus_subscription_repeats\{(.*)\} (.*)$/m.exec(program.metrics())?.slice(1);
       west.subscribe();
       await wait(20);
-      expect([text(), metric()]).toEqual([expect.stringContaining('no subscription follows yet'), undefined]);
+      expect([text(), metric()]).toEqual([expect.stringContaining('no subscription is synced yet'), undefined]);
 
       east.connect();
       await wait(20);
@@ -336,8 +336,8 @@ it(
       await wait(1);
       east.consume();
       while (metric()?.[1] === '0') await wait(0.5);
-      expect(text()).toMatch(/^no problems; 1 subscription followed\n/);
-      expect(text()).toContain('subscription billing: if east was lost now, 2 messages would come again on west');
+      expect(text()).toMatch(/^no problems; 2 directions: 2 up to date; 1 of 1 subscription synced\n/);
+      expect(text()).toContain('(active: east): a failover to west would miss 0 messages, repeat 2 and skip 0');
       const labels = `topic="${TOPIC}",subscription="billing",cluster="east",remote_cluster="west",namespace="geo/shop"`;
       expect(metric()).toEqual([labels, '2']);
       const table = () => {
@@ -345,11 +345,11 @@ it(
         const topics = status.topics.flatMap((one) => [...'abcdef'].map((topic) => ({ ...one, topic })));
         return statusText({ ...status, topics });
       };
-      expect(table()).toMatch(/^2 repeats .* a$/m);
+      expect(table()).toMatch(/ east +0 +0 s +2 +0 +a$/m);
 
       west.broker.end('killed');
       await wait(30);
-      expect([table(), metric()]).toEqual([expect.stringMatching(/^repeats unknown .* a$/m), [labels, 'Inf']]);
+      expect([table(), metric()]).toEqual([expect.stringMatching(/^at risk .* \? .* a$/m), [labels, 'Inf']]);
       expect(log.filter((line) => line.includes('the subscription billing follows its consumers'))).toHaveLength(1);
     }),
   60_000,

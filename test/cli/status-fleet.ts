@@ -44,3 +44,36 @@ export function thousandTopics(seconds = 0): StatusView {
   const audits = lags.flatMap(({ topic, from, to }) => (topic in changes ? [] : { topic, from, to, ...verified }));
   return { ...view, members: view.members.slice(0, 1), problems: [HELD], lags, audits };
 }
+
+/** Fifty classic topics. The replicator of one stands still, the standby of one is cleared, and one is not measured yet. */
+export function fiftyClassicTopics(): StatusView {
+  const placeOf = (i: number) => ({ topic: `shop/eu/orders-${i}`, from: 'east', to: 'west' });
+  const places = Array.from({ length: 50 }, (_, i) => placeOf(i));
+  const effects = new Map<number, object>([
+    [7, { misses: 12_400, recoveryPointMs: 95_000, isEstimate: true }],
+    [31, { skips: 100 }],
+    [40, { skips: undefined }],
+  ]);
+  const healthy = {
+    subscription: 'billing',
+    from: 'east',
+    to: 'west',
+    misses: 0,
+    recoveryPointMs: 0,
+    repeats: 3,
+    skips: 0,
+  };
+  const rest = { isClassic: true, clusters: [], directions: [] };
+  const cause = "Pulsar's replicator stands still: it is not connected";
+  return {
+    ...statusView(
+      places.map(({ topic }, i) => ({ topic, ...rest, subscriptions: [{ ...healthy, ...effects.get(i) }] })),
+    ),
+    problems: [problemOf({ code: 'replicatorStalled', place: placeOf(7), cause }, nowMs - 70_000)],
+    lags: places.map((place, i) => ({
+      ...place,
+      ...(i === 7 ? { state: 'behind', lagMs: 95_000, backlog: 1_240 } : { state: 'upToDate', lagMs: 0, backlog: 0 }),
+      elsewhere: [],
+    })),
+  };
+}

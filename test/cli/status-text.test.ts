@@ -4,7 +4,7 @@ import { statusDocument, statusOf, statusText } from '../../src/cli/status/index
 import { suggester } from '../../src/cli/suggest.js';
 import { VERSION } from '../../src/cli/version.js';
 import { problemOf } from '../../src/core/health/index.js';
-import { HELD, measured, thousandTopics } from './status-fleet.js';
+import { fiftyClassicTopics, HELD, measured, thousandTopics } from './status-fleet.js';
 import { convergedTopic, divergedTopic, nowMs, statusView } from './status-view.js';
 
 describe('with few topics', () => {
@@ -40,17 +40,24 @@ public/default/orders: the layouts differ on 2 ranges
   eu-central: its layout may not be changed: unauthorized (403)`);
   });
 
-  it('the status shows how many messages would be redelivered after a failover, or why this is unknown', () => {
+  it('the status shows what a failover would miss, repeat and skip, or why this is unknown', () => {
     const directions = { from: 'a', to: 'b' };
     const subscriptions = [
-      { ...directions, subscription: 'billing', repeats: 1_214 },
+      { ...directions, subscription: 'billing', misses: 1, recoveryPointMs: 4_000, repeats: 1_214, skips: 0 },
       { ...directions, subscription: 'audit', failure: 'a: no answer' },
     ];
-    const view = statusView([{ ...divergedTopic('public/default/orders'), subscriptions }]);
+    const view = statusView([
+      {
+        ...divergedTopic('public/default/orders'),
+        subscriptions,
+        listedSubscriptions: ['billing', 'audit', 'nightly'],
+      },
+    ]);
     expect(statusText(statusDocument(view))).toContain(`
-  subscription billing: if a was lost now, 1,214 messages would come again on b (active: a)
-  subscription audit: if a was lost now, an unknown number of messages would come again on b (active: a)
+  subscription billing (active: a): a failover to b would miss 1 message (recovery point 4 s), repeat 1,214 and skip 0
+  subscription audit (active: a): a failover to b would miss an unknown number of messages, repeat an unknown number and skip an unknown number
     not up to date: a: no answer
+  subscription nightly: not synced until its active cluster is known
 `);
   });
 
@@ -93,14 +100,13 @@ describe('with a thousand topics', () => {
     expect(lines[4]).toMatch(
       /: isthmus skip shop\/eu\/orders-777 2 --cluster eu-central --to us-west --config 'my file'$/,
     );
-    expect(lines.slice(8, 14).join('\n')).toBe(`\
-STATE        LAG         BACKLOG  LAYOUTS  VERIFIED UP TO        TOPIC
-entryHeld    1 min 35 s  26,630   differ   -                     shop/eu/orders-777
-behind       55 s        16,240   equal    -                     shop/eu/orders-900
-behind       16 s        862      equal    -                     shop/eu/orders-500
-lag unknown  -           0        equal    -                     shop/eu/orders-300
-up to date   0 s         0        equal    2027-01-15T07:59:30Z  shop/eu/orders-0`);
-    expect(lines.at(-1)).toBe("and 990 more topics. To list everything: isthmus status --all --config 'my file'");
+    expect(lines.slice(8, -1).join('\n')).toBe(`\
+STATE        LAG         BACKLOG  LAYOUTS  TOPIC
+entryHeld    1 min 35 s  26,630   differ   shop/eu/orders-777
+behind       55 s        16,240   equal    shop/eu/orders-900
+behind       16 s        862      equal    shop/eu/orders-500
+lag unknown  -           0        equal    shop/eu/orders-300`);
+    expect(lines.at(-1)).toBe("996 topics up to date. To list everything: isthmus status --all --config 'my file'");
   });
 
   it('the full status has a row for each topic', () => {
@@ -114,4 +120,16 @@ up to date   0 s         0        equal    2027-01-15T07:59:30Z  shop/eu/orders-
     const text = statusText({ ...status, problems: [...stalled, HELD] }, { isShort: true });
     expect(text).toMatch(/^and 998 more problems stalled\n\nshop\/eu\/orders-777 eu-central/m);
   });
+});
+
+it('the short status of classic topics has only their columns, the worst first, and one line for the healthy ones', () => {
+  const parts = statusText(statusDocument(fiftyClassicTopics()), { isShort: true }).split('\n\n');
+  expect(parts[0]).toBe('1 problem, 1 critical; 50 directions: 1 behind, 49 up to date; 48 of 50 subscriptions synced');
+  expect(parts.at(-1)).toBe(`\
+a failover of 50 subscriptions from east to west would miss about 12,400 messages (recovery point 1 min 35 s), repeat 150 and skip an unknown number
+STATE              LAG         BACKLOG  ACTIVE  MISS     RPO         REPEAT  SKIP  TOPIC
+replicatorStalled  1 min 35 s  1,240    east    ~12,400  1 min 35 s  3       0     shop/eu/orders-7
+at risk            0 s         0        east    0        0 s         3       100   shop/eu/orders-31
+not checked        0 s         0        east    0        0 s         3       ?     shop/eu/orders-40
+47 topics up to date. To list everything: isthmus status --all`);
 });

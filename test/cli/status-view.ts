@@ -243,7 +243,16 @@ export const everyMetric = metricsText({
   }),
   obstacles: () => ['cluster d'],
   subscriptions: () => [
-    { topic: 'public/default/orders', subscription: 'billing', from: 'a', to: 'c', repeats: 214 },
+    {
+      topic: 'public/default/orders',
+      subscription: 'billing',
+      from: 'a',
+      to: 'c',
+      repeats: 214,
+      misses: 7,
+      recoveryPointMs: 2_500,
+      skips: 0,
+    },
     { topic: 'public/default/orders', subscription: 'audit', from: 'a', to: 'c', repeats: 3, failure: 'a: no answer' },
   ],
 });

@@ -52,7 +52,7 @@ tests:
               summary: "ofALaterVersion: west"
               runbook: docs/reference/problems.md#ofalaterversion
 
-  - name: after the loss of a cluster, many messages would come again for one of two subscriptions
+  - name: after the loss of a cluster, many messages would be redelivered to one of two subscriptions
     interval: 1m
     input_series:
       - {
@@ -69,5 +69,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, topic: t, subscription: billing, cluster: east, remote_cluster: west }
             exp_annotations:
-              summary: If east was lost now, 20000 messages of t would come again for billing on west
+              summary: If east was lost now, 20000 messages of t would be redelivered to billing on west
               runbook: docs/reference/problems.md#isthmusmanyrepeats
+
+  - name: a failover would miss old messages, and skip others
+    interval: 1m
+    input_series:
+      - series: 'isthmus_subscription_recovery_point_seconds{topic="t",subscription="billing",cluster="east",remote_cluster="west"}'
+        values: "0+60x20"
+      - series: 'isthmus_subscription_skips{topic="t",subscription="billing",cluster="east",remote_cluster="west"}'
+        values: "0 100x20"
+    alert_rule_test:
+      - { alertname: IsthmusRecoveryPoint, eval_time: 5m }
+      - { alertname: IsthmusFailoverSkips, eval_time: 10m }
+      - alertname: IsthmusRecoveryPoint
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: critical, topic: t, subscription: billing, cluster: east, remote_cluster: west }
+            exp_annotations:
+              summary: A failover of billing to west would miss messages of t that are up to 7m 0s old
+              runbook: docs/reference/problems.md#isthmusrecoverypoint
+      - alertname: IsthmusFailoverSkips
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, topic: t, subscription: billing, cluster: east, remote_cluster: west }
+            exp_annotations:
+              summary: A failover of billing to west would skip 100 messages of t
+              runbook: docs/reference/problems.md#isthmusfailoverskips

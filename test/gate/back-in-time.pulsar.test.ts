@@ -178,7 +178,7 @@ describe.concurrent('the destination gets every message once and in order, and t
       return state === 'upToDate' && problems.map(({ code }) => code).join() === 'clusterWentBack';
     };
     await program.until('the step back is healed', isHealed, 120_000);
-    expect((await reportsOf(one)).problems[0]?.cause).toMatch(/^a has gone back in time/);
+    expect((await reportsOf(one)).problems[0]?.cause).toMatch(/^a was restored/);
 
     const consumer = await stage[toOf(one)].java.streamConsumer(`topic://${topicOf(one)}`, CHECK);
     const expected = numbers(0, 70 + one.after);

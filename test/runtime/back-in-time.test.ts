@@ -112,7 +112,7 @@ describe.each(HOSTS)('with dedup by %s and the cursors on cluster %s', (dedup, k
       await made.pass(more === 0 ? 150_000 : 5_000);
       expect(made.copies()).toEqual(numbers(0, 70 + more));
       expect(problemsOf(replicator, made.clock.now())).toEqual([
-        expect.stringMatching(new RegExp(`^clusterWentBack: ${side} has gone back in time.* after 0:19 up to 0:`)),
+        expect.stringMatching(new RegExp(`^clusterWentBack: ${side} was restored.* after 0:19 up to 0:`)),
       ]);
     },
   );
@@ -161,7 +161,7 @@ it('copies that the remote has lost and the source has deleted are a critical pr
   await pass(5_000);
   expect(copies()).toEqual([...numbers(0, 20), ...numbers(40, 31)]);
   const lost =
-    'messagesLost: b has gone back in time and lacks entries of segment 0 after 0:19 up to 0:39, which a has deleted since';
+    'messagesLost: b was restored and lacks entries of segment 0 after 0:19 up to 0:39, which a has deleted since';
   const state = () =>
     lagWithLosses({ topic: 't', from: 'a', to: 'b', state: 'upToDate', elsewhere: [] }, replicator.status()).state;
   expect([problemsOf(replicator, clock.now() + 7 * 86_400_000), state()]).toEqual([[lost], 'behind']);

@@ -81,6 +81,8 @@ function stageOf(brokers: Record<'east' | 'west', Broker>) {
   return {
     ...{ east, west, notices },
     lines: () => supervisor?.status().topics.flatMap(({ subscriptions }) => subscriptions),
+    problems: () => supervisor?.status().problems,
+    direction: () => supervisor?.topic(TOPIC)?.direction('east', 'west'),
     stop: () => supervisor?.stop(),
     async start(settings: Partial<TopicSettings>) {
       const clusters = [east, west].map((site) => supervisedCluster(site.connect(`p${Date.now()}`)));
@@ -304,3 +306,26 @@ story('a setting that is first applied after a switch does not make the new clus
   await east.consume(0);
   expect(west.backlog()).toBe(10);
 });
+
+story(
+  'the status shows what a failover would miss during a pause, and skip after a cleared backlog',
+  { active: 'east' },
+  async (stage) => {
+    const { east, west, lines, direction, problems } = stage;
+    await wait(60);
+    expect(lines()).toMatchObject([{ misses: 0, recoveryPointMs: 0, skips: 0 }]);
+    direction()?.pause();
+    await east.send(7);
+    await wait(45);
+    expect(lines()).toMatchObject([{ misses: 7, skips: 0, isEstimate: true }]);
+    expect(lines()?.[0]?.recoveryPointMs).toBeGreaterThan(45_000);
+    direction()?.resume();
+    await wait(60);
+    west.clear();
+    await wait(90);
+    expect(lines()).toMatchObject([{ misses: 0, skips: 17 }]);
+    expect(problems()).toMatchObject([
+      { code: 'failoverAtRisk', cause: expect.stringContaining('skip about 17 messages') },
+    ]);
+  },
+);

@@ -7,6 +7,7 @@ import { describeTopic } from '../../adapters/pulsar/cluster/index.js';
 import {
   type DirectionAudit,
   type DirectionLag,
+  type FailoverEffect,
   type Health,
   type LossFacts,
   listedAmong,
@@ -67,7 +68,7 @@ export interface DirectionView {
 }
 
 /** The failover status of a subscription that applications consume on the cluster `from`. */
-export interface SubscriptionLine {
+export interface SubscriptionLine extends FailoverEffect {
   readonly subscription: string;
   /** The active cluster. */
   readonly from: string;
@@ -86,6 +87,7 @@ export interface TopicView {
   readonly isAsleep?: boolean;
   readonly isClassic?: boolean;
   readonly move?: MoveStatus;
+  readonly listedSubscriptions?: readonly string[];
   readonly subscriptions?: readonly SubscriptionLine[];
   readonly clusters: readonly ClusterView[];
   readonly directions: readonly DirectionView[];
@@ -153,12 +155,14 @@ export interface TopicLine {
   readonly topic: string;
   /** True while the topic sleeps. `clusters` and `directions` are empty then, and `lags` has its directions. */
   readonly isAsleep?: boolean;
-  /** True for a topic that Pulsar's own replicator copies. `clusters` and `directions` are empty then. */
+  /** True for a topic that Pulsar's own replicator copies. `clusters` and `directions` are empty then, and `lags` has its directions. */
   readonly isClassic?: boolean;
   /** Present if the topic is moved. `convergence` then describes the move, and `clusters` is empty. */
   readonly move?: MoveLine;
   /** The subscriptions that are kept ready for a failover. */
   readonly subscriptions: readonly SubscriptionLine[];
+  /** The setting `subscriptions` of a scalable topic. A name is not in `subscriptions` until its active cluster is known. */
+  readonly listedSubscriptions?: readonly string[];
   /** Whether the layouts are equal. If they are not, `ranges` covers all hashes. */
   readonly convergence: Convergence;
   readonly clusters: readonly ClusterLine[];
@@ -251,7 +255,7 @@ const CLASSIC: Convergence = { state: 'unknown', reason: CLASSIC_TEXT };
 const ASLEEP: Convergence = { state: 'unknown', reason: 'asleep' };
 
 function topicLine(
-  { topic, isAsleep, isClassic, move, subscriptions = [], clusters, directions }: TopicView,
+  { topic, isAsleep, isClassic, move, subscriptions = [], listedSubscriptions, clusters, directions }: TopicView,
   process: string,
   suggest: Suggest,
 ): TopicLine {
@@ -260,6 +264,7 @@ function topicLine(
   return {
     topic,
     subscriptions,
+    ...(listedSubscriptions && { listedSubscriptions }),
     ...(move && { move: { as: move.as, stage: stageOf(move), ...(move.group && { group: move.group }) } }),
     convergence: move ? { state: 'unknown', reason: moveText(move) } : compareLayouts(...clusters),
     clusters: clusters.map((cluster) => clusterLine(cluster, process)),
@@ -325,7 +330,7 @@ function peerNotes({ cluster, condition, mismatches, leftOut, wentBack, lastErro
     ...(leftOut ? [`the boundaries of ${cluster} exceed the limit of this cluster and are ignored`] : []),
     ...(wentBack
       ? [
-          `the layout of ${cluster} went back to an earlier epoch and is ignored for five minutes, unless its epoch is higher again`,
+          `the layout of ${cluster} was restored to an earlier epoch and is ignored for five minutes, unless its epoch is higher again`,
         ]
       : []),
     ...mismatches.map(

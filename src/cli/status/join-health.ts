@@ -20,8 +20,9 @@ export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[
   const audits = all.flatMap(({ audits = [] }) => audits);
   audits.sort((a, b) => (b.verifiedUpToMs ?? 0) - (a.verifiedUpToMs ?? 0));
   const lags = joinLags(joined, all);
+  const classic = new Set(joined.topics.flatMap(({ topic, isClassic }) => (isClassic ? topic : [])));
   return {
-    ...joinTotals(all, lags.length),
+    ...joinTotals(all, lags.filter(({ topic }) => !classic.has(topic)).length),
     problems: [...grouped(reported, problemKey).map(([first]) => first), ...silent(joined, all)].sort(compareProblems),
     lags,
     ...joinCatchUps(all),

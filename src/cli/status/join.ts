@@ -1,5 +1,5 @@
 /** Merges the status documents of several isthmus processes into one. */
-import { type Problem, pairKey } from '../../core/health/index.js';
+import { type Problem, pairKey, withRecoveryPoints } from '../../core/health/index.js';
 import type { ReplicatorCounters } from '../../core/index.js';
 import { matches, namespaceOf } from '../../core/selection/index.js';
 import { type ClusterLine, type DirectionLine, lagOf, type StatusDocument, type TopicLine } from './document.js';
@@ -33,7 +33,8 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
       return { where, what: `${what}${some}`, remedy, ...(same.some((one) => one.isProblem) && { isProblem: true }) };
     }),
   };
-  return { ...joined, ...joinHealth(joined, all) };
+  const health = joinHealth(joined, all);
+  return { ...joined, ...health, topics: withRecoveryPoints(joined.topics, health?.lags ?? []) };
 }
 
 /** The status of one topic, or of those that a function selects. Undefined if the program has none of them. */
@@ -89,7 +90,10 @@ function joinTopic(same: Group<TopicLine>): TopicLine {
   );
   return {
     ...(same.find(({ move, isAsleep }) => !isAsleep && move?.stage !== 'unknown') ?? same[0]),
-    subscriptions: subscriptions.map((lines) => lines.find(({ failure }) => failure !== undefined) ?? lines[0]),
+    subscriptions: subscriptions.map((lines) => ({
+      ...lines.find(({ misses }) => misses !== undefined),
+      ...(lines.find(({ failure }) => failure !== undefined) ?? lines[0]),
+    })),
     clusters: clusters.map(joinCluster),
     directions: directions.map(joinDirection),
   };

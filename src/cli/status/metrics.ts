@@ -34,7 +34,22 @@ const PROGRAM_METRICS = {
   'subscription.repeats': [
     'gauge',
     '{message}',
-    'Messages that would come again on remote_cluster if cluster was lost now. Infinite while the number is not known.',
+    'Messages that a failover from cluster to remote_cluster would redeliver. Infinite while the number is not known.',
+  ],
+  'subscription.misses': [
+    'gauge',
+    '{message}',
+    'Unacknowledged messages of cluster that remote_cluster does not have. Absent while the number is not known.',
+  ],
+  'subscription.recovery_point': [
+    'gauge',
+    's',
+    'The age of the oldest message that a failover would miss, or 0. Absent while it is not known.',
+  ],
+  'subscription.skips': [
+    'gauge',
+    '{message}',
+    'Unacknowledged messages of cluster that are acknowledged on remote_cluster. Absent while the number is not known.',
   ],
 } as const;
 
@@ -58,10 +73,14 @@ export function metricsText(observed: ObservedProgram): () => string {
   observeMetrics(meter, PROGRAM_METRICS, (observe) => {
     observe('version', 1, { version: VERSION });
     for (const where of observed.obstacles?.() ?? []) observe('obstacles', 1, { where });
-    for (const { topic, subscription, from, to, repeats, failure } of observed.subscriptions?.() ?? []) {
+    for (const line of observed.subscriptions?.() ?? []) {
+      const { topic, subscription, from, to, misses, recoveryPointMs, repeats, skips, failure } = line;
       const count = failure === undefined ? repeats : undefined;
       const attributes = { topic, subscription, cluster: from, remote_cluster: to };
       observe('subscription.repeats', count ?? Number.POSITIVE_INFINITY, attributes);
+      if (misses !== undefined) observe('subscription.misses', misses, attributes);
+      if (recoveryPointMs !== undefined) observe('subscription.recovery_point', recoveryPointMs / 1_000, attributes);
+      if (skips !== undefined) observe('subscription.skips', skips, attributes);
     }
   });
   return () => meter.text();

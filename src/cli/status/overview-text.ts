@@ -1,16 +1,19 @@
 /** The parts of the status text that stay readable with thousands of topics: the problems, a summary, and a table. */
 import { type DirectionAudit, type DirectionLag, type Problem, problemPlaceText } from '../../core/health/index.js';
 import type { Suggest } from '../suggest.js';
-import type { StatusDocument, TopicLine } from './document.js';
+import type { StatusDocument, SubscriptionLine, TopicLine } from './document.js';
+import { failoverCells, isMeasured, unsyncedOf } from './failover-text.js';
 import { grouped } from './grouped.js';
 import { remedyText } from './remedy.js';
-import { duration, plural } from './words.js';
+import { duration, plural, timeText } from './words.js';
 
 /** The limits of a short status. They keep its first problem on the screen. */
 const SHORT = { problemsOfCode: 2, rows: 10 };
 
 const STATE_WORDS = { behind: 'behind', unknown: 'lag unknown', upToDate: 'up to date' } as const;
 const STATES = ['behind', 'unknown', 'upToDate'] as const;
+/** The states of a topic without a problem, the worst first. */
+const VERDICTS = ['behind', 'at risk', 'lag unknown', 'not checked', 'up to date'] as const;
 
 export function summaryLine({ problems, lags = [], topics, totals }: StatusDocument): string {
   if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
@@ -23,9 +26,15 @@ export function summaryLine({ problems, lags = [], topics, totals }: StatusDocum
   });
   const found = problems.length === 0 ? 'no problems' : `${plural(problems.length, 'problem')}, ${critical} critical`;
   const directions = `${plural(all, 'direction')}${all === 0 ? '' : `: ${counts.join(', ')}`}`;
-  const { length } = topics.flatMap(({ isClassic, subscriptions }) => (isClassic ? subscriptions : []));
-  if (length === 0) return `${found}; ${directions}`;
-  return `${found}; ${all === 0 ? '' : `${directions}; `}${plural(length, 'subscription')} followed`;
+  const lines = topics.flatMap(({ subscriptions }) => subscriptions);
+  const listed = lines.length + topics.flatMap(unsyncedOf).length;
+  if (listed === 0) return `${found}; ${directions}`;
+  const synced = lines.filter((line) => !isAtRisk(line) && isMeasured(line)).length.toLocaleString('en-US');
+  return `${found}; ${directions}; ${synced} of ${plural(listed, 'subscription')} synced`;
+}
+
+function isAtRisk({ failure, skips = 0 }: SubscriptionLine): boolean {
+  return failure !== undefined || skips > 0;
 }
 
 /** The problems in the order of the document, and the obstacles that are no problems yet. */
@@ -73,7 +82,7 @@ export function topicRows({ topics, problems = [], lags = [], audits = [] }: Sta
     audits: auditsOf.get(topic) ?? [],
   });
   const others = [...new Set([...topics, ...lags, ...audits].map(own))].filter((topic) => !troubled.has(topic));
-  const rank = (row: TopicRow) => STATES.indexOf(stateOf(row));
+  const rank = (row: TopicRow) => VERDICTS.indexOf(verdictOf(row));
   const behindMs = (row: TopicRow) => (stateOf(row) === 'behind' ? (longestLagMs(row) ?? 0) : 0);
   return [
     ...[...troubled.keys()].flatMap((topic) => (topic === undefined ? [] : rowOf(topic))),
@@ -88,6 +97,18 @@ function stateOf({ lags }: TopicRow): DirectionLag['state'] {
   return STATES.find((state) => lags.some((lag) => lag.state === state)) ?? 'unknown';
 }
 
+/** A topic is up to date only if its directions, subscriptions and audits all have their figures. */
+function verdictOf(row: TopicRow): (typeof VERDICTS)[number] {
+  const { subscriptions = [] } = row.line ?? {};
+  const state = stateOf(row);
+  if (state !== 'behind' && subscriptions.some(isAtRisk)) return 'at risk';
+  const isAudited = row.audits.every(
+    ({ verifiedUpToMs, failure }) => verifiedUpToMs !== undefined && failure === undefined,
+  );
+  const isSynced = subscriptions.every(isMeasured) && unsyncedOf(row.line).length === 0;
+  return state === 'upToDate' && !(isAudited && isSynced) ? 'not checked' : STATE_WORDS[state];
+}
+
 function longestLagMs(row: TopicRow): number | undefined {
   const longest = Math.max(0, ...row.lags.map(({ lagMs = 0 }) => lagMs));
   return longest > 0 || stateOf(row) === 'upToDate' ? longest : undefined;
@@ -97,44 +118,71 @@ function longestLagMs(row: TopicRow): number | undefined {
 export function verifiedText(audits: readonly DirectionAudit[]): string {
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
-  return earliestMs === 0 ? 'not yet' : `${new Date(earliestMs).toISOString().slice(0, 19)}Z`;
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs);
 }
 
 const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asleep: 'asleep' } as const;
 
-/** Like the metric, it does not show a number that is out of date. */
-function repeatsText({ subscriptions }: TopicLine): string {
-  if (subscriptions.length === 0) return 'no consumers';
-  const sum = subscriptions.reduce((all, one) => all + (one.failure ? Number.NaN : (one.repeats ?? Number.NaN)), 0);
-  const active = [...new Set(subscriptions.map(({ from }) => from))].sort().join(', ');
-  return `${Number.isNaN(sum) ? 'repeats unknown' : plural(sum, 'repeat')} (active: ${active})`;
-}
+/** The name comes last, so that a long one does not widen the other rows. */
+const COLUMNS = [
+  'STATE',
+  'LAG',
+  'BACKLOG',
+  'ACTIVE',
+  'MISS',
+  'RPO',
+  'REPEAT',
+  'SKIP',
+  'LAYOUTS',
+  'VERIFIED UP TO',
+  'TOPIC',
+];
 
-function cellsOf(row: TopicRow): readonly string[] {
+/** Lacks the cells that do not apply to the topic. */
+function cellsOf(row: TopicRow): Readonly<Record<string, string>> {
   const { topic, line, problem, lags, audits } = row;
   const lagMs = longestLagMs(row);
   const backlogs = lags.flatMap(({ backlog }) => backlog ?? []);
-  return [
-    problem?.code ?? (line?.isClassic ? repeatsText(line) : STATE_WORDS[stateOf(row)]),
-    lagMs === undefined ? '-' : duration(lagMs),
-    backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
-    line?.move
-      ? `move: ${line.move.stage}`
-      : LAYOUT_WORDS[line?.isAsleep ? 'asleep' : (line?.convergence.state ?? 'unknown')],
-    audits.length === 0 ? '-' : verifiedText(audits),
-    topic,
-  ];
+  const layouts = LAYOUT_WORDS[line?.isAsleep ? 'asleep' : (line?.convergence.state ?? 'unknown')];
+  return {
+    STATE: problem?.code ?? verdictOf(row),
+    LAG: lagMs === undefined ? '-' : duration(lagMs),
+    BACKLOG: backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
+    ...failoverCells(line?.subscriptions ?? []),
+    ...(line && !line.isClassic && { LAYOUTS: line.move ? `move: ${line.move.stage}` : layouts }),
+    ...(audits.length > 0 && { 'VERIFIED UP TO': verifiedText(audits) }),
+    TOPIC: topic,
+  };
 }
 
-/** The name comes last, so that a long one does not widen the other rows. */
-export function* tableLines(rows: readonly TopicRow[], suggest: Suggest, isShort: boolean, all = 0): Iterable<string> {
-  const head = ['STATE', 'LAG', 'BACKLOG', 'LAYOUTS', 'VERIFIED UP TO', 'TOPIC'];
-  const shown = isShort ? rows.slice(0, SHORT.rows) : rows;
-  const table = [head, ...shown.map(cellsOf)];
+/** A short table that has no room for all topics gives the healthy ones a single line. */
+export function* tableLines(
+  rows: readonly TopicRow[],
+  suggest: Suggest,
+  isShort: boolean,
+  totals?: StatusDocument['totals'],
+): Iterable<string> {
+  const all = Math.max(rows.length, (totals?.topics ?? 0) + rows.filter(({ line }) => line?.isClassic).length);
+  if (!isShort || all <= SHORT.rows) return yield* aligned(rows);
+  const notable = rows.filter((row) => row.problem !== undefined || row.line?.move || verdictOf(row) !== 'up to date');
+  const shown = notable.slice(0, SHORT.rows);
+  yield* aligned(shown);
+  const healthy = (totals?.unlisted.unknown ? rows.length : all) - notable.length;
+  const others = all - shown.length - healthy;
+  const counts = [
+    ...(others > 0 ? [`${plural(others, 'more topic')} not shown`] : []),
+    ...(healthy > 0 ? [`${plural(healthy, 'topic')} up to date`] : []),
+  ];
+  yield `${counts.join(', and ')}. To list everything: ${suggest(['status', '--all'])}`;
+}
+
+function* aligned(rows: readonly TopicRow[]): Iterable<string> {
+  if (rows.length === 0) return;
+  const named = rows.map(cellsOf);
+  const head = COLUMNS.filter((name) => named.some((cells) => name in cells));
+  const table = [head, ...named.map((cells) => head.map((name) => cells[name] ?? '-'))];
   const widths = head.map((_, i) => table.reduce((width, cells) => Math.max(width, cells[i]?.length ?? 0), 0));
   for (const cells of table) {
     yield cells.map((cell, i) => (i < head.length - 1 ? cell.padEnd(widths[i] ?? 0) : cell)).join('  ');
   }
-  const more = isShort ? Math.max(all, rows.length) - shown.length : 0;
-  if (more > 0) yield `and ${plural(more, 'more topic')}. To list everything: ${suggest(['status', '--all'])}`;
 }

@@ -57,7 +57,7 @@ export class Progress {
   }
 }
 
-function progressText({ topics: all, problems = [], totals }: StatusDocument, perSecond: number): string {
+function progressText({ topics: all, problems = [], lags = [], totals }: StatusDocument, perSecond: number): string {
   const topics = all.filter(({ isClassic }) => !isClassic);
   const followed = sum(all.map(({ isClassic, subscriptions }) => (isClassic ? subscriptions.length : 0)));
   const directions = topics.flatMap((topic) => topic.directions);
@@ -67,16 +67,18 @@ function progressText({ topics: all, problems = [], totals }: StatusDocument, pe
   const rebatched = sum(directions.map(({ counters }) => counters.rebatchedEntries));
   const backlog = sum(directions.map((direction) => direction.backlog ?? 0));
   const [worst] = problems;
+  const isAllClassic = topics.length === 0 && all.length > 0;
+  const upToDate = lags.filter(({ state }) => state === 'upToDate').length;
   return [
     ...(worst ? [`${plural(problems.length, 'problem')}: ${worst.code} ${problemPlaceText(worst.place)}`.trim()] : []),
-    ...(moved + followed > 0 && moved === topics.length
+    ...(all.length > 0 && moved === topics.length
       ? []
       : [`${converged} of ${plural(topics.length - moved, totals ? 'awake topic' : 'topic')} converged`]),
     ...(moved > 0 ? [plural(moved, 'move')] : []),
-    ...(followed > 0 ? [`${plural(followed, 'subscription')} followed`] : []),
-    `${Math.round(perSecond)} entries/s`,
-    `${verbatim} verbatim, ${rebatched} re-batched`,
-    `backlog ${backlog}`,
+    ...(followed > 0 ? [`${plural(followed, 'subscription')} synced`] : []),
+    ...(isAllClassic
+      ? [`${upToDate} of ${plural(lags.length, 'direction')} up to date`]
+      : [`${Math.round(perSecond)} entries/s`, `${verbatim} verbatim, ${rebatched} re-batched`, `backlog ${backlog}`]),
   ].join(' · ');
 }
 

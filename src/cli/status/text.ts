@@ -3,10 +3,11 @@ import type { DirectionLag } from '../../core/health/index.js';
 import { type Suggest, suggester } from '../suggest.js';
 import { catchUpLines } from './catch-up.js';
 import type { Convergence } from './compare.js';
-import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument, SubscriptionLine } from './document.js';
+import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument } from './document.js';
+import { failoverLines, subscriptionLines, unsyncedOf } from './failover-text.js';
 import { grouped } from './grouped.js';
 import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
-import { CLASSIC_TEXT, duration, plural, printable } from './words.js';
+import { CLASSIC_TEXT, duration, plural, printable, timeText } from './words.js';
 
 /** More topics than this are shown as a table. */
 const MAX_PARAGRAPHS = 5;
@@ -35,7 +36,11 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
     }),
     ...(rows.length === 0 ? ['no topic is replicated yet'] : []),
     ...(rows.length > MAX_PARAGRAPHS
-      ? ['', ...tableLines(rows, suggest, isShort, status.totals?.topics)]
+      ? [
+          '',
+          ...failoverLines(status.topics.flatMap(({ subscriptions }) => subscriptions)),
+          ...tableLines(rows, suggest, isShort, status.totals),
+        ]
       : rows.flatMap((row) => ['', ...topicLines(row, isDetailed)])),
   ]
     .map(printable)
@@ -51,16 +56,20 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
   for (const pair of pairs) {
     const isHere = (one: Pair) => arrowOf(one) === pair;
     const [direction, audit] = [directions.find(isHere), audits.find(isHere)];
-    yield `  ${pair.padEnd(width)}  ${progressText(direction, lags.find(isHere))}`;
+    const lag = lags.find(isHere);
+    yield `  ${pair.padEnd(width)}  ${progressText(line?.isClassic ? { state: 'running' } : direction, lag)}`;
+    if (lag?.state === 'unknown' && lag.completeBeforeMs !== undefined)
+      yield `    replicated up to: ${timeText(lag.completeBeforeMs)}`;
     if (direction?.failure !== undefined) yield `    does not continue: ${direction.failure}`;
     if (audit !== undefined) yield `    verified up to: ${verifiedText([audit])}`;
     for (const segment of direction?.segments ?? []) if (isDetailed || isBusy(segment)) yield* segmentLines(segment);
   }
   for (const audit of audits.filter((one) => !pairs.includes(arrowOf(one))))
     yield `  ${arrowOf(audit)}  verified up to: ${verifiedText([audit])}`;
-  if (line?.isClassic && subscriptions.length === 0)
-    yield '  no subscription follows yet: that begins when its active cluster is known, and the standby has the topic';
+  if (line?.isClassic && subscriptions.length + audits.length === 0)
+    yield '  no subscription is synced yet: that begins when its active cluster is known, and the standby has the topic';
   for (const subscription of subscriptions) yield* subscriptionLines(subscription);
+  for (const name of unsyncedOf(line)) yield `  subscription ${name}: not synced until its active cluster is known`;
   for (const cluster of clusters) yield* clusterLines(cluster, isDetailed);
 }
 
@@ -78,7 +87,10 @@ function layoutsText(convergence: Convergence, isMoved: boolean): string {
 }
 
 /** Only a measured lag shows that a direction is up to date. Processes of earlier releases do not measure it. */
-function progressText(direction: DirectionLine | undefined, lag: DirectionLag | undefined): string {
+function progressText(
+  direction: Pick<DirectionLine, 'state' | 'lagMs' | 'backlog'> | undefined,
+  lag: DirectionLag | undefined,
+): string {
   const { state = 'not started' } = direction ?? {};
   const { lagMs = 0 } = lag ?? direction ?? {};
   const backlog = lag?.backlog ?? direction?.backlog;
@@ -91,12 +103,6 @@ function progressText(direction: DirectionLine | undefined, lag: DirectionLag | 
       : [lag?.state === 'upToDate' ? 'up to date' : lagMs === 0 ? 'lag unknown' : behind]),
     backlog === undefined ? 'backlog unknown' : `${plural(backlog, 'entry', 'entries')} left`,
   ].join(', ');
-}
-
-function* subscriptionLines({ subscription, from, to, repeats, failure }: SubscriptionLine): Iterable<string> {
-  const count = repeats === undefined ? 'an unknown number of messages' : plural(repeats, 'message');
-  yield `  subscription ${subscription}: if ${from} was lost now, ${count} would come again on ${to} (active: ${from})`;
-  if (failure !== undefined) yield `    not up to date: ${failure}`;
 }
 
 function isBusy({ state, process, needsOperator, backlog = 0, lagMs = 0 }: DirectionSegment): boolean {

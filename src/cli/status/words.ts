@@ -9,9 +9,13 @@ export function duration(ms: number): string {
   return `${Math.floor(seconds / 3_600)} h ${Math.floor((seconds % 3_600) / 60)} min`;
 }
 
+export function timeText(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 19)}Z`;
+}
+
 /** Removes control characters except line breaks, because they could move the cursor of the terminal. */
 export function printable(text: string): string {
   return text.replace(/[^\P{Cc}\n]+/gu, ' ');
 }
 
-export const CLASSIC_TEXT = 'Pulsar replicates it';
+export const CLASSIC_TEXT = 'classic topic';

@@ -22,6 +22,8 @@ export interface PeerStatus {
   readonly ackedEpoch?: number;
   /** The time since the last message from the peer, in milliseconds. */
   readonly ageMs?: number;
+  /** For how long the controller has waited for the first message from the peer. Present while it is `unheard`. */
+  readonly unheardMs?: number;
   /** Duration of the peer's current or most recent divergence from this cluster. Absent if it has never diverged. */
   readonly lagMs?: number;
   readonly mismatches: readonly CapMismatch[];
@@ -68,6 +70,7 @@ export function controllerStatus(state: ControllerState, nowMs: number): Control
       missing: peer === undefined ? [] : compareRanges(own, joinShapes(own, peer.shape)).diverged,
       ...(ackedEpoch === undefined ? {} : { ackedEpoch }),
       ...(heardAtMs === undefined ? {} : { ageMs: nowMs - heardAtMs }),
+      ...(unsupported || peer !== undefined ? {} : { unheardMs: nowMs - record.sinceMs }),
       ...(lagMs === undefined ? {} : { lagMs }),
       mismatches: mismatches.filter((mismatch) => mismatch.cluster === cluster),
       leftOut: record.leftOut,

@@ -32,8 +32,8 @@ const EFFECT = { afterMs: 60_000, isEffect: true };
  */
 export const PROBLEM_KINDS = Object.freeze({
   /**
-   * The destination lacks entries that the source has deleted: before they were replicated, or before the destination went back in
-   * time. Replication has continued after them. The problem lasts until an operator accepts it.
+   * The destination lacks entries that the source has deleted: before they were replicated, or before the destination was
+   * restored. Replication has continued after them. The problem lasts until an operator accepts it.
    * Do: Raise the time to live, quota or expiry that the cause names, so that the backlog survives the longest outage that you
    * expect. Applications have to send the missing messages again. Then run `isthmus accept-loss TOPIC`.
    */
@@ -41,7 +41,7 @@ export const PROBLEM_KINDS = Object.freeze({
     'remove the limit that deletes the backlog, and look for the missing messages. Then accept the loss',
   ),
   /**
-   * The continuous audit has found messages that are missing, doubled, changed or out of order on the destination.
+   * The continuous audit has found messages that are missing, duplicated, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones. For a topic that
    * Pulsar replicates itself, the source keeps them until then, or until `isthmus accept-loss TOPIC` gives them up.
    */
@@ -49,11 +49,11 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * A later version of isthmus has written a record or a status that this process cannot read. Only the direction of that record
    * stops.
-   * Do: Upgrade this process. After a rollback, `isthmus reset TOPIC` deletes the record, which may repeat messages.
+   * Do: Upgrade this process. After a rollback, `isthmus reset TOPIC` deletes the record, which may create duplicates.
    */
   newerVersion: critical('upgrade this process to the version that wrote the record'),
-  /** A record of the direction in the state topic is damaged. Do: Run `isthmus reset TOPIC`. Messages may be repeated. */
-  recordUnreadable: critical('delete the record, which may repeat messages', CAUSE),
+  /** A record of the direction in the state topic is damaged. Do: Run `isthmus reset TOPIC`. That may create duplicates. */
+  recordUnreadable: critical('delete the record, which may create duplicates', CAUSE),
   /**
    * `adminUrls` and `serviceUrls` lead to different clusters, or two configured names lead to one.
    * Do: Correct the URLs, and restart the program.
@@ -75,9 +75,9 @@ export const PROBLEM_KINDS = Object.freeze({
   }),
   /**
    * The policies or the topics of a namespace cannot be read. New topics there are not found.
-   * Do: Grant the rights that the remedy names, or repair the cluster.
+   * Do: Grant the permissions that the remedy names, or repair the cluster.
    */
-  namespaceUnreadable: critical('grant the rights on the namespace, or repair the cluster'),
+  namespaceUnreadable: critical('grant the permissions on the namespace, or repair the cluster'),
   /**
    * The program is to create a topic on a cluster, and cannot do it. In `check`, it is only advice if the program will create it.
    * Do: Look up the reason with which the cause begins.
@@ -115,7 +115,26 @@ export const PROBLEM_KINDS = Object.freeze({
    * A topic of `classicTopics` is missing on a destination, has other partitions there, or cannot be compared. Pulsar's own
    * replicator may not copy it. Do: Look up the reason with which the cause begins.
    */
-  classicTopicDiffers: critical('give the topic the same partitions on all clusters', { afterMs: 20_000 }),
+  classicTopicDiffers: critical('give the topic the same partitions on all clusters', {
+    afterMs: 30_000,
+    isEffect: true,
+  }),
+  /**
+   * Pulsar has no replicator for a classic topic, although its policy names the destination or the topic was replicated before.
+   * New messages do not reach the destination, and a new replicator does not send them later.
+   * Do: Put the destination into the replication policy of the namespace or the topic, or unload the topic if it is there. Then run
+   * `isthmus verify TOPIC --repair`. If the change was intended, see [one-way setups](../operating/recovery-point.md#one-way-setups).
+   */
+  replicatorMissing: critical(
+    'put the destination into the replication policy, or unload the topic if it is there. Then send the missing messages',
+    { afterMs: 30_000, isCause: true },
+  ),
+  /**
+   * Pulsar's replicator of a classic topic has a backlog, and has sent nothing for about a minute.
+   * Do: The cause says whether it is connected, and names a full quota, a missing topic or an open transaction. Other errors are only
+   * in the log of the source's broker. If it does not continue when the cause is removed, unload the topic on the source.
+   */
+  replicatorStalled: critical("look into the log of the source's broker, and unload the topic there", FAILING),
   /**
    * Only `check` reports it. It could not read something that it should cover. That is only advice if the credentials may not read
    * policies, because isthmus works without that permission.
@@ -182,15 +201,15 @@ export const PROBLEM_KINDS = Object.freeze({
    * The source has deleted a ledger or a segment that isthmus had not read, and something can have removed messages from it: a
    * limit, the loss of the subscription, or a restore of the destination. The problem names that cause, or says that the limits
    * cannot be read. It lasts until an operator accepts it.
-   * Do: Raise the limit that the problem names, or give isthmus the right to read the limits. Let applications send the messages
+   * Do: Raise the limit that the problem names, or give isthmus the permission to read the limits. Let applications send the messages
    * of that time again, if they need them; `verify` cannot compare what the source has deleted. Then run
    * `isthmus accept-loss TOPIC`, which also takes a pattern or `--all`.
    */
   messagesMaybeLost: warning('remove the cause, and look for missing messages. Then accept the report'),
   /**
-   * A cluster has forgotten entries that it had confirmed, as after a restored backup or a failover to a replica that lags.
+   * A cluster has lost entries that it had confirmed, as after a restore from a backup or a failover to a replica that lags.
    * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it.
-   * Do: If the source has gone back, the destination keeps messages that the source lacks; isthmus does not send them back. Decide
+   * Do: If the source was restored, the destination keeps messages that the source lacks; isthmus does not send them back. Decide
    * whether applications need them. Then run `isthmus accept-loss TOPIC`.
    */
   clusterWentBack: warning('replication heals this by itself. To close the report, accept it'),
@@ -210,7 +229,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * Do: Add the named direction, unless you want it that way.
    */
   directionMissing: warning('add the direction to the configuration'),
-  /** A pattern selects no topic, or is written as a regular expression. */
+  /** A pattern selects no topic, or is written as a regular expression. Under `classicTopics`, only replicated topics count. */
   patternEmpty: warning('correct the pattern: * stands for any text without a slash'),
   /** Only `check` reports it. A setting of the brokers, or a `hash` that does not fit the keys, can affect a move. */
   moveAtRisk: warning('remove the cause before the cut-over, or accept its effect'),
@@ -231,7 +250,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * The oldest message that the destination lacks is more than a minute old. If more than three topics catch up between two clusters,
    * they are one problem, without a topic.
    * Do: The cause says what the segment waits for. In a catch-up, `isthmus status` shows the time that remains, and what limits the
-   * rate. More processes help only if that is the CPU.
+   * rate. More processes help only if that is the CPU. For a classic topic, look at the dispatch rate of Pulsar's replicator.
    */
   lagging: warning('remove the cause, or wait if the status shows a catch-up whose backlog shrinks', {
     ...EFFECT,
@@ -272,13 +291,13 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
   /**
-   * For a minute, a subscription under `subscriptions` could not be prepared for the loss of its cluster. A failover would
-   * repeat more messages, or skip some if the cause says so.
-   * Do: Check that all clusters of the topic answer, and that only one has consumers. Replicate a scalable topic in both directions.
-   * If a failover would skip messages, `isthmus switch --dry-run` counts them. Rewind the standby's subscription, or let the
-   * consumers acknowledge them.
+   * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
+   * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.
+   * Do: Follow the remedy in the status. All clusters of the topic must answer, and only one may have consumers. A scalable topic must
+   * be replicated in both directions; a classic topic need not. For skipped messages, rewind the standby's subscription. For missing
+   * ones, run `isthmus verify TOPIC --repair`. Both also end when the consumers have processed those messages.
    */
-  failoverAtRisk: warning('check that all clusters answer, and replicate a scalable topic in both directions', EFFECT),
+  failoverAtRisk: warning('check that all clusters of the topic answer, and that only one has consumers', EFFECT),
   /**
    * For a minute, a process has replicated a direction although its `nearCluster` is not the source, so that entries cross a
    * link twice. Nothing is lost, but the traffic between regions is higher than necessary.

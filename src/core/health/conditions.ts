@@ -1,6 +1,7 @@
 import { catchUpConditions, pairKey } from './catch-up.js';
 import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
+import { failoverConditions } from './failover.js';
 import { conditionOfObstacle } from './findings.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionAudit } from './types.js';
@@ -48,21 +49,18 @@ export function* auditConditions(
 }
 
 function* topicConditions(facts: TopicFacts): Iterable<Condition> {
-  const { topic, clusters, subscriptions, audits = [], notKept = [], missingDirections = [] } = facts;
+  const { topic, clusters, audits = [], notKept = [], missingDirections = [] } = facts;
   for (const { cluster, controller } of clusters) {
     const { changeError, peers = [] } = controller ?? {};
     if (changeError !== undefined) yield { code: 'layoutRefused', place: { topic, cluster }, cause: changeError };
-    for (const { cluster: peer, ageMs = 0, lastError } of peers) {
+    for (const { cluster: peer, unheardMs = 0, ageMs = unheardMs, lastError } of peers) {
       if (ageMs <= LAYOUT_UNKNOWN_MS) continue;
       const cause = `${cluster} has not received the layout of ${peer} for more than 5 minutes`;
       const place = { topic, from: peer, to: cluster };
       yield { code: 'layoutUnknown', place, cause: lastError === undefined ? cause : `${cause}: ${lastError}` };
     }
   }
-  for (const { subscription, from, to, failure } of subscriptions) {
-    if (failure !== undefined)
-      yield { code: 'failoverAtRisk', place: { topic, from, to, subscription }, cause: failure };
-  }
+  yield* failoverConditions(facts);
   for (const audit of audits) yield* auditConditions(topic, audit);
   for (const { from, to } of notKept) {
     const cause = `${to} lacks the topic, so ${from} keeps no messages for it`;

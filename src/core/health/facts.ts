@@ -2,7 +2,7 @@
 import type { ControllerStatus } from '../convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ObstacleFacts } from './findings.js';
-import type { Condition, DirectionAudit, DirectionLag, Health } from './types.js';
+import type { Condition, DirectionAudit, DirectionLag, FailoverEffect, Health } from './types.js';
 
 export interface HealthFacts {
   /** The time of day, in milliseconds since the epoch. */
@@ -70,15 +70,18 @@ export type SegmentLoss = LossFacts & Pick<SourceLoss, 'from' | 'to'>;
 
 export type StepBackFacts = StepBack & { readonly segmentId: number };
 
+export interface SubscriptionFacts extends FailoverEffect {
+  readonly subscription: string;
+  readonly from: string;
+  readonly to: string;
+  readonly failure: string | undefined;
+}
+
 export interface TopicFacts {
   readonly topic: string;
   readonly clusters: readonly { readonly cluster: string; readonly controller?: ControllerStatus }[];
-  readonly subscriptions: readonly {
-    readonly subscription: string;
-    readonly from: string;
-    readonly to: string;
-    readonly failure: string | undefined;
-  }[];
+  readonly isClassic?: boolean;
+  readonly subscriptions: readonly SubscriptionFacts[];
   readonly audits?: readonly DirectionAudit[];
   /** The directions whose source keeps no messages for the destination. */
   readonly notKept?: readonly { readonly from: string; readonly to: string }[];

@@ -4,6 +4,7 @@ export * from './catch-up.js';
 export * from './codes.js';
 export { auditConditions, hasConditions } from './conditions.js';
 export type * from './facts.js';
+export { messagesText, withRecoveryPoints } from './failover.js';
 export {
   conditionOf,
   type Finding,

@@ -54,13 +54,13 @@ export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: reado
   const entries = `entries of segment ${loss.segmentId}${rangeText(loss)}`;
   const isCertain = loss.certainty === 'certain';
   if (loss.cause === DELETED_PARENTS)
-    return `${to} has gone back in time and may lack entries of the segments before segment ${loss.segmentId}, which ${from} has deleted since`;
+    return `${to} was restored and may lack entries of the segments before segment ${loss.segmentId}, which ${from} has deleted since`;
   if (loss.cause === RESTORED_REMOTE || stepBacks.some((step) => explains(step, loss)))
-    return `${to} has gone back in time and ${isCertain ? 'lacks' : 'may lack'} ${entries}, which ${from} has deleted since`;
+    return `${to} was restored and ${isCertain ? 'lacks' : 'may lack'} ${entries}, which ${from} has deleted since`;
   if (loss.cause !== undefined) {
     return `${from} ${isCertain ? 'has' : 'may have'} deleted ${entries} before they were replicated: ${loss.cause}`;
   }
-  if (isCertain) return `${from} has deleted ${entries} before they were replicated, or before ${to} went back in time`;
+  if (isCertain) return `${from} has deleted ${entries} before they were replicated, or before ${to} was restored`;
   return `cannot tell whether ${from} had ${entries}: it has deleted that range, and keeps no record of its contents`;
 }
 
@@ -72,11 +72,11 @@ export function stepBackText({ from, to }: Pair, step: Omit<StepBackFacts, 'atMs
   const entries = `entries of segment ${step.segmentId}${rangeText(step)}`;
   switch (step.side) {
     case 'source':
-      return `${from} has gone back in time and lost ${hasReached(step.from, step.to) ? `the successors of segment ${step.segmentId}` : entries}. ${to} keeps the copies, and gets the new entries too`;
+      return `${from} was restored and has lost ${hasReached(step.from, step.to) ? `the successors of segment ${step.segmentId}` : entries}. ${to} keeps the copies, and gets the new entries too`;
     case 'remote':
-      return `${to} has gone back in time and lost copies of ${entries}. Those that ${from} still has are sent again`;
+      return `${to} was restored and has lost copies of ${entries}. Those that ${from} still has are sent again`;
     case 'cursors':
-      return `${to} has gone back in time, or the subscription on ${from} was moved past ${entries}. Those that ${from} still has are sent now`;
+      return `${to} was restored, or the subscription on ${from} was moved past ${entries}. Those that ${from} still has are sent now`;
   }
 }
 

@@ -35,7 +35,7 @@ export interface Problem extends Condition {
 export interface Health {
   /** The worst first. */
   readonly problems: readonly Problem[];
-  /** The lag of each direction of which the process replicates a segment, or should. */
+  /** The lag of each direction of which the process replicates a segment, or should, or whose replicator in Pulsar it watches. */
   readonly lags: readonly DirectionLag[];
   readonly audits: readonly DirectionAudit[];
   /** One for each pair of clusters with directions that are behind although nothing blocks them. Absent if there is none. */
@@ -85,6 +85,18 @@ export interface DirectionLag {
   readonly completeBeforeMs?: number;
   /** The segments that the figures leave out, because another process measures them. */
   readonly elsewhere: readonly number[];
+}
+
+/** The messages that the consumers of a subscription would not get after a failover. */
+export interface FailoverEffect {
+  /** The unacknowledged messages that the standby does not have. Absent if unknown. */
+  readonly misses?: number | undefined;
+  /** The age of the oldest of those messages; 0 if there is none. Absent if unknown. */
+  readonly recoveryPointMs?: number | undefined;
+  /** The unacknowledged messages that are acknowledged on the standby. Absent if unknown. */
+  readonly skips?: number | undefined;
+  /** True if `misses` or `skips` was estimated from a number of entries. */
+  readonly isEstimate?: boolean | undefined;
 }
 
 /** The state of the continuous comparison of one direction. */

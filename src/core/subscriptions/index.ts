@@ -37,6 +37,7 @@ export * from './backlog-search.js';
 export * from './classic/index.js';
 export * from './cluster-roles.js';
 export * from './cuts.js';
+export type { Identity } from './entry-set.js';
 export * from './history.js';
 export * from './moved-position.js';
 export * from './partition-pass.js';

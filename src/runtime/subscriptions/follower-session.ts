@@ -232,9 +232,8 @@ export class FollowerSession {
         const { writtenAtMs } = followed;
         if (followed.isUndone(await this.store.load(), writtenAtMs)) return;
         try {
-          followed.unproven = (
-            await advanceStandby({ subscription, source: from.cluster, to, standby, signal })
-          ).unproven;
+          const step = () => advanceStandby({ subscription, source: from.cluster, to, standby, signal });
+          followed.unproven = (await followed.watch.gauge.syncing(step)).unproven;
           followed.advanced = standby;
         } catch (error) {
           if (!signal.aborted) throw new Error(`${to.cluster} keeps the consumed messages: ${messageOf(error)}`);

@@ -3,7 +3,15 @@
  * how far they are. If the roles allow it, it also advances the standby's own subscription, so that the standby can delete consumed messages.
  */
 import { messageOf } from '../../core/errors.js';
-import { orAborted, Sequence, sharedAbortController, sleepOrAbort, systemClock } from '../../platform/index.js';
+import type { FailoverEffect } from '../../core/health/index.js';
+import {
+  orAborted,
+  orUndefined,
+  Sequence,
+  sharedAbortController,
+  sleepOrAbort,
+  systemClock,
+} from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { SubscriptionTopic } from './arrival.js';
 import { CONSUMERS_POLL_MS, FollowerSession, type FollowerStep } from './follower-session.js';
@@ -22,18 +30,22 @@ export interface SubscriptionFollowerOptions {
   readonly onFailure?: (subscription: string, reason: string) => void;
   /** @internal Called when the active cluster of a subscription has changed. */
   readonly onActive?: (subscription: string, cluster: string) => void;
+  /** @internal The entries that each segment of `from` keeps for `to`. Without it, only the repeats are measured. */
+  readonly unreplicated?: () => Promise<ReadonlyMap<number, number> | undefined>;
   readonly clock?: Clock;
 }
 
 /** The status of one subscription. */
-export interface FollowedSubscription {
+export interface FollowedSubscription extends FailoverEffect {
   readonly subscription: string;
   readonly from: string;
   readonly to: string;
-  /** An upper bound on the acknowledged messages that would come again after a failover; undefined if unknown. */
+  /** An upper bound on the acknowledged messages that would be redelivered after a failover; undefined if unknown. */
   readonly repeats: number | undefined;
   /** The age of that number. */
   readonly ageMs: number | undefined;
+  /** @internal True if the standby has passed a message that is unacknowledged on the active cluster. */
+  readonly isSkipping?: boolean | undefined;
   /** Why the number is not kept up to date. */
   readonly failure: string | undefined;
 }
@@ -70,7 +82,10 @@ export class SubscriptionFollower {
     this.watches = watches;
     if (startAt === 'earliest')
       void this.runs.run(() =>
-        Promise.all([this.run(watches, signal), ...watches.map((one) => this.tend(one, signal))]),
+        Promise.all([
+          this.run(watches, signal),
+          ...watches.flatMap((one) => [this.tend(one, signal), this.measure(one, signal)]),
+        ]),
       );
     else {
       const reason = 'subscriptions need startAt: earliest, so that each cluster has all messages';
@@ -87,17 +102,32 @@ export class SubscriptionFollower {
   lines(): readonly FollowedSubscription[] {
     const { topic, from, to } = this.options;
     const store = topic.cluster(to)?.failoversFrom(from);
-    return this.watches.flatMap(({ subscription, active }) => {
+    return this.watches.flatMap((watch) => {
+      const { subscription, gauge } = watch;
       const record = store?.peek(subscription);
       const failures = [...(this.failures.get(subscription) ?? [])];
       // A standby that is not declared can stay so for long, and must not hide another failure.
       const [, failure] = failures.find(([step]) => step !== 'roles') ?? failures[0] ?? [];
-      const isActive = active === undefined ? record !== undefined : active === from;
-      if (!isActive && failure === undefined) return [];
+      if (!this.isActive(watch) && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
-      return { subscription, from, to, repeats, ageMs, failure };
+      return { subscription, from, to, repeats, ageMs, failure, ...gauge.effect };
     });
+  }
+
+  private isActive({ subscription, active }: RoleWatch): boolean {
+    const { topic, from, to } = this.options;
+    return active === undefined
+      ? topic.cluster(to)?.failoversFrom(from).peek(subscription) !== undefined
+      : active === from;
+  }
+
+  /** After a failure, the figures become unknown. The other steps ask the same clusters, and report the reason. */
+  private async measure(watch: RoleWatch, signal: AbortSignal): Promise<void> {
+    while (this.options.unreplicated !== undefined && !signal.aborted) {
+      await orUndefined(() => orAborted(watch.gauge.measure(this.isActive(watch)), signal));
+      await sleepOrAbort(this.clock, CONSUMERS_POLL_MS, signal);
+    }
   }
 
   private async tend(watch: RoleWatch, signal: AbortSignal): Promise<void> {

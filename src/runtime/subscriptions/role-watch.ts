@@ -10,21 +10,17 @@ import {
   withSetting,
 } from '../../core/subscriptions/index.js';
 import { allEnded, Sequence } from '../../platform/index.js';
-import type { Clock, SubscriptionCluster } from '../../ports/index.js';
-import { clusterOf, type SubscriptionTopic } from './arrival.js';
+import type { SubscriptionCluster } from '../../ports/index.js';
+import { clusterOf } from './arrival.js';
+import { BacklogGauge, type GaugeOptions } from './backlog-gauge.js';
 import { isSameRoles, loadRoles, sideOf, storeRoles } from './stored-roles.js';
 import { switchAdvice } from './switch-advice.js';
 
-interface WatchOptions {
-  readonly topic: SubscriptionTopic;
+interface WatchOptions extends GaugeOptions {
   readonly topicName?: string;
-  readonly from: string;
-  readonly to: string;
-  readonly clock: Clock;
   /** The setting `active`. */
   readonly setting: string | undefined;
   readonly onActive?: (subscription: string, cluster: string) => void;
-  readonly signal: AbortSignal;
 }
 
 /** The shortest expiry of a subscription is a minute. */
@@ -33,6 +29,7 @@ const KEEP_MS = 25_000;
 export class RoleWatch {
   /** Whether the standby may be advanced, and whether a failover needs no confirmation, as of the last look. */
   allows = { advance: false, failover: false };
+  readonly gauge: BacklogGauge;
   private roles: ClusterRoles | undefined;
   /** Undefined once it is applied. Otherwise two processes with different settings would take turns. */
   private setting: string | undefined;
@@ -47,6 +44,7 @@ export class RoleWatch {
     private readonly options: WatchOptions,
   ) {
     this.setting = options.setting;
+    this.gauge = new BacklogGauge(subscription, options);
   }
 
   get active(): string | undefined {

@@ -7,6 +7,7 @@ import type { ClassicTopics, SupervisedCluster } from '../../ports/index.js';
 import { ClassicAudits } from './classic-audits.js';
 import { ClassicFollowing } from './classic-following.js';
 import { classicFinding, surveyClassic } from './classic-survey.js';
+import { ClassicWatches } from './classic-watches.js';
 import type { Context } from './context.js';
 
 /** A round costs a request for each partitioned topic, so the pause grows with the number of topics. */
@@ -22,7 +23,8 @@ export class ClassicCreation {
   /** The differences that the last round has left. */
   conditions: readonly Condition[] = [];
   readonly audits: ClassicAudits;
-  readonly following: ClassicFollowing;
+  readonly watches: ClassicWatches;
+  private readonly following: ClassicFollowing;
   private readonly changes = new Notifier();
 
   constructor(
@@ -31,11 +33,13 @@ export class ClassicCreation {
   ) {
     this.audits = new ClassicAudits(context, owner.leads);
     this.following = new ClassicFollowing(context, owner.leads);
+    this.watches = new ClassicWatches(context, owner.leads, this.following);
   }
 
   /** Call this when the settings or a leadership have changed. */
   refresh(): void {
     this.following.follow(this.owner.selection());
+    this.watches.follow(this.owner.selection());
     this.audits.guard(this.owner.selection(), this.clusters());
     this.changes.wake();
   }
@@ -45,6 +49,7 @@ export class ClassicCreation {
     const { clock, stopping } = this.context;
     stopping.addEventListener('abort', () => this.audits.stop());
     stopping.addEventListener('abort', () => this.following.follow({}));
+    stopping.addEventListener('abort', () => this.watches.follow({}));
     while (!stopping.aborted) {
       const pauseMs = Math.max(PAUSE.minMs, (await this.round()) * PAUSE.msPerTopic);
       await this.audits.follow(this.owner.selection(), this.clusters());
@@ -74,6 +79,8 @@ export class ClassicCreation {
     }
     const { topics, findings, creations } = await surveyClassic(entries, clusters, leads);
     this.following.follow(selection(), topics);
+    this.watches.follow(selection(), topics);
+    await this.watches.findEmpty(clusters);
     // Two sources can ask for one topic. The next round compares the second one with the result.
     const asked = new Set<string>();
     for (const { place, creation, what } of creations) {

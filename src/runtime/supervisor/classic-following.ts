@@ -3,7 +3,6 @@ import { classicSettingsFor, type Selection } from '../../core/selection/index.j
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import { ClassicFollower } from '../subscriptions/index.js';
 import type { Context } from './context.js';
-import type { SupervisedTopicStatus } from './types.js';
 
 const PARTITIONS_AT_ONCE = 128;
 
@@ -16,9 +15,8 @@ export class ClassicFollowing {
     private readonly leads: (cluster: string) => boolean,
   ) {}
 
-  statuses(): readonly SupervisedTopicStatus[] {
-    const rest = { isClassic: true, clusters: [], directions: [] };
-    return Array.from(this.followers, ([topic, follower]) => ({ topic, ...rest, subscriptions: follower.lines() }));
+  of(topic: string): ClassicFollower | undefined {
+    return this.followers.get(topic);
   }
 
   /** Adds the topics that were found. A follower knows what consumers have processed, so it outlives a failure of the search. */

@@ -78,6 +78,7 @@ export class Direction implements DirectionControl {
       to: place.to,
       clock: context.clock,
       topicName: place.topic,
+      unreplicated: async () => this.plan?.source.backlogs?.(place.to),
       onActive: (subscription, cluster) => {
         const message = `the active cluster of the subscription ${subscription} is now ${cluster}`;
         context.emit({ type: 'notice', place: { topic: place.topic }, message });

@@ -308,6 +308,7 @@ export class ReplicatedTopic implements TopicControl {
         replicator === undefined ? [] : { from: place.from, status: replicator.status() },
       ),
       subscriptions: directions.flatMap(({ follower }) => follower.lines()),
+      ...(this.settings.subscriptions.length > 0 && { listedSubscriptions: this.settings.subscriptions }),
       audits: directions.flatMap(({ audit }) => audit.status ?? []),
     };
   }

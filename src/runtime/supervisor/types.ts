@@ -164,7 +164,7 @@ export interface SupervisedTopicStatus {
   readonly topic: string;
   /** True while the topic sleeps. The lists are empty then, and `lags` has its directions. */
   readonly isAsleep?: boolean;
-  /** True for a topic of `classicTopics`. It is listed while a subscription is followed, and has only `subscriptions`. */
+  /** True for a topic of `classicTopics`. It is listed if it has an audit or subscriptions. `lags` has its directions. */
   readonly isClassic?: boolean;
   /** Present if the topic is moved. `clusters` is empty then. */
   readonly move?: MoveStatus;
@@ -181,6 +181,8 @@ export interface SupervisedTopicStatus {
   /** The directions for which this process has a replicator. The replicator's status names the destination. */
   readonly directions: readonly { readonly from: string; readonly status: ReplicatorStatus }[];
   readonly subscriptions: readonly FollowedSubscription[];
+  /** @internal The setting `subscriptions` of a scalable topic, unless it is empty. */
+  readonly listedSubscriptions?: readonly string[];
   /** The directions that are compared continuously. */
   readonly audits?: readonly DirectionAudit[];
   /** The directions whose destination lacks the topic, and whose source keeps no messages for it. Absent if there are none. */

@@ -1,6 +1,7 @@
 /** What a layout controller reports: how long peers have differed, times of changes, retries and error messages. */
 import { describe, expect, it } from 'vitest';
 import { controllerStatus, stepController } from '../../../src/core/convergence/index.js';
+import { type HealthState, judgeHealth } from '../../../src/core/health/index.js';
 import { splitSegment } from '../../../src/core/layout/index.js';
 import { Bench, met, START_MS, split } from './bench.js';
 import { peer } from './shorthand.js';
@@ -62,6 +63,23 @@ describe('how long a peer differs (its lag)', () => {
   });
 });
 
+it('a peer that was never heard is the problem layoutUnknown six minutes after the start of the controller', () => {
+  const { state, nowMs: startMs } = new Bench('0/1');
+  let health: HealthState = new Map();
+  const codes = [290_000, 301_000, 361_000].map((nowMs) => {
+    const clusters = [{ cluster: 'a', controller: controllerStatus(state, startMs + nowMs) }];
+    const topics = [{ topic: 't', clusters, subscriptions: [] }];
+    const judged = judgeHealth(
+      health,
+      { nowMs, topics, clusters: [], obstacles: [], directions: [], reported: [] },
+      nowMs,
+    );
+    health = judged.state;
+    return judged.problems.map(({ code }) => code);
+  });
+  expect(codes).toEqual([[], [], ['layoutUnknown']]);
+});
+
 describe('controllerStatus', () => {
   const changing = ({ state, nowMs }: Bench) => controllerStatus(state, nowMs).changing;
 
@@ -69,6 +87,7 @@ describe('controllerStatus', () => {
     expect(new Bench('0/1').statusOf('b')).toStrictEqual({
       cluster: 'b',
       condition: 'unheard',
+      unheardMs: 0,
       converged: [],
       diverged: [],
       missing: [],

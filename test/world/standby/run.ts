@@ -99,5 +99,6 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   world.consumers.observe();
   world.consumers.judgeStatus(statuses);
   world.copies.judgeStatus(statuses);
+  world.recoveryPoint.judgeStatus(statuses);
   return statuses;
 }

@@ -16,6 +16,7 @@ import { judgeAuthority } from './judge-authority.js';
 import { ConsumerJudge } from './judge-consumers.js';
 import { CopyJudge } from './judge-copies.js';
 import { HarmJudge } from './judge-harm.js';
+import { RecoveryPointJudge } from './judge-recovery-point.js';
 import { KINDS } from './kinds.js';
 import { Operator } from './operator.js';
 import type { Mix } from './plan.js';
@@ -41,6 +42,7 @@ export class World {
   readonly operator = new Operator(this);
   readonly consumers = new ConsumerJudge(this);
   readonly copies = new CopyJudge(this);
+  readonly recoveryPoint = new RecoveryPointJudge(this);
   readonly violations = new Map<Rule, Violation>();
   readonly counts = new Map<string, number>();
   /** When a cluster has forgotten messages: in a restore, on a new storage, or with a topic that was created again. */

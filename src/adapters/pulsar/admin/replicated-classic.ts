@@ -13,6 +13,7 @@ import { isAbsent, resultOf, texts } from './answers.js';
 import { namespacePath, plainName, SYSTEM_TOPIC, topicPath } from './paths.js';
 import { quotaOf } from './quotas.js';
 import { dispatchRateOf, trafficIn } from './rates.js';
+import { replicatorSigns } from './replicator-signs.js';
 import { callFor, partitionsIn } from './topic-admin.js';
 import { topicPolicies } from './topic-policies.js';
 
@@ -27,7 +28,7 @@ const pathOf = (topic: string) =>
 
 export function classicTopics(
   admin: PulsarAdmin,
-): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'create'> {
+): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'replicatorSigns' | 'create'> {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
     async destinations(topic) {
@@ -50,6 +51,7 @@ export function classicTopics(
         published: { messages: most('msgRateIn'), bytes: most('msgThroughputIn') },
       };
     },
+    replicatorSigns: (topic, partition) => replicatorSigns(admin, topic, partition),
     async create(topic, creation) {
       const { method, path, body } = callFor(pathOf(topic), creation);
       // Without this, the broker would expand the topic on third clusters too.

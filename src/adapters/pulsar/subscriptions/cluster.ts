@@ -46,6 +46,11 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
     notesTo: (destination) => state.notes(storeOf(topic, cluster, destination)).load(),
     consumers: async (subscription) => (await statisticsOf({ ...options, subscription })).consumers,
     observe: (subscription) => observeSubscription({ ...options, subscription }),
+    async backlogs(subscription) {
+      const { backlogs, unavailable } = await statisticsOf({ ...options, subscription });
+      if (unavailable.length > 0) throw new Error(`${cluster} does not report segment ${unavailable[0]}`);
+      return backlogs;
+    },
     lock: (subscription) => lockSubscription({ ...options, subscription }),
     cursorsFrom: (source) => state.cursors(storeOf(topic, source, cluster)).load(),
     pausedFrom: (source) => state.paused(storeOf(topic, source, cluster)),

@@ -7,7 +7,7 @@ const rangeText = ({ start, end }) => `${hex(start)}-${hex(end)}`;
 const sum = (values) => values.reduce((total, value) => total + value, 0);
 // The lag of several directions is 0 only if all of them are up to date.
 const longestLag = (lags) => lags.reduce((longest, { lagMs = 0 }) => Math.max(longest, lagMs), 0) || (stateOf(lags) === 'upToDate' ? 0 : undefined);
-const STATES = { behind: ['behind', 'warn'], unknown: ['lag unknown', 'none'], upToDate: ['up to date', 'good'] };
+const STATES = { behind: ['behind', 'warn'], atRisk: ['at risk', 'warn'], unknown: ['lag unknown', 'none'], unchecked: ['not checked', 'none'], upToDate: ['up to date', 'good'] };
 const stateOf = (lags) => Object.keys(STATES).find((state) => lags.some((lag) => lag.state === state)) ?? 'unknown';
 const chip = (text, tone) => el('span', { class: `chip ${tone}` }, text);
 const toneOf = ({ severity }) => (severity === 'critical' ? 'bad' : 'warn');

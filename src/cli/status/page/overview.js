@@ -63,15 +63,18 @@ function titleOf(status) {
 function tiles(status) {
   const { topics, lags, budget, totals } = status;
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
+  const copies = totals?.topics > 0 || topics.some(({ isClassic }) => !isClassic);
+  const compared = topics.filter(({ move, isAsleep, isClassic }) => !move && !isAsleep && !isClassic).length;
   const perSecond = [...rates.values()];
   const { picture, words } = trend(({ all }) => all);
   return el('dl', { class: 'tiles' },
     tile('Directions up to date', inState(status, 'upToDate'), `of ${inAll(status)}; ${inState(status, 'behind')} behind, ${inState(status, 'unknown')} unknown`),
     tile('Longest lag', lagText(longestLag(lags)), `backlog ${backlogText(lags)}`),
     el('div', { class: 'wide' }, el('dt', {}, 'Longest lag over time'), el('dd', {}, picture, el('small', {}, words))),
-    tile('Replicated', rates.size === 0 ? '–' : `${count(sum(perSecond.map((rate) => rate.entries)))} entries/s`, rates.size === 0 ? undefined : `${bytes(sum(perSecond.map((rate) => rate.bytes)))}/s`),
-    tile('Equal layouts', `${count(converged)} of ${count(topics.filter(({ move, isAsleep, isClassic }) => !move && !isAsleep && !isClassic).length)}`, totals ? 'awake topics' : 'topics'),
-    budget === undefined ? undefined : tile('Budget for re-batching', `${Math.round(budget.utilisation * 100)} %`, budgetText(budget)),
+    failoverTiles(status),
+    !copies ? undefined : tile('Replicated', rates.size === 0 ? '–' : `${count(sum(perSecond.map((rate) => rate.entries)))} entries/s`, rates.size === 0 ? undefined : `${bytes(sum(perSecond.map((rate) => rate.bytes)))}/s`),
+    compared === 0 ? undefined : tile('Equal layouts', `${count(converged)} of ${count(compared)}`, totals ? 'awake topics' : 'topics'),
+    budget === undefined || !copies ? undefined : tile('Budget for re-batching', `${Math.round(budget.utilisation * 100)} %`, budgetText(budget)),
   );
 }
 
@@ -98,7 +101,9 @@ function topicRows({ topics, problems, lags, audits }) {
   const troubled = groupBy(problems.filter(({ place }) => place.topic !== undefined), ({ place }) => place.topic);
   const rowOf = (topic) => {
     const own = lagsOf.get(topic) ?? [];
-    return { topic, line: lines.get(topic)?.[0], problems: troubled.get(topic) ?? [], lags: own, state: stateOf(own), lagMs: longestLag(own), audits: auditsOf.get(topic) ?? [] };
+    const line = lines.get(topic)?.[0];
+    const row = { topic, line, subscriptions: line?.subscriptions ?? [], problems: troubled.get(topic) ?? [], lags: own, lagMs: longestLag(own), audits: auditsOf.get(topic) ?? [] };
+    return { ...row, state: verdictOf(row) };
   };
   const rank = ({ state }) => Object.keys(STATES).indexOf(state);
   const behindMs = ({ state, lagMs = 0 }) => (state === 'behind' ? lagMs : 0);
@@ -106,7 +111,33 @@ function topicRows({ topics, problems, lags, audits }) {
   return [...[...troubled.keys()].map(rowOf), ...others.map(rowOf).sort((x, y) => rank(x) - rank(y) || behindMs(y) - behindMs(x))];
 }
 
-const COLUMNS = { Topic: undefined, State: 'state', Lag: 'num', 'Lag over time': 'extra', Backlog: 'num extra', Layouts: 'extra', 'Verified up to': 'extra' };
+// A topic is up to date only if its directions, subscriptions and audits all have their figures.
+function verdictOf({ line, lags, subscriptions, audits }) {
+  const state = stateOf(lags);
+  if (state !== 'behind' && subscriptions.some(({ failure, skips }) => failure !== undefined || skips > 0)) return 'atRisk';
+  const isMeasured = unsyncedOf(line).length === 0 && subscriptions.every(({ misses, repeats, skips }) => Number.isFinite(misses + repeats + skips));
+  const isAudited = audits.every(({ verifiedUpToMs, failure }) => verifiedUpToMs !== undefined && failure === undefined);
+  return state === 'upToDate' && !(isMeasured && isAudited) ? 'unchecked' : state;
+}
+
+// The columns after the name. One with `applies` is shown only if it applies to some topic.
+const isSynced = ({ subscriptions }) => subscriptions.length > 0;
+const isCopied = ({ line }) => line !== undefined && !line.isClassic;
+const COLUMNS = [
+  { name: 'State', kind: 'state', cell: ({ problems: [worst], state }) => (worst === undefined ? chip(...STATES[state]) : chip(worst.code, toneOf(worst))) },
+  { name: 'Lag', kind: 'num', cell: ({ lagMs }) => lagText(lagMs) },
+  { name: 'Lag over time', kind: 'extra', applies: (row) => !isSynced(row), cell: trendCell },
+  { name: 'Backlog', kind: 'num extra', cell: ({ lags }) => backlogText(lags) },
+  { name: 'Active', kind: 'extra', applies: isSynced, cell: ({ subscriptions }) => activeText(subscriptions) || '–' },
+  ...Object.entries(EFFECTS).map(([name, textOf]) => ({ name, kind: 'num extra', applies: isSynced, cell: (row) => (isSynced(row) ? textOf(totalEffect(row.subscriptions)) : '–') })),
+  { name: 'Layouts', kind: 'extra', applies: isCopied, cell: ({ line }) => (!isCopied({ line }) ? '–' : line.isAsleep ? 'asleep' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)) },
+  { name: 'Verified up to', kind: 'extra', applies: ({ audits }) => audits.length > 0, cell: ({ audits }) => verifiedText(audits) },
+];
+
+function trendCell({ topic }) {
+  const { picture, words } = trend(({ topics }) => topics.get(topic));
+  return el('div', { title: words }, picture);
+}
 
 function topicTable(rows, totals) {
   const all = Math.max(rows.length, totals?.topics ?? 0);
@@ -117,10 +148,11 @@ function topicTable(rows, totals) {
     return words.every((word) => text.includes(word));
   });
   const shown = found.slice(0, rowLimit);
+  const columns = COLUMNS.filter(({ applies }) => applies === undefined || rows.some(applies));
   return el('div', { class: 'card' },
-    el('table', { class: 'list', 'aria-label': 'topics' },
-      el('thead', {}, el('tr', {}, Object.entries(COLUMNS).map(([name, kind]) => el('th', { scope: 'col', class: kind }, name)))),
-      shown.map((row) => topicBody(row, opened.get(row.topic) ?? rows.length <= 4)),
+    el('table', { class: rows.some(isSynced) ? 'list many' : 'list', 'aria-label': 'topics' },
+      el('thead', {}, el('tr', {}, [{ name: 'Topic' }, ...columns].map(({ name, kind }) => el('th', { scope: 'col', class: kind }, name)))),
+      shown.map((row) => topicBody(row, columns, opened.get(row.topic) ?? rows.length <= 4)),
     ),
     el('p', { class: 'rows' },
       `${count(shown.length)} of ${plural(all, 'topic')}${found.length < all && !totals?.next ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
@@ -129,36 +161,29 @@ function topicTable(rows, totals) {
   );
 }
 
-function topicBody(row, isOpen) {
-  const { topic, line, problems: [worst], state, lags, lagMs, audits } = row;
-  const { picture, words } = trend(({ topics }) => topics.get(topic));
+function topicBody(row, columns, isOpen) {
+  const { topic } = row;
   return el('tbody', { 'data-key': topic },
     el('tr', { class: 'row' },
       el('th', { scope: 'row' }, el('button', { 'data-toggle': topic, 'aria-expanded': String(isOpen) }, topic)),
-      el('td', {}, worst !== undefined ? chip(worst.code, toneOf(worst)) : line?.isClassic ? repeatsText(line) : chip(...STATES[state])),
-      el('td', { class: 'num' }, lagText(lagMs)),
-      el('td', { class: 'extra', title: words }, picture),
-      el('td', { class: 'num extra' }, backlogText(lags)),
-      el('td', { class: 'extra' }, line === undefined || line.isClassic ? '–' : line.isAsleep ? 'asleep' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)),
-      el('td', { class: 'extra' }, verifiedText(audits)),
+      columns.map(({ kind, cell }) => el('td', { class: kind }, cell(row))),
     ),
-    isOpen ? el('tr', {}, el('td', { class: 'detail', colspan: Object.keys(COLUMNS).length }, topicDetail(row))) : undefined,
+    isOpen ? el('tr', {}, el('td', { class: 'detail', colspan: columns.length + 1 }, topicDetail(row))) : undefined,
   );
 }
 
-function repeatsText({ subscriptions }) {
-  if (subscriptions.length === 0) return 'no consumers';
-  const repeats = sum(subscriptions.map(({ repeats, failure }) => (failure === undefined ? repeats : NaN)));
-  const active = [...new Set(subscriptions.map(({ from }) => from))].sort().join(', ');
-  return `${Number.isNaN(repeats) ? 'repeats unknown' : plural(repeats, 'repeat')} (active: ${active})`;
-}
-
-// The time up to which all audited directions were compared, in the time zone of the browser.
+// The time up to which all audited directions were compared.
 function verifiedText(audits) {
   if (audits.length === 0) return '–';
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
-  const time = new Date(Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs)));
-  if (time.getTime() === 0) return 'not yet';
+  const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs);
+}
+
+// In the time zone of the browser.
+function timeText(ms) {
+  if (ms === undefined) return '–';
+  const time = new Date(ms);
   const isToday = time.toDateString() === new Date(samples.at(-1).atMs).toDateString();
   return isToday ? time.toLocaleTimeString('en-GB') : time.toLocaleString('sv-SE');
 }

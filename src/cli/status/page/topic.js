@@ -1,10 +1,12 @@
 // One topic.
 function topicDetail(row) {
   const { line } = row;
-  if (line === undefined) return el('p', { class: 'empty' }, row.lags.length === 0 && row.audits.length > 0 ? 'Pulsar replicates it.' : 'The replication of this topic has not started.');
+  if (line === undefined) return el('p', { class: 'empty' }, row.lags.length === 0 && row.audits.length > 0 ? 'A classic topic.' : 'The replication of this topic has not started.');
   if (line.isAsleep) return el('p', { class: 'empty' }, 'This topic sleeps. Its next message wakes it.');
+  if (line.isClassic) return el('div', { class: 'body' }, replicatorTable(row) ?? el('p', { class: 'empty' }, 'No replicator of this classic topic is known.'), subscriptionTable(line), remarks(line));
   return el('div', { class: 'body' },
-    line.move || line.isClassic ? [] : layouts(line),
+    line.move ? [] : layouts(line),
+    subscriptionTable(line),
     remarks(line),
     peers(line),
     el('div', { class: 'directions' }, line.directions.map((direction) => directionCard(row, direction))),
@@ -100,13 +102,14 @@ function band(convergence) {
   );
 }
 
-function remarks({ subscriptions, convergence, clusters }) {
+function remarks(line) {
+  const { subscriptions, convergence, clusters, isClassic } = line;
   const notes = clusters.flatMap(({ cluster, notes }) => notes.map((note) => `${cluster}: ${note}`));
-  for (const { subscription, from, to, repeats, failure } of subscriptions) {
-    const number = repeats === undefined ? 'an unknown number of messages' : plural(repeats, 'message');
-    notes.push(`subscription ${subscription}: if ${from} was lost now, ${number} would come again on ${to} (active: ${from})${failure === undefined ? '' : `; not up to date: ${failure}`}`);
+  for (const { subscription, to, failure } of subscriptions) {
+    if (failure !== undefined) notes.push(`subscription ${subscription} on ${to} is not up to date: ${failure}`);
   }
-  if (convergence.state === 'unknown') notes.unshift(convergence.reason);
+  for (const name of unsyncedOf(line)) notes.push(`subscription ${name} is not synced until its active cluster is known`);
+  if (convergence.state === 'unknown' && !isClassic) notes.unshift(convergence.reason);
   return el('ul', { class: 'differences', 'aria-label': 'differences and remarks' },
     differing(convergence).map((range) => el('li', {}, el('span', { class: 'mono' }, rangeText(range)), ` ${range.difference}`)),
     notes.map((note) => el('li', { class: 'note' }, note)),

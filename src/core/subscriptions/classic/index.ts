@@ -10,6 +10,19 @@ export * from './cursor-history.js';
 export * from './roles.js';
 export * from './start.js';
 export * from './transfer.js';
-export { type ClassicRead, type ClassicSide, entriesIn, type Marks, MIN_SKIPPED, type Reading } from './twins.js';
+export {
+  allBefore,
+  allOf,
+  type ClassicRead,
+  type ClassicSide,
+  entriesIn,
+  type Marks,
+  MIN_SKIPPED,
+  openOn,
+  publishedBefore,
+  type Reading,
+  readRanges,
+  sample,
+} from './twins.js';
 export { UNUSED, type Usage } from './usage.js';
 export * from './watched-subscription.js';

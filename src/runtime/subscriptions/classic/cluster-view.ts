@@ -52,6 +52,8 @@ export class ClusterView {
   /** Undefined until the cluster has answered. */
   hasTopic: boolean | undefined;
   partitions: Partitions | undefined;
+  /** `partitions` were current at this time. */
+  askedAtMs = Number.NEGATIVE_INFINITY;
   lacksPositions = false;
   /** Why the last request has failed. */
   failure: string | undefined;
@@ -108,8 +110,10 @@ export class ClusterView {
   refresh(needs: Needs): Promise<Partitions> {
     return this.steps.run(async () => {
       this.lacksPositions = await this.noting(this.topic.lacksPositions());
+      const askedAtMs = this.options.clock.now();
       const partitions = await this.noting(this.read(needs));
       this.partitions = partitions;
+      this.askedAtMs = askedAtMs;
       this.failure = undefined;
       this.wasDown = false;
       this.last.checkedAtMs = this.options.clock.now();

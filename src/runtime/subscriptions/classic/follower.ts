@@ -26,7 +26,7 @@ const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
 const ignore = () => undefined;
 
 export class ClassicFollower {
-  private readonly roles: Roles;
+  readonly roles: Roles;
   private readonly directions: readonly Rounds[];
   private readonly stopping = sharedAbortController();
 

@@ -1,6 +1,9 @@
 /** Syncs and switches the subscriptions of classic topics that Pulsar's own replicator copies. */
+
+export { type ClusterView, type Partitions, sideOf } from './cluster-view.js';
 export { NotReplicated } from './direction.js';
 export { ClassicFollower } from './follower.js';
 export { removeMirrors } from './mirrors.js';
+export { runReadings } from './reads.js';
 export { LACKS_POSITIONS } from './reasons.js';
 export { declareStandby, switchClassic } from './switch.js';

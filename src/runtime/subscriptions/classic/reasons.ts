@@ -23,7 +23,7 @@ export function reasonOf(plans: readonly Planned[], partitions: number, place: P
 function doubtOf({ topic, name, from, to }: Place): string {
   const what = `messages stay unacknowledged on ${to}, because they were rewound there, or acknowledged on ${from} without evidence of a consumer`;
   const remedy = `change the setting active to ${from}, or ${switchAdvice(topic, name, to, from)}`;
-  return `${what}. If the application runs on ${from}, and ${to} is only its standby, ${remedy}`;
+  return `${what}. They may never have been processed, so consume them on ${to} if they are needed. If the application runs on ${from}, and ${to} is only its standby, ${remedy}`;
 }
 
 export function orphanReason({ name, from, to }: Place): string {

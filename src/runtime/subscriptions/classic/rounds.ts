@@ -24,7 +24,7 @@ const MARKS_MS = 30_000;
 /** After this many rounds without a change, only one of `checkEvery` rounds makes a plan, or asks the standby. */
 const QUIET = { unplanned: 3, unasked: 20, checkEvery: 5 };
 
-interface Line extends Partial<Pick<FollowedSubscription, 'repeats' | 'failure'>> {
+interface Line extends Partial<Pick<FollowedSubscription, 'repeats' | 'failure' | 'isSkipping'>> {
   readonly atMs: number;
   /** True if the last round has acknowledged something. */
   readonly isFlowing?: boolean;
@@ -53,10 +53,10 @@ export class Rounds {
 
   lines(): readonly FollowedSubscription[] {
     const { from, to } = this.direction;
-    return [...this.known].flatMap(([subscription, { atMs, repeats, failure }]) => {
+    return [...this.known].flatMap(([subscription, { atMs, repeats, failure, isSkipping }]) => {
       const ageMs = this.options.clock.now() - atMs;
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
-      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs };
+      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs, isSkipping };
       return this.isWanted(subscription) ? { ...line, failure: from.failure ?? from.omission ?? failure ?? late } : [];
     });
   }
@@ -183,7 +183,7 @@ export class Rounds {
       const isFlowing = sumOf(plans, 'entries') > 0;
       if (isFlowing) this.quiet.rounds = 0;
       if (this.known.get(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
-      this.known.set(name, { atMs, repeats, failure, isFlowing });
+      this.known.set(name, { atMs, repeats, failure, isFlowing, isSkipping: plans.some(({ skips }) => skips) });
     }
   }
 

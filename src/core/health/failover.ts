@@ -1,0 +1,59 @@
+/** Judges what a failover would do to a subscription, and chooses the remedy that fits its kind of topic. */
+import type { SubscriptionFacts, TopicFacts } from './facts.js';
+import type { Condition, DirectionLag, FailoverEffect } from './types.js';
+
+type Place = Pick<SubscriptionFacts, 'subscription' | 'from' | 'to'> & { readonly topic: string };
+
+export function messagesText(count: number, isEstimate = false): string {
+  return `${isEstimate && count > 0 ? 'about ' : ''}${count.toLocaleString('en-US')} ${count === 1 ? 'message' : 'messages'}`;
+}
+
+interface Measured {
+  readonly topic: string;
+  readonly isClassic?: boolean;
+  readonly subscriptions: readonly (FailoverEffect & Pick<Place, 'from' | 'to'>)[];
+}
+
+/** Completes the figures of scalable topics. No missed message is older than the lag, and no backlog counts a lost one. */
+export function withRecoveryPoints<Topic extends Measured>(
+  topics: readonly Topic[],
+  lags: readonly DirectionLag[],
+): Topic[] {
+  const needs = ({ isClassic, subscriptions }: Topic) => !isClassic && subscriptions.length > 0;
+  const keyOf = ({ topic, from, to }: Omit<Place, 'subscription'>) => JSON.stringify([topic, from, to]);
+  const byDirection = new Map(topics.some(needs) ? lags.map((lag) => [keyOf(lag), lag]) : []);
+  const completed = ({ topic, subscriptions }: Topic) =>
+    subscriptions.map((line) => {
+      const { misses, recoveryPointMs: _, ...rest } = line;
+      const { lagMs, loss, backlog, elsewhere } = byDirection.get(keyOf({ ...line, topic })) ?? {};
+      if (misses === undefined || loss !== undefined) return rest;
+      // The source learns only some seconds later what is replicated.
+      const isEmpty = misses === 0 || (backlog === 0 && elsewhere?.length === 0);
+      return { ...rest, misses: isEmpty ? 0 : misses, recoveryPointMs: isEmpty ? 0 : lagMs };
+    });
+  return topics.map((one) => (needs(one) ? { ...one, subscriptions: completed(one) } : one));
+}
+
+export function* failoverConditions({ topic, isClassic = false, subscriptions }: TopicFacts): Iterable<Condition> {
+  for (const { subscription, from, to, failure, skips = 0, isEstimate } of subscriptions) {
+    const place = { topic, from, to, subscription };
+    if (skips > 0) {
+      const cause = `a failover would skip ${messagesText(skips, isEstimate)}: unacknowledged on ${from}, but acknowledged on ${to}`;
+      const remedy = `rewind the subscription on ${to}, or let the consumers on ${from} process its backlog before a failover`;
+      yield { code: 'failoverAtRisk', place, cause, remedy };
+    } else if (failure !== undefined) {
+      yield { code: 'failoverAtRisk', place, cause: failure, ...(isClassic ? classicRemedy(place) : SCALABLE_REMEDY) };
+    }
+  }
+}
+
+const SCALABLE_REMEDY = {
+  remedy: 'remove the cause. All clusters of the topic must answer, and it must be replicated in both directions',
+};
+
+function classicRemedy({ topic, subscription, from, to }: Place): Pick<Condition, 'remedy' | 'command'> {
+  return {
+    remedy: 'remove the cause. To count what a failover would miss, repeat and skip',
+    command: ['switch', topic, subscription, '--from', from, '--to', to, '--dry-run'],
+  };
+}
