@@ -32,6 +32,8 @@ const GAP: readonly OrderShape[] = [
   { count: 3, version: 'second', isChunked: true },
 ];
 
+type Cursors = Readonly<Record<string, { readonly individuallyDeletedMessages: string }>>;
+
 interface Statistics {
   readonly msgInCounter: number;
   readonly subscriptions: Readonly<Record<string, object>>;
@@ -146,7 +148,10 @@ class Course {
     await this.produce({ count: EARLY, version: 'first' });
     await untilReplicated();
     await replicateTo(source.name);
-    await this.isthmus.until('the replicator is gone', async () => (await replicator()) === undefined);
+    await this.isthmus.until(
+      'the replicator is gone',
+      async () => !(`pulsar.repl.${destination.name}` in (await this.cursors(source))),
+    );
     for (const shape of [...GAP, ...more]) await this.produce(shape);
     await replicateTo(source.name, destination.name);
     await untilReplicated();
@@ -189,11 +194,13 @@ class Course {
 
   /** The number of entries that the standby has acknowledged after its mark-delete position. */
   private async acknowledgedLater(): Promise<number> {
-    const { cursors } = (await rest(this.story.destination, 'GET', `persistent/${this.topic}/internalStats`)) as {
-      readonly cursors: Readonly<Record<string, { readonly individuallyDeletedMessages: string }>>;
-    };
+    const cursors = await this.cursors(this.story.destination);
     const ranges = cursors[subscription]?.individuallyDeletedMessages.matchAll(/:(-?\d+)\.\.\d+:(\d+)/g) ?? [];
     return [...ranges].reduce((sum, [, after, last]) => sum + Number(last) - Number(after), 0);
+  }
+
+  private async cursors(cluster: Cluster): Promise<Cursors> {
+    return ((await rest(cluster, 'GET', `persistent/${this.topic}/internalStats`)) as { cursors: Cursors }).cursors;
   }
 
   private async statistics(cluster: Cluster): Promise<Statistics> {

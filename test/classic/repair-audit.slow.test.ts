@@ -42,7 +42,10 @@ it('missing messages outlast a restart and the deletion of all copies around the
     await (await withGap(stage)).stop();
     const { finding } = await started(stage);
     expect([finding(), stored(stage)]).toEqual([has('3 messages missing'), [7, 0]]);
-    expect((await said(stage, REPAIR, CONFIG))[1]).toContain('3 messages sent again');
+    expect(await said(stage, REPAIR, CONFIG)).toEqual([
+      0,
+      has('equal: 7 messages compared: 3 messages missing, 3 messages sent again'),
+    ]);
     await trim(stage);
     expect([finding(), stored(stage), delivered(stage, 'b')]).toEqual([undefined, [0, 0], delivered(stage, 'a')]);
   }));
@@ -150,4 +153,29 @@ it('more gaps than the audit lists singly are repaired, and the messages between
     await stage.call(REPAIR, CONFIG);
     await pass(30_000);
     expect([finding(), delivered(stage, 'b')]).toEqual([undefined, delivered(stage, 'a')]);
+  }));
+
+it('verify trusts the audit for deleted copies, but not for the messages that were given up', () =>
+  onStage({ retaining: ['a'] }, async (stage) => {
+    await withGap(stage);
+    await stage.call(`accept-loss ${TOPIC} --yes`, CONFIG);
+    await pass(20_000);
+    await stage.write('a', 4);
+    await trim(stage);
+    expect(await said(stage, `verify ${TOPIC}`, CONFIG)).toEqual([
+      3,
+      has('4 messages compared: no difference; not compared: 7'),
+    ]);
+  }));
+
+it('a gap stays open if a repair finds the replicator before it again', () =>
+  onStage({}, async (stage) => {
+    const { finding } = await withGap(stage);
+    const { name, stored, ledgers } = stage.topic('a');
+    stage.block();
+    stage.broker('a').unload(name);
+    stored.cursors.set('pulsar.repl.b', { markDelete: ledgers.first, later: new Map() });
+    expect(await said(stage, REPAIR, CONFIG)).toEqual([3, has('not replicated yet')]);
+    await pass(30_000);
+    expect(finding()).toContain('3 messages missing');
   }));

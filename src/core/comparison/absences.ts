@@ -8,7 +8,8 @@ import type { BrokerCopies } from './broker-copies.js';
 import { keepsCopies } from './gaps.js';
 import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';
 
-export type Absence = 'skipped' | 'expired' | 'deleted' | 'unplaced';
+/** `audited`: the destination has deleted the copy after the audit had compared it. */
+export type Absence = 'audited' | 'skipped' | 'expired' | 'deleted' | 'unplaced';
 
 /** The facts that are known after the destination was read. */
 export interface AbsenceFacts {
@@ -103,7 +104,8 @@ export class Absences {
       retention.partitions === undefined
         ? retention.mayHaveDeleted(original, place)
         : retention.mayPartitionHaveDeleted(original, place);
-    return places.some(mayHaveDeleted) ? 'deleted' : undefined;
+    if (!places.some(mayHaveDeleted)) return undefined;
+    return gap === undefined && brokerCopies?.isConfirmed(original.segment, position) ? 'audited' : 'deleted';
   }
 
   private hashesIn(segment: Segment): readonly number[] {

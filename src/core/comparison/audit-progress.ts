@@ -73,6 +73,8 @@ export interface AuditProgress {
   readonly traces?: { readonly source: Trace; readonly destination: Trace } | undefined;
   /** In that case, the missing entries are here, and not among the `differences`. Those of a partition ascend. */
   readonly gaps?: readonly Gap[] | undefined;
+  /** Also in that case, by partition: each compared entry after this place had its copy, or is in a gap. */
+  readonly confirmedAfter?: ReadonlyMap<number, SegmentPlace> | undefined;
 }
 
 export function markOf(segment: Segment): SegmentMark {
@@ -123,6 +125,7 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
       ),
     ),
     traces: optional(record({ source: trace, destination: trace })),
+    confirmedAfter: optional(map(integer, place)),
     gaps: optional(list(gap)),
     differences: optional(
       record<FoundDifferences>({

@@ -5,7 +5,7 @@
 import { hasReached, isAfter, isRepaired, parseEntry, type SegmentPlace, type SourcePosition } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
-import { type Gap, gapAt } from './gaps.js';
+import { type AuditEvidence, type Gap, gapAt } from './gaps.js';
 import { originOf } from './origin.js';
 
 interface Partition {
@@ -24,7 +24,7 @@ export class BrokerCopies {
     private readonly options: {
       readonly isOld?: boolean;
       readonly sinceMs?: number | undefined;
-      readonly gaps?: readonly Gap[] | undefined;
+      readonly audited?: AuditEvidence | undefined;
     } = {},
   ) {}
 
@@ -46,7 +46,13 @@ export class BrokerCopies {
 
   /** The gap in which the audit has found this source entry. */
   gapOf({ segmentId }: Segment, position: SourcePosition): Gap | undefined {
-    return gapAt(this.options.gaps ?? [], segmentId, position);
+    return gapAt(this.options.audited?.gaps ?? [], segmentId, position);
+  }
+
+  /** True if the audit has seen the copy of this source entry, provided that it is in no gap. */
+  isConfirmed({ segmentId }: Segment, position: SourcePosition): boolean {
+    const range = this.options.audited?.confirmed.get(segmentId);
+    return range !== undefined && isAfter(position, range.after) && hasReached(range.through, position);
   }
 
   /** True if a copy without a position can be that of this source entry. */

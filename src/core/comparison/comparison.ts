@@ -438,7 +438,7 @@ export class Comparison {
   /** Counts messages without a copy that are not known to be missing. @internal */
   countAbsent(reason: Absence, messages: number): void {
     if (reason === 'unplaced') this.leftOut.add({ reason: 'unreadable', clusters: [this.options.from] }, messages);
-    else this.counts[reason] += messages;
+    else this.counts[reason === 'audited' ? 'compared' : reason] += messages;
   }
 
   private *differing(): Generator<readonly [Ledger, number], void, undefined> {

@@ -21,6 +21,13 @@ export interface Gap {
   readonly isJoined?: boolean | undefined;
 }
 
+/** What the audit knows about source entries whose copies the destination can have deleted since. */
+export interface AuditEvidence {
+  readonly gaps: readonly Gap[];
+  /** By partition: the entries in this range had their copies, except those in the gaps. */
+  readonly confirmed: ReadonlyMap<number, { readonly after: SegmentPlace; readonly through: SegmentPlace }>;
+}
+
 export function gapAt<One extends Gap>(
   gaps: readonly One[],
   partition: number,

@@ -3,9 +3,9 @@
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
 import {
+  type AuditEvidence,
   type AuditProgress,
   BrokerCopies,
-  type Gap,
   lacksPosition,
   lacksPositionText,
 } from '../../core/comparison/index.js';
@@ -34,8 +34,8 @@ export async function classicPorts(
     clock,
     signal,
     sinceMs,
-    gaps,
-  }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly gaps?: readonly Gap[] },
+    audited,
+  }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly audited?: AuditEvidence | undefined },
 ): Promise<ComparedPorts & { readonly oldVersion: string | undefined }> {
   const factsOn = (cluster: ReplicatedTopics) =>
     retry(() => cluster.replication(topic), RETRY.command, { clock, signal });
@@ -53,7 +53,7 @@ export async function classicPorts(
   };
   return {
     ...{ source: source.audited(topic), destination: destination.audited(topic), cursors: { load } },
-    brokerCopies: new BrokerCopies(from, { isOld, sinceMs, gaps }),
+    brokerCopies: new BrokerCopies(from, { isOld, sinceMs, audited }),
     floors: copy.floors,
     oldVersion: isOld ? version : undefined,
   };

@@ -9,7 +9,7 @@ import {
 import { entryKey } from '../../core/entry/index.js';
 import type { AuditStore, Clock } from '../../ports/index.js';
 
-export type Findings = Pick<AuditProgress, 'differences' | 'gaps'>;
+export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter'>;
 
 /** How long an auditor may need from loading its progress to saving it, in milliseconds. */
 const SAVING_MS = 3_000;

@@ -107,6 +107,8 @@ export async function auditRound(
     extra: counts.extra + marks.lateMessages,
   };
   const inDoubt = notCompared.filter(({ reason }) => reason === 'deleted' || reason === 'unreadable');
+  const isConfirmed =
+    inDoubt.length === 0 && !hasDifferences(found) && notCompared.every(({ reason }) => reason !== 'incomplete');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
@@ -117,6 +119,7 @@ export async function auditRound(
     sinceMs: hasGap || inDoubt.length > 0 ? timeOfDay(options.clock) : before.sinceMs,
     ...traces,
     gaps: tracker?.gaps,
+    confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -128,6 +131,12 @@ export async function auditRound(
     ...(stalled.size > 0 && { stalled }),
     ...(hasDifferences(found) && { found: { ...found, example } }),
   };
+}
+
+/** A partition whose confirmed range has ended begins a new one with this comparison. */
+function confirmedAfter(before: AuditProgress, { segments }: Layout): Places {
+  const starts = Array.from(segments.keys(), (id) => [id, before.source.get(id)?.after] as const);
+  return new Map([...starts, ...(before.confirmedAfter ?? [])]);
 }
 
 /** Reads the new entries of the source, and returns how far they are replicated. */

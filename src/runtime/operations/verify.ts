@@ -1,5 +1,5 @@
 /** Compares one direction of a topic as its settings describe it, and repairs it on request. */
-import type { Gap } from '../../core/comparison/index.js';
+import type { AuditEvidence } from '../../core/comparison/index.js';
 import type { Codecs } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selection/index.js';
@@ -23,8 +23,8 @@ export interface Verification
   readonly spool?: Spool | undefined;
   /** The limit for what is read from all clusters together. Default: none. */
   readonly bytesPerSecond?: number;
-  /** What the audit of a classic topic has found missing. */
-  readonly gaps?: readonly Gap[];
+  /** What the audit of a classic topic has seen. */
+  readonly audited?: AuditEvidence | undefined;
   readonly repair: boolean;
   readonly codecs: Codecs;
   readonly clock: Clock;

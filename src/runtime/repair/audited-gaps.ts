@@ -1,5 +1,5 @@
 /** The findings of the audit of a classic topic, as a command has seen them when it began. It never closes later ones. */
-import { type Gap, isSameGap, keepsCopies } from '../../core/comparison/index.js';
+import { type AuditEvidence, type Gap, isSameGap, keepsCopies } from '../../core/comparison/index.js';
 import { hasReached, type SegmentPlace } from '../../core/entry/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { AuditStore } from '../../ports/index.js';
@@ -15,7 +15,7 @@ import { type ReaderOptions, TopicReader } from '../audit/reader.js';
  */
 export type GapState = 'comparable' | 'deleted' | 'partlyDeleted' | 'uncertain';
 
-export class AuditedGaps {
+export class AuditedGaps implements AuditEvidence {
   /** By partition: the place before the first copy that this command may have stored. */
   private readonly begun = new Map<number, SegmentPlace>();
 
@@ -26,19 +26,25 @@ export class AuditedGaps {
     private readonly found: Findings,
     /** Empty if the source was restored or created again, because their positions then mean other entries. */
     readonly gaps: readonly Gap[],
+    /** Empty if that has happened to either cluster. */
+    readonly confirmed: AuditEvidence['confirmed'],
   ) {}
 
   static async load(direction: ClassicDirection, options: ReaderOptions): Promise<AuditedGaps> {
-    const { topic, from, source, destination } = direction;
+    const { topic, from, destination } = direction;
     const store = destination.auditStore(topic, from);
     const progress = await loadProgress(store);
-    const { gaps = [], traces } = progress ?? {};
-    const areValid =
-      gaps.length > 0 &&
+    const { gaps = [], confirmedAfter = [], traces } = progress ?? {};
+    const continues = async (side: 'source' | 'destination') =>
       traces !== undefined &&
-      (await source.replication(topic)) !== undefined &&
-      (await whyBroken(source.audited(topic), traces.source, options)) === undefined;
-    return new AuditedGaps(direction, options, store, progress ?? {}, areValid ? gaps : []);
+      (await direction[side].replication(topic)) !== undefined &&
+      (await whyBroken(direction[side].audited(topic), traces[side], options)) === undefined;
+    const [onSource, onDestination] = await Promise.all([continues('source'), continues('destination')]);
+    const ranges = [...confirmedAfter].map(
+      ([id, after]) => [id, { after, through: progress?.source.get(id)?.after }] as const,
+    );
+    const confirmed = new Map(onSource && onDestination ? ranges : []);
+    return new AuditedGaps(direction, options, store, progress ?? {}, onSource ? gaps : [], confirmed);
   }
 
   get description(): string | undefined {
@@ -89,6 +95,8 @@ export class AuditedGaps {
     const { gaps = [], differences } = this.found;
     await changeFindings(this.store, this.options.clock, (found) => ({
       ...without(found, gaps),
+      // The messages that are given up never had a copy.
+      ...(without(found, gaps).gaps?.length !== found.gaps?.length && { confirmedAfter: undefined }),
       differences: found.differences?.atMs === differences?.atMs ? undefined : found.differences,
     }));
   }

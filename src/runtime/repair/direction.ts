@@ -1,5 +1,5 @@
 /** Compares one direction of a classic topic with the help of its audit, and then sends the missing messages again on request. */
-import { type Gap, messagesIn } from '../../core/comparison/index.js';
+import { type AuditEvidence, type Gap, messagesIn } from '../../core/comparison/index.js';
 import { type Codecs, later, parseEntry } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { describeMessages, type MissingMessage } from '../../core/repair/index.js';
@@ -35,7 +35,10 @@ export interface RepairResult extends VerifyResult {
   readonly acknowledged?: readonly { readonly subscription: string; readonly messages: number }[];
 }
 
-type Comparer = (more: { gaps: readonly Gap[]; onDiffering(entry: DifferingEntry): void }) => Promise<VerifyResult>;
+type Comparer = (more: {
+  audited: AuditEvidence | undefined;
+  onDiffering(entry: DifferingEntry): void;
+}) => Promise<VerifyResult>;
 
 const PARTITIONS_AT_ONCE = 8;
 const CHANGED = 'the destination has a copy with another content, and consumers would get both';
@@ -67,15 +70,20 @@ export async function verifyAndRepair(
     const start = later(before?.ends.get(id), before?.floors.get(id));
     getOrCreate(partitions, id, () => new PartitionRepair(context, entry, start)).missing.add(entry.stored, missing);
   };
-  const compared = await compare({ gaps: audit?.gaps ?? [], onDiffering });
+  const compared = await compare({ audited: audit, onDiffering });
   const comparedAtMs = clock.now();
   const gaps = ((await audit?.withStates()) ?? []).filter(({ atMs }) => atMs >= (sinceMs ?? 0));
   const gapsThatAre = (state: GapState) => gaps.filter((gap) => gap.state === state);
   const turns = new ConcurrencyLimit(PARTITIONS_AT_ONCE);
   await Promise.all(Array.from(partitions.values(), (one) => turns.run(() => one.run(comparedAtMs))));
+  const coversAll =
+    sinceMs === undefined &&
+    compared.doubt === undefined &&
+    compared.notCompared.every(({ reason }) => reason !== 'pending');
+  const isFilled = ({ partition }: Gap) =>
+    before?.layout.segments.has(partition) && !partitions.get(partition)?.hasRefused;
   // In the other cases, the audit closes a gap when it has read the copies.
-  if (ports !== undefined && !isDryRun && sinceMs === undefined && compared.doubt === undefined)
-    await audit?.close(gapsThatAre('comparable').filter(({ partition }) => !partitions.get(partition)?.hasRefused));
+  if (ports !== undefined && !isDryRun && coversAll) await audit?.close(gapsThatAre('comparable').filter(isFilled));
   const deleted = messagesIn(gapsThatAre('deleted'));
   const lost = deleted + messagesIn(gapsThatAre('partlyDeleted'));
   const doubts = [
