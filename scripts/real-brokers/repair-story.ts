@@ -57,6 +57,8 @@ export async function runRepairStory(story: RepairStory): Promise<RepairVerdict>
     }
     await replicatedNamespace(clusters, namespace);
     for (const cluster of clusters) await rest(cluster, 'POST', `namespaces/${namespace}/deduplication`, true);
+    // A snapshot lacks the producers of copies, and hides what a load makes of the entries. So does one after 1,000 entries.
+    await rest(destination, 'POST', `namespaces/${namespace}/deduplicationSnapshotInterval`, 0);
     await rest(source, 'PUT', `persistent/${topic}/subscription/${subscription}`);
     // This gives the versions of the schema other numbers on the destination.
     await orders.produce(destination, 0, { count: 0, version: 'unused' });

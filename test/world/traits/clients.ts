@@ -89,5 +89,8 @@ export const CLIENT_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     lab.see('after the marker', (await lab.producer({ name: 'p' })).events);
     await lab.reload();
     for (const name of ['p', 'author']) lab.see(`${name} after a load`, (await lab.producer({ name })).events);
+    await (await lab.producer({ name: 'late' })).send('old', { sequenceId: 2n });
+    await lab.reload();
+    lab.see('author after a lower id and a load', (await lab.producer({ name: 'author' })).events);
   },
 };
