@@ -33,6 +33,13 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     test,
   },
   {
+    what: 'standby world: a direction without a replicator counts as a one-way setup',
+    file: 'core/comparison/expected-directions.ts',
+    from: "({ type: 'stopped', sign,",
+    to: "({ type: 'notApplicable', sign,",
+    test,
+  },
+  {
     what: 'standby world: markers stay open on the standby',
     file: 'core/subscriptions/classic/transfer.ts',
     from: 'unionOf(twins, pass.hidden)',

@@ -130,7 +130,7 @@ export const PEOPLE: Readonly<Record<string, Kind>> = {
     },
   },
   /** A cluster loses a destination from its policy while messages arrive. The operator looks before it is put back. */
-  switchReplicationOff: {
+  switchOff: {
     share: 0.12,
     most: 1,
     ms: [40_000, 200_000],

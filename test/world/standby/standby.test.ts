@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
 /** Together, they also find each mutant of `standby-mutants.ts`. */
-const SEEDS = [2, 5, 8, 23, 25, 31, 67, 68, 100];
+const SEEDS = [2, 5, 8, 23, 25, 31, 67, 68, 100, 7_020, 14_492];
 
 /** The events that these seeds must have, so that the judges have something to judge. */
 const EVENTS = [
@@ -11,6 +11,7 @@ const EVENTS = [
   ...['isthmus:acknowledges what is processed', 'isthmus:mirrors a drop', 'switch:declined', 'switch:settles doubts'],
   ...['quota:full', 'broker:expired', 'broker:subscriptionExpired', 'dryRun:skipped', 'dryRun:missing'],
   ...['verify:equal', 'verify:different', 'audit:differs', 'check:names an old broker'],
+  ...['verify:healthy', 'verify:loss without a replicator', 'audit:without a replicator'],
 ];
 
 it('no judge objects to the worlds of the fixed seeds', { timeout: 300_000 }, async () => {
