@@ -53,4 +53,18 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     to: 'brokerCopies',
     test,
   },
+  {
+    what: "standby world: Pulsar's replicator never lags",
+    file: 'core/recovery-point/replicator-meter.ts',
+    from: 'this.atMs - waiting.oldestMs',
+    to: '0',
+    test,
+  },
+  {
+    what: 'standby world: a one-way setup lacks a replicator',
+    file: 'core/recovery-point/replicator-meter.ts',
+    from: 'this.wasSeen || this.expectation !== undefined',
+    to: 'true',
+    test,
+  },
 ];

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
-/** Together, they also find each mutant of `standby-mutants.ts`. */
+/** With the next test, they also find each mutant of `standby-mutants.ts`. */
 const SEEDS = [2, 5, 8, 23, 25, 31, 67, 68, 100, 7_020, 14_492];
 
 /** The events that these seeds must have, so that the judges have something to judge. */
@@ -23,6 +23,22 @@ it('no judge objects to the worlds of the fixed seeds', { timeout: 300_000 }, as
     }
   }
   expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
+});
+
+it('no judge objects to a one-way world whose replicator stands still for long', { timeout: 300_000 }, async () => {
+  const { mix } = drawPlan(25);
+  const place = { cluster: 'a', topic: mix.topics[0] ?? '', process: 'p1', choice: 0 };
+  const { violations, counts } = await runWorld({
+    seed: 25,
+    mix: { ...mix, isOneWay: true, follows: true, limits: {} },
+    happenings: [
+      { ...place, kind: 'stallReplicator', atMs: 30_000, ms: 150_000 },
+      { ...place, kind: 'pauseConsumers', atMs: 30_000, ms: 150_000 },
+      { ...place, kind: 'traffic', atMs: 31_000, ms: 10_000 },
+    ],
+  });
+  expect(violations).toEqual([]);
+  expect([...counts.keys()]).toEqual(expect.arrayContaining(['recovery point:lags', 'recovery point:lacks']));
 });
 
 it('a seed gives the same trace again', { timeout: 300_000 }, async () => {

@@ -30,7 +30,8 @@ function failoverTiles({ topics }) {
   if (lines.length === 0) return [];
   return Object.entries(EFFECTS).map(([name, textOf]) => {
     const known = lines.filter((line) => textOf(totalEffect([line])) !== 'unknown');
-    const text = textOf(totalEffect(known.length === 0 ? lines : known));
+    // A subscription that adds nothing must not make the sum an estimate.
+    const text = textOf(totalEffect(known.length === 0 ? lines : known.filter((line) => textOf(line) !== '0')));
     if (known.length === lines.length) return tile(name, text, name === 'Recovery point' ? 'oldest missed message' : 'messages, in a failover');
     return tile(name, known.length === 0 ? text : `≥ ${text}`, `unknown for ${plural(lines.length - known.length, 'subscription')}`);
   });
