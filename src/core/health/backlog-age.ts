@@ -46,6 +46,11 @@ export class BacklogAge {
     this.advance(replicated, nowMs);
   }
 
+  /** Call this for entries that will count as replicated, although the answers so far may have left them out. */
+  addUncounted(entries: number): void {
+    this.samples = this.samples.map((sample) => ({ ...sample, target: sample.target + entries }));
+  }
+
   figures(replicated: number, nowMs: number): BacklogFigures {
     this.advance(replicated, nowMs);
     const { seenAtMs = nowMs } = this.samples[0] ?? {};

@@ -75,6 +75,8 @@ export class BacklogWatch {
   private resendsUpTo: SourcePosition | undefined;
   /** True until those entries are replicated. The backlog does not count them. */
   isResending = false;
+  /** The number of entries that have left the backlog while nothing moved. A read that had them already can still return them. */
+  private vanished = 0;
   private age = new BacklogAge();
   /** The publish time of the entry that was read last. It is kept only until the backlog from before the start is replicated. */
   private readPublishedAtMs: number | undefined;
@@ -132,6 +134,9 @@ export class BacklogWatch {
 
   /** Call this with the result of each read. */
   delivered(entries: readonly StoredEntry[]): void {
+    const uncounted = Math.min(this.vanished, entries.length);
+    this.vanished -= uncounted;
+    if (uncounted > 0) this.age.addUncounted(uncounted);
     const last = entries.at(-1);
     if (last !== undefined && this.figures().completeAgoMs === undefined) this.readPublishedAtMs = publishedAtMs(last);
   }
@@ -221,6 +226,7 @@ export class BacklogWatch {
       const isDrained = this.segment.report().state === 'drained';
       const waiting = isDrained || (isDoubted && (await this.isAtLastPosition())) ? 0 : reported;
       if (query !== this.query) return;
+      if (this.figures().stillMs >= DOUBT_MS) this.vanished += Math.max(0, (this.entries ?? 0) - reported);
       [this.entries, this.failure, this.answeredQuery] = [reported, undefined, query];
       this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
       this.age.measured(
