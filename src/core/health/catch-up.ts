@@ -19,6 +19,8 @@ export const CATCH_UP_LIMITS: Readonly<Record<Limit, { readonly name: string; re
 /** The figures cover about the last minute. They need two polls of the backlogs. */
 const SPAN_MS = { min: 10_000, max: 60_000 };
 const SAMPLE_MS = 2_000;
+/** Figures are outdated if they cover less than this fraction of the topics that lag now. */
+const SAME_TOPICS = 0.95;
 const BUSY_FRACTION = 0.9;
 /** More lagging topics than this between two clusters are one problem. */
 const MAX_SINGLE_PROBLEMS = 3;
@@ -34,6 +36,7 @@ interface Step extends Figures {
   readonly ms: number;
   readonly busyMs: number;
   readonly limit: Limit;
+  readonly topics: number;
 }
 
 interface Pair {
@@ -81,9 +84,12 @@ function advanced(pair: Pair | undefined, all: readonly DirectionFacts[], atMs: 
     ms: atMs - pair.atMs,
     busyMs: busyMs - pair.busyMs,
     limit: limitOf(slow),
+    topics: pair.byTopic.size,
   };
   const steps = [...pair.steps, step];
-  while (sum(steps.slice(1), 'ms') >= SPAN_MS.max) steps.shift();
+  // A burst reaches the topics one by one. Until they lag, they take most of the link without being counted.
+  const isOutdated = () => (steps[0]?.topics ?? 0) < SAME_TOPICS * slow.length;
+  while (sum(steps.slice(1), 'ms') >= (isOutdated() ? SPAN_MS.min : SPAN_MS.max)) steps.shift();
   return { atMs, busyMs, byTopic, steps };
 }
 

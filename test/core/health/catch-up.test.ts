@@ -19,17 +19,19 @@ interface Course {
   readonly copied?: number;
   readonly written?: number;
   readonly busy?: number;
+  /** Until this second, only ten topics lag. */
+  readonly fewUntil?: number;
 }
 
 const ON_LINK = { limitedBy: 'link' } as const;
 
-function after100Seconds({ segment = () => ON_LINK, copied = 1, written = 0, busy = 0.3 }: Course) {
+function after100Seconds({ segment = () => ON_LINK, copied = 1, written = 0, busy = 0.3, fewUntil = 0 }: Course) {
   const meter = new CatchUpMeter();
   let catchUps: readonly CatchUp[] = [];
   let judged: Pick<Judgement, 'state' | 'problems'> = { state: new Map(), problems: [] };
   for (let second = 0; second <= 100; second += 5) {
     const nowMs = second * 1_000;
-    const directions = Array.from({ length: 120 }, (_, i): DirectionFacts => {
+    const directions = Array.from({ length: second < fewUntil ? 10 : 120 }, (_, i): DirectionFacts => {
       const place = { topic: `t${i}`, from: 'east', to: 'west' };
       const figures = { backlog: 300 + second * (written - copied), lagMs: 200_000 };
       const segments: SegmentFacts[] = [
@@ -61,6 +63,10 @@ it('a catch-up of many topics is one line and one warning, in the terminal and o
   expect([catchUpLines({ catchUps }), problems]).toEqual([[`catch-up east -> west: ${text}`], ['lagging all']]);
   const page = ['formats', 'catch-ups'].map((name) => readFileSync(`src/cli/status/page/${name}.js`, 'utf8'));
   expect(runInNewContext(`${page.join('')}catchUps.map(catchUpText).join()`, { catchUps })).toBe(text);
+});
+
+it('the rate of a catch-up leaves out the time before most of its topics lagged', () => {
+  expect(catchUpLines(after100Seconds({ fewUntil: 80 }))[0]).toContain('11.7 MiB/s, about 3 min 20 s to go');
 });
 
 it('a catch-up names no end while applications write faster than it copies', () => {
