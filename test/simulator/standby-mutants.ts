@@ -61,6 +61,20 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     test,
   },
   {
+    what: 'standby world: no direction of the replicator is found',
+    file: 'runtime/classic-topics.ts',
+    from: 'if (found !== undefined) facts.set(name, found);',
+    to: '',
+    test,
+  },
+  {
+    what: 'standby world: the status lacks the directions of the replicator',
+    file: 'runtime/recovery-point/watch.ts',
+    from: 'void this.run(source);',
+    to: '',
+    test,
+  },
+  {
     what: 'standby world: a one-way setup lacks a replicator',
     file: 'core/recovery-point/replicator-meter.ts',
     from: 'this.wasSeen || this.expectation !== undefined',

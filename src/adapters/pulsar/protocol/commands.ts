@@ -11,9 +11,14 @@ type Bodies = Omit<BaseCommand, 'type'>;
 /** A command to encode: an object whose only key is the name of the command. */
 export type Command = { [Name in keyof Bodies]-?: Record<Name, NonNullable<Bodies[Name]>> }[keyof Bodies];
 
+/** By command: its two fields. Looking for each of the others would take longer than the encoding. */
+const OWN_FIELDS = new Map(
+  Object.entries(COMMANDS).map(([name, field]) => [name, { type: COMMANDS.type, [name]: field } as typeof COMMANDS]),
+);
+
 export function encodeCommand(command: Command): Uint8Array {
   const [name] = Object.keys(command) as [keyof Bodies];
-  return encode(COMMANDS, { type: COMMANDS[name].number, ...command });
+  return encode(OWN_FIELDS.get(name) ?? COMMANDS, { type: COMMANDS[name].number, ...command });
 }
 
 /** Throws if the bytes are not a command. */

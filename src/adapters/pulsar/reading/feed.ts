@@ -151,6 +151,14 @@ export class Feed {
     );
   }
 
+  /** Like `read`, but only for entries that have arrived and need no check. That saves the costly abort signals. */
+  readBuffered(after: SourcePosition, maxEntries: number): readonly StoredEntry[] {
+    const isThere = !isAfter(this.at, after) && !isAfter(after, this.at);
+    const isPlain = this.gapFinder === undefined && !this.doubts.isMoved && !this.isUnread && this.reads.size === 0;
+    const count = isThere && isPlain ? Math.min(maxEntries, this.buffer.entries.length) : 0;
+    return count > 0 ? this.take(count).entries : [];
+  }
+
   /**
    * Checks whether only undeliverable entries, such as markers, follow the given position. If so, returns the position up to
    * which that is known, which may be the start of a ledger. Returns undefined if an ordinary entry follows, or may follow.

@@ -44,18 +44,26 @@ export class RepeatedReads {
     near?.cancel();
     this.kept = undefined;
     const feed = near?.feed ?? new Feed({ ...place, ...BUFFER, isSealed: async () => false });
+    const visitAll = (entries: readonly StoredEntry[]) =>
+      entries.every((entry) => !isAfter(entry.position, through) && visit(entry))
+        ? entries.at(-1)?.position
+        : undefined;
+    let at = after;
     const read = async (reading: AbortSignal) => {
-      for (let at: SourcePosition | undefined = after; at !== undefined && isAfter(through, at); ) {
+      while (at !== undefined && isAfter(through, at)) {
         const limits = { maxEntries: Number(through.entryId - at.entryId), maxBytes: BUFFER.bufferBytes };
-        const { entries } = await feed.read(at, { through, onHeldBack, signal: reading, ...limits });
-        const goesOn = entries.every((entry) => !isAfter(entry.position, through) && visit(entry));
-        at = goesOn ? entries.at(-1)?.position : undefined;
+        at = visitAll((await feed.read(at, { through, onHeldBack, signal: reading, ...limits })).entries);
       }
     };
-    await withTimeLimit(place.clock, TIMES.stalledMs, read, signal).catch((error: unknown) => {
+    try {
+      signal.throwIfAborted();
+      const buffered = at === undefined ? [] : feed.readBuffered(at, Number(through.entryId - at.entryId));
+      if (buffered.length > 0) at = visitAll(buffered);
+      if (at !== undefined && isAfter(through, at)) await withTimeLimit(place.clock, TIMES.stalledMs, read, signal);
+    } catch (error) {
       void feed.close();
       throw error;
-    });
+    }
     const close = () => {
       if (this.kept?.feed === feed) this.kept = undefined;
       void feed.close();

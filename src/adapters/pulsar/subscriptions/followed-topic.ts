@@ -29,7 +29,6 @@ import { parseStored, propertiesOf } from './stored-properties.js';
 const COUNTER = z.number().catch(0);
 const SUBSCRIPTION = z.object({
   type: z.string().nullish(),
-  isDurable: z.boolean().nullish(),
   consumers: z
     .array(z.object({ clientVersion: z.string().nullish(), msgOutCounter: COUNTER, lastAckedTimestamp: COUNTER }))
     .nullish(),
@@ -69,8 +68,8 @@ export class PulsarFollowedTopic implements FollowedTopic {
     const found = new Map<string, Map<number, Stored & { readonly usage: Usage }>>();
     for (const [partition, statistics] of required(read, this.cluster).partitions) {
       for (const [name, given] of Object.entries(objectOf(statistics.subscriptions ?? {}))) {
+        if (objectOf(given).isDurable === false || name === COMPACTION) continue;
         const one = SUBSCRIPTION.parse(given);
-        if (one.isDurable === false || name === COMPACTION) continue;
         const stored = parseStored(this.cluster, one.subscriptionProperties ?? {});
         const usage = usageOf(one, COUNTER.parse(statistics.msgInCounter));
         getOrCreate(found, name, () => new Map()).set(partition, { usage, ...stored });

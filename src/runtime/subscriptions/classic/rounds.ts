@@ -26,8 +26,8 @@ const QUIET = { unplanned: 3, unasked: 20, checkEvery: 5 };
 
 interface Line extends Partial<Pick<FollowedSubscription, 'repeats' | 'failure' | 'isSkipping'>> {
   readonly atMs: number;
-  /** True if the last round has acknowledged something. */
-  readonly isFlowing?: boolean;
+  /** When the last round has ended that acknowledged something. */
+  readonly flowedAtMs?: number | undefined;
 }
 
 export class Rounds {
@@ -114,7 +114,7 @@ export class Rounds {
   }
 
   private note(name: string, failure: string | undefined): void {
-    this.known.set(name, { atMs: this.options.clock.now(), ...this.known.get(name), isFlowing: false, failure });
+    this.known.set(name, { atMs: this.options.clock.now(), ...this.known.get(name), flowedAtMs: undefined, failure });
   }
 
   private async round(wanted: readonly string[], atMs: number): Promise<void> {
@@ -156,7 +156,9 @@ export class Rounds {
     const planAll = () => new Map(names.filter((name) => this.isDue(name)).map((name) => [name, this.plan(name)]));
     let all = planAll();
     // A switch changes roles, which only the statistics show. It needs stopped consumers, so a steady flow can do without them.
-    const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !this.known.get(name)?.isFlowing);
+    const isFlowing = (name: string) =>
+      atMs - (this.known.get(name)?.flowedAtMs ?? Number.NEGATIVE_INFINITY) < 1.5 * ROUND_MS;
+    const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !isFlowing(name));
     const isOld = this.options.clock.now() - atMs > LATE_MS;
     if (isOld) await roles.refresh(to);
     if (isOld || (resumes && to.lookedAtMs < atMs)) {
@@ -180,10 +182,11 @@ export class Rounds {
         .run(name, plans, snapshot)
         .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf);
       const failure = roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, place) ?? quota;
-      const isFlowing = sumOf(plans, 'entries') > 0;
-      if (isFlowing) this.quiet.rounds = 0;
+      const hasFlowed = sumOf(plans, 'entries') > 0;
+      const flowedAtMs = hasFlowed ? this.options.clock.now() : this.known.get(name)?.flowedAtMs;
+      if (hasFlowed) this.quiet.rounds = 0;
       if (this.known.get(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
-      this.known.set(name, { atMs, repeats, failure, isFlowing, isSkipping: plans.some(({ skips }) => skips) });
+      this.known.set(name, { atMs, repeats, failure, flowedAtMs, isSkipping: plans.some(({ skips }) => skips) });
     }
   }
 
