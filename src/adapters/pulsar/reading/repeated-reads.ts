@@ -11,10 +11,13 @@ type Range = Parameters<FollowedTopic['read']>[1];
 const SHORT_ENTRIES = 50n;
 /** A kept reader prefetches 32 KB. */
 const BUFFER = { bufferBytes: 8 * 1024 * 1024, bufferRatio: () => 1 / 256 };
+/** The acknowledgements of a reader only let the broker delete ledgers, so one of this many reads sends them. */
+const ACKNOWLEDGE_EVERY = 8;
 const TIMES = { keptMs: 15_000, promptMs: 2_000, stalledMs: 30_000 };
 
 export class RepeatedReads {
   private kept: { readonly feed: Feed; readonly at: SourcePosition; readonly cancel: () => void } | undefined;
+  private shortReads = 0;
 
   constructor(private readonly place: ProbePlace) {}
 
@@ -44,6 +47,7 @@ export class RepeatedReads {
     near?.cancel();
     this.kept = undefined;
     const feed = near?.feed ?? new Feed({ ...place, ...BUFFER, isSealed: async () => false });
+    feed.deferAcknowledgements(++this.shortReads % ACKNOWLEDGE_EVERY > 0);
     const visitAll = (entries: readonly StoredEntry[]) =>
       entries.every((entry) => !isAfter(entry.position, through) && visit(entry))
         ? entries.at(-1)?.position
