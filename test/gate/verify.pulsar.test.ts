@@ -191,7 +191,7 @@ it.concurrent('verify goes on when the source prunes its sealed segments meanwhi
     await waitFor('the sealed segments are pruned', isPruned, 240_000);
   };
   let pruning: Promise<void> | undefined;
-  const { result, compared, notCompared } = await verifyDirection(
+  const { result, compared, notCompared, doubt } = await verifyDirection(
     await auditPorts(from, to, { topic, name: 'verify' }),
     {
       ...{ clock: systemClock, signal: sharedAbortController().signal, codecs: await defaultCodecs() },
@@ -201,7 +201,7 @@ it.concurrent('verify goes on when the source prunes its sealed segments meanwhi
       pace: () => (pruning ??= prune()),
     },
   );
-  expect({ result, notCompared }).toMatchObject({
+  expect({ result, notCompared }, `${doubt}\n${replicator.log}`).toMatchObject({
     result: 'equal',
     notCompared: [{ reason: 'gone', messages: 400 - compared }],
   });

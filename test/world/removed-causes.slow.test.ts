@@ -27,7 +27,7 @@ function outcomeOf(story: string, settings = REPLICATED) {
     for (const broker of [a, b]) furnish(broker, PLAIN);
     if (settings === MOVED) a.createClassic(TOPIC, 0);
     else for (const { controller } of [a, b]) controller.create(TOPIC, 1);
-    const name = settings === MOVED ? `persistent://${TOPIC}` : `segment://${TOPIC}/0000-ffff-0`;
+    let name = settings === MOVED ? `persistent://${TOPIC}` : `segment://${TOPIC}/0000-ffff-0`;
     const topic = () => a.topic(name) ?? expect.unreachable();
     const limit = (policies: Policies) => () => a.disk.namespaces.set(NAMESPACE, policies);
     const logged: (string | undefined)[] = [];
@@ -62,6 +62,16 @@ function outcomeOf(story: string, settings = REPLICATED) {
       split() {
         a.controller.subscribe(TOPIC, a.disk.scalables.get(TOPIC) ?? expect.unreachable(), 'app', 'QUEUE');
         a.controller.change(TOPIC, { type: 'split', segmentIds: [0] }, () => undefined);
+      },
+      /** A split that has begun before a subscription is registered gives it to no child. */
+      async racingSplit() {
+        const scalable = a.disk.scalables.get(TOPIC) ?? expect.unreachable();
+        scalable.subscriptions.delete('isthmus.b');
+        b.controller.subscribe(TOPIC, b.disk.scalables.get(TOPIC) ?? expect.unreachable(), 'app', 'QUEUE');
+        steps.split();
+        name = `segment://${TOPIC}/0000-7fff-1`;
+        while (a.topic(name) === undefined) await wait(0.001);
+        steps.send();
       },
     };
     for (const step of `${story} start`.split(' ')) {
@@ -117,6 +127,8 @@ it.for([
   ['a long stop with unloads', 'start send stop 300 unload unload send'],
   ['a stop that is shorter than the removed limit', 'longTtl start send stop 300 lift unload send'],
   ['a stop after the removal of a limit', 'ttl start send lift 70 stop 300 unload send'],
+  ['a split whose new segments lack the subscription for a moment', 'start send racingSplit 20 stop'],
+  ['the same split just before a start', 'start send stop racingSplit'],
   ['a stop that follows a harmless expiry', 'start send stop expiry 70 lift start send stop 300 unload send'],
 ] as const)('nothing is reported after %s', async ([, story]) => {
   expect(await outcomeOf(story)).toEqual({

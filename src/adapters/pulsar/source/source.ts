@@ -370,7 +370,7 @@ class TopicSource implements PulsarSource {
       const [startsAtEnd] = (await this.mayLackSubscription(segmentId, isSealed))
         ? await Promise.all([
             requests.isSealedEmpty?.(segmentId, subscription),
-            this.subscription.noteIfMissing(segmentId, topic, isSealed),
+            this.subscription.noteIfMissing(segmentId, topic),
           ])
         : [];
       let taken = await lockSegment({ ...options, startsAtEnd: startsAtEnd === true });

@@ -3,6 +3,7 @@
  * subscription is registered on the topic.
  */
 
+import type { Segment } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
 import { timeOfDay } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
@@ -21,6 +22,7 @@ export interface SourceSubscriptionOptions {
 
 /** A registration vouches for the subscription for this time, in milliseconds. */
 const RECENT_MS = 5_000;
+const SHORTEST_EXPIRY_MS = 60_000;
 
 export class SourceSubscription {
   private registeredAtMs = Number.NEGATIVE_INFINITY;
@@ -46,7 +48,7 @@ export class SourceSubscription {
     const { requests, subscription } = this.options;
     const [[exists, isStarting], hasExpired, checked] = await Promise.all([
       this.lookUp(),
-      requests.hasExpired?.(subscription),
+      requests.hasExpired?.(subscription, (segment) => this.canExpire(segment)),
       requests.checkAhead?.(subscription),
     ]);
     if (!exists) await this.noteMissing();
@@ -95,13 +97,21 @@ export class SourceSubscription {
   }
 
   /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
-  async noteIfMissing(segmentId: number, storedIn: string, isSealed: () => Promise<boolean>): Promise<void> {
-    const { requests, subscription } = this.options;
+  async noteIfMissing(segmentId: number, storedIn: string): Promise<void> {
+    const { requests, subscription, topics } = this.options;
     const isThere = await requests.isOnSegment?.(subscription, segmentId, storedIn);
     if (isThere) return;
     const [exists, isStarting] = await this.lookUp();
-    if (!exists) await this.noteMissing();
-    else if (isThere === false && !isStarting) await this.noteExpired((await isSealed()) ? segmentId : undefined);
+    if (!exists) return this.noteMissing();
+    if (isThere === undefined || isStarting) return;
+    const segment = (await topics.load()).segments.get(segmentId);
+    if (segment?.state !== 'active') await this.noteExpired(segmentId);
+    else if (this.canExpire(segment)) await this.noteExpired();
+  }
+
+  /** A younger segment lacks the subscription only because its split has overlapped the registration. */
+  private canExpire({ createdAtMs = 0 }: Segment): boolean {
+    return timeOfDay(this.options.clock) - createdAtMs >= SHORTEST_EXPIRY_MS;
   }
 
   /** Without `sealedId`, an active segment lacks the subscription. The segments that were pruned meanwhile may have lacked it too. */

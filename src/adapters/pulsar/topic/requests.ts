@@ -1,5 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
+import type { Segment } from '../../../core/layout/index.js';
 import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,
@@ -31,7 +32,7 @@ export interface TopicRequests {
   /** @internal Asks one segment, which `storedIn` stores, whether it has a subscription. Undefined if that Pulsar topic is missing. */
   isOnSegment?(name: string, segmentId: number, storedIn: string): Promise<boolean | undefined>;
   /** @internal True if the topic has a subscription, but an active segment lacks it. An expiry deletes it only on the segments. */
-  hasExpired?(name: string): Promise<boolean>;
+  hasExpired?(name: string, canExpire: (segment: Segment) => boolean): Promise<boolean>;
   /** @internal Returns whether any consumer, also one of isthmus, is connected to the subscription with this name. */
   hasConsumers?(name: string): Promise<boolean>;
   /**
@@ -101,12 +102,12 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
     hasSubscription: async (name) => (await subscriptions()).has(name),
     isOnSegment: (name, segmentId, storedIn) =>
       isOnSegment(admin, isClassic(topic) ? storedIn : topic, segmentId, name),
-    async hasExpired(name) {
+    async hasExpired(name, canExpire) {
       const { uncovered = [], unavailable = [] } = (await subscriptions()).get(name) ?? {};
       const suspects = [...uncovered, ...unavailable];
       if (suspects.length === 0) return false;
       const asked = required(await admin.layout(topic), `the layout of ${topic}`)
-        .active.filter(({ segmentId }) => suspects.includes(segmentId))
+        .active.filter((segment) => suspects.includes(segment.segmentId) && canExpire(segment))
         .map(({ segmentId, legacyTopicName }) => isOnSegment(admin, legacyTopicName || topic, segmentId, name));
       return (await Promise.all(asked)).includes(false);
     },
