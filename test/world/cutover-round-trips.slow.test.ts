@@ -4,7 +4,7 @@ import { countStop } from './cutover-round-trips.js';
 /** The stop waits twice for cursors, which are stored once a second. So a mere shift of the timing can add this many. */
 const CURSOR_DELAY = 6;
 
-/** The table in docs/internals/performance.md has the same counts. */
+/** The table in docs/internals/round-trips.md has the same counts. */
 it.for([
   { partitions: 2, subscriptions: 2, keepsClients: false, most: 83, mostStatistics: 12 },
   { partitions: 2, subscriptions: 2, keepsClients: true, most: 74, mostStatistics: 13 },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countRoundTrips, requestsOfIdleTopic, SITUATIONS } from './round-trips.js';
 
-/** The tables in docs/internals/performance.md have the same counts. */
+/** The tables in docs/internals/round-trips.md have the same counts. */
 it.for([
   ['a first start', 28, 16],
   ['a restart', 21, 14],
