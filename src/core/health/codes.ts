@@ -123,7 +123,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * Pulsar has no replicator for a classic topic, although its policy names the destination or the topic was replicated before.
    * New messages do not reach the destination, and a new replicator does not send them later.
    * Do: Put the destination into the replication policy of the namespace or the topic, or unload the topic if it is there. Then run
-   * `isthmus verify TOPIC --repair`. If the change was intended, see [one-way setups](../operating/recovery-point.md#one-way-setups).
+   * `isthmus verify TOPIC --repair`. If the change was intended, see "One-way setups" on the page about the recovery point.
    */
   replicatorMissing: critical(
     'put the destination into the replication policy, or unload the topic if it is there. Then send the missing messages',

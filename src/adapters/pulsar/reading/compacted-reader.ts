@@ -1,6 +1,7 @@
 /** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
 
 import { isAfter, type SourcePosition, withoutCompactedOut } from '../../../core/entry/index.js';
+import type { MemoryBudget } from '../../../core/replication/index.js';
 import { firstEntries } from '../../../core/replication/index.js';
 import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
@@ -17,7 +18,7 @@ const MAX_PERMITS = 10_000;
 const POLL_MS = 100;
 
 interface ReaderOptions {
-  readonly client: Pick<PulsarClient, 'subscribe' | 'memory'>;
+  readonly client: Pick<PulsarClient, 'subscribe'> & { readonly memory?: MemoryBudget | undefined };
   readonly topic: string;
   /** The name prefix of the temporary subscription. */
   readonly name: string;

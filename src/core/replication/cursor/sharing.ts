@@ -11,8 +11,8 @@ export const SHARED_QUIET_MS = 8_000;
 
 const PROGRESS = ['settled', 'settledAtMs', 'caughtUpAtMs', 'lastRead', 'noted', 'lastCopies'] as const;
 
-/** The members of a cursor record that a shared write stores. */
-export type CursorProgress = Pick<CursorRecord, (typeof PROGRESS)[number]>;
+/** The members of a cursor record that a shared write stores. The published declarations lack `noted`. */
+export type CursorProgress = Pick<CursorRecord, keyof CursorRecord & (typeof PROGRESS)[number]>;
 
 /** True if a shared write can stand for a record. It leaves the checkpoints where they were, which only makes a search longer. */
 export function isOnlyProgress(before: CursorRecord, record: CursorRecord): boolean {
