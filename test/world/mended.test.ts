@@ -50,7 +50,7 @@ it.for([
   [11_000_883, 'a process that starts during a reset leaves the subscription that keeps the messages meanwhile'],
   [11_102_123, 'copies may come again if a process is killed after it has moved the pin because of a full quota'],
   [11_102_718, 'messages that were reported as lost may stay so when a backup brings them back'],
-  [12_100_107, 'a message whose last chunks are deleted without a report frees the pin after an hour'],
+  [12_100_107, 'a message whose last chunks are lost before its first one is planned frees the pin'],
   [13_000_177, 'a blocked segment reports what a time to live passes while it sends again to a restored destination'],
   [13_000_341, 'the markers at the end of a sealed segment are acknowledged after an earlier entry was read again'],
   [13_001_799, 'a topic may sleep with a pin whose deletion an overloaded broker has refused'],

@@ -213,6 +213,14 @@ describe('limits for incomplete messages (R6 chunks)', () => {
     expect([stage.chunking.due(WAITING), stage.news]).toEqual([3_600_000, ['gave up cut from 0']]);
   });
 
+  it('a message that was read before a loss, and is planned after it, also waits only for a minute', () => {
+    const stage = new Stage({ chunkExpiryMs: 3_600_000, maxSpanEntries: 100 });
+    const record = stage.window.add(at(0), new Uint8Array(8));
+    stage.chunking.lostNext();
+    stage.chunking.track(record, chunkOf('cut 1/2'));
+    expect(stage.chunking.due(WAITING)).toBe(60_000);
+  });
+
   it('a complete message is never given up, and a recent one not together with an old one', () => {
     const stage = new Stage({ chunkExpiryMs: 1_000, maxSpanEntries: 3 });
     stage.store(stage.add('dead 1/2'), stage.add('-'), stage.add('m 1/2'));

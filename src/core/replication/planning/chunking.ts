@@ -23,6 +23,8 @@ export class Chunking {
   /** The time in which the replicator could not take new chunks, and the start of such a time if it still lasts. */
   private blockedMs = 0;
   private blockedSinceMs: number | undefined;
+  /** The entries before this index of the window were read before a loss. They may not be planned yet. */
+  private lossIndex = 0;
 
   constructor(
     private readonly state: Pick<
@@ -43,11 +45,12 @@ export class Chunking {
     if (chunkId === 0) {
       // The producer has started to send the same message again, so the first attempt will never be complete.
       if (message !== undefined) this.giveUp(message);
+      const { chunkExpiryMs } = this.state.options;
       message = {
         uuid,
         numChunks,
         openedAtMs: this.waitedMs,
-        expiryMs: this.state.options.chunkExpiryMs,
+        expiryMs: record.index < this.lossIndex ? Math.min(chunkExpiryMs, AFTER_LOSS_MS) : chunkExpiryMs,
         first: record.position,
         before: this.state.before(record),
         records: [],
@@ -136,6 +139,7 @@ export class Chunking {
 
   /** Call this when the source has lost entries after all that were read. */
   lostNext(): void {
+    this.lossIndex = this.state.window.end;
     for (const message of this.messages.values()) message.expiryMs = Math.min(message.expiryMs, AFTER_LOSS_MS);
   }
 
