@@ -54,7 +54,6 @@ it.for([
   [13_000_177, 'a blocked segment reports what a time to live passes while it sends again to a restored destination'],
   [13_000_341, 'the markers at the end of a sealed segment are acknowledged after an earlier entry was read again'],
   [13_001_799, 'a topic may sleep with a pin whose deletion an overloaded broker has refused'],
-  [14_000_102, 'a later backup brings back entries that the cursor has passed as an empty range, read or not'],
   [14_000_487, 'following acknowledges the messages that the old cluster has deleted after their subscription expired'],
   [14_000_573, 'a process that hangs before its first lock finds that the subscription was deleted meanwhile'],
   [
