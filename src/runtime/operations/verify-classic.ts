@@ -40,7 +40,8 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
   const origins = new Map<string, readonly string[]>();
   const failures = new Map(found.failures);
   const signsOf = (name: string) => ({ policy: found.policies.get(name), origins: origins.get(name) });
-  const expected = () => expectedOf(clusters.keys(), { ...found, failures }, signsOf).filter(isNamed);
+  const names = [...clusters.keys()].sort((a, b) => a.localeCompare(b));
+  const expected = () => expectedOf(names, { ...found, failures }, signsOf).filter(isNamed);
   const replicated = expected().filter(({ type }) => type === 'replicated');
   for (const direction of replicated) {
     const verdict = await verifyDirection(direction, options);
