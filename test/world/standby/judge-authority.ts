@@ -38,9 +38,9 @@ export function judgeAuthority(world: World, record: SubscriptionRecord, payload
 }
 
 /** No counter shows the drop of a message that a consumer holds, if that consumer acknowledges others at the same time. */
-function looksProcessed({ delivered, dropped, usedAtMs }: SubscriptionRecord, payload: string): boolean {
-  const droppedAtMs = dropped.get(payload) ?? 0;
-  return delivered.has(payload) && usedAtMs.some((atMs) => Math.abs(atMs - droppedAtMs) <= ROUND_MS);
+function looksProcessed({ delivered, dropped, firstDropped, usedAtMs }: SubscriptionRecord, payload: string): boolean {
+  const isNearUse = (droppedAtMs = 0) => usedAtMs.some((atMs) => Math.abs(atMs - droppedAtMs) <= ROUND_MS);
+  return delivered.has(payload) && (isNearUse(firstDropped.get(payload)) || isNearUse(dropped.get(payload)));
 }
 
 /** A restored cluster has forgotten the original, and has deleted its ledgers beyond that position. Nothing shows the restore. */

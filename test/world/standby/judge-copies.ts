@@ -70,7 +70,7 @@ export class CopyJudge {
       if (
         isCalm &&
         world.setbacks.length === 0 &&
-        states.every(({ earlier, now }) => earlier?.isHealthy && now.isHealthy)
+        states.every(({ earlier, now }) => earlier?.isHealthy && now.isHealthy && earlier.copied.every(now.hasCopyOf))
       ) {
         world.count('verify:healthy');
         if (!isGreen)
@@ -244,6 +244,9 @@ export class CopyJudge {
         mayLack.length + superfluous(ever).length === 0 &&
         !looksReversed &&
         !this.world.lacksPositions(from),
+      /** While a command runs, the destination can delete one of these copies, and then the source its original. */
+      copied: all.flatMap(({ id, entry }) => (now.has(id) && !entry.origin ? id : [])),
+      hasCopyOf: (id: string) => now.has(id),
       hasAllCopies,
       /** True if the destination retains all, or still has the copy of an earlier entry of the partition. */
       rulesDeletionOut(original: Entry): boolean {

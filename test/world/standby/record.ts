@@ -19,6 +19,8 @@ export class SubscriptionRecord {
   readonly delivered = new Map<string, number>();
   readonly processed = new Map<string, number>();
   readonly dropped = new Map<string, number>();
+  /** A subscription that is created again drops its messages a second time. */
+  readonly firstDropped = new Map<string, number>();
   readonly rewound = new Map<string, number>();
   /** When consumers have acknowledged. */
   readonly usedAtMs: number[] = [];
@@ -81,6 +83,7 @@ export class SubscriptionRecord {
     if (isOfIsthmus(by)) this.syncedAtMs = atMs;
     for (const payload of payloads) {
       this.acknowledged.set(payload, { by, atMs });
+      if (isDrop && !this.firstDropped.has(payload)) this.firstDropped.set(payload, atMs);
       if (isDrop) this.dropped.set(payload, atMs);
       else if (by === CLIENT) this.rewound.delete(payload);
     }
