@@ -13,7 +13,8 @@ import webpack from 'webpack';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const project = resolve(process.argv[2]);
-const host = join(project, 'host');
+// vitest cuts the length of this path off that of its own `dist`, and takes imports that begin with the rest, such as `ist`, for its own.
+const host = join(project, 'host'.padEnd(root.length + 'node_modules/vitest/dist'.length, '-'));
 const write = (name, text) => writeFileSync(join(host, name), text);
 cpSync(join(root, 'scripts/host-programs'), host, { recursive: true });
 write('package.json', '{}');
