@@ -2,7 +2,7 @@
 import type { SegmentPlace } from '../core/entry/index.js';
 import type { InventoryItem } from '../core/inventory/index.js';
 import type { AuditPorts, AuditStore } from './audited-topic.js';
-import type { MovePositions } from './move-positions.js';
+import type { MovePositions } from './private/move-positions.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';
 
 /**

@@ -1,4 +1,4 @@
-/** The interfaces that an application or a broker implements to use isthmus, one in each file. */
+/** The interfaces that an application or a broker implements to use isthmus, one in each file. No host implements those in `private`. */
 export type {
   CursorRecord,
   RemoteFailure,
@@ -16,32 +16,24 @@ export type {
   ObservedSegments,
 } from '../core/subscriptions/index.js';
 export type * from './audited-topic.js';
-export type * from './broker-scaling.js';
 export type * from './broker-storage.js';
-export type * from './check.js';
-export type * from './classic-repair.js';
-export type * from './classic-topics.js';
 export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';
 export type * from './cutover.js';
-export type * from './cutover-group.js';
 export type * from './entry-source.js';
 export type * from './finding.js';
-export type * from './followed-topic.js';
 export type * from './idle-watch.js';
 export type * from './layout-store.js';
 export type * from './load-source.js';
 export type * from './locked-subscription.js';
-export type * from './move-positions.js';
-export type * from './operations.js';
 export type * from './peer-channel.js';
 export type * from './planned-move.js';
+export type * from './private/index.js';
 export type * from './random.js';
 export type * from './remote-topic.js';
 export type * from './schema-translator.js';
 export type * from './segment-host.js';
 export type * from './subscription-cluster.js';
-export type * from './subscription-roles.js';
 export type * from './supervised-cluster.js';
 export type * from './topic-admin.js';

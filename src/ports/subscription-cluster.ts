@@ -4,8 +4,8 @@ import type { Layout } from '../core/layout/index.js';
 import type { CursorRecord, Evidence, Fact, SourceNotes, StoredEntry } from '../core/replication/index.js';
 import type { ObservedSegments } from '../core/subscriptions/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
+import type { SubscriptionRoles } from './private/subscription-roles.js';
 import type { WatermarkResult } from './remote-topic.js';
-import type { SubscriptionRoles } from './subscription-roles.js';
 
 /** One topic on one cluster, as far as it is needed to move consumers to and from that cluster. Failures are rejections. */
 export interface SubscriptionCluster {

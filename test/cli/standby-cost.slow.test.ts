@@ -1,8 +1,8 @@
 /** What the follower of classic topics reads and asks, and which properties it stores. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { PulsarAdmin, TOO_LARGE } from '../../src/adapters/pulsar/admin/index.js';
+import { parseStored, propertiesOf } from '../../src/adapters/pulsar/subscriptions/classic/stored-properties.js';
 import { PulsarFollowedTopic } from '../../src/adapters/pulsar/subscriptions/index.js';
-import { parseStored, propertiesOf } from '../../src/adapters/pulsar/subscriptions/stored-properties.js';
 import { routeBetween } from '../world/broker/replication.js';
 import { onStage, wait } from './standby-stage.js';
 

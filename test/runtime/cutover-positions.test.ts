@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entryKey } from '../../src/core/entry/index.js';
+import { SourceCursor } from '../../src/core/subscriptions/cutover/source-cursor.js';
 import { rangeAt, runsIn, unionOf, withoutRanges } from '../../src/core/subscriptions/position-ranges.js';
-import { SourceCursor } from '../../src/core/subscriptions/source-cursor.js';
 import { Stretches } from '../../src/core/subscriptions/stretches.js';
 import { sharedAbortController } from '../../src/platform/index.js';
 import type { CutoverRun } from '../../src/runtime/cutover/run.js';

@@ -83,7 +83,7 @@ const OF_MOVES: readonly Change[] = [
 const OF_CUTOVERS: readonly Change[] = [
   {
     what: 'a copy in the source is identified by its first origin',
-    file: 'core/subscriptions/unacknowledged.ts',
+    file: 'core/subscriptions/switch/unacknowledged.ts',
     from: 'this.isMove ? place :',
     to: 'false ? place :',
     breaks: ['consumers', 'cutover'],

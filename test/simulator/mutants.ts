@@ -734,7 +734,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'unacknowledged messages in the first parts of a divided batch count as acknowledged',
-    file: 'core/subscriptions/unacknowledged.ts',
+    file: 'core/subscriptions/switch/unacknowledged.ts',
     from: 'const rest = this.rests.get(identity) ?? {',
     to: 'const rest = {',
     breaks: ['consumers'],
@@ -742,7 +742,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'entries that arrive while consumers move are acknowledged',
-    file: 'runtime/subscriptions/transfer.ts',
+    file: 'runtime/subscriptions/switch/transfer.ts',
     from: '!hasReached(ends.get(segmentId), entry.position)',
     to: 'false',
     breaks: ['consumers'],
@@ -750,7 +750,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'consumers move before their new cluster has all messages',
-    file: 'runtime/subscriptions/transfer.ts',
+    file: 'runtime/subscriptions/switch/transfer.ts',
     from: 'if (!(await arrived(to.cluster)).has(from.cluster)) {',
     to: 'if (false) {',
     breaks: ['consumers'],

@@ -1,7 +1,7 @@
 /** Deliberate errors in what a cut-over prepares. `npm run mutants -- prepared:` runs them. */
 import type { Mutant } from './mutants.js';
 
-const POSITION = 'core/subscriptions/moved-position.ts';
+const POSITION = 'core/subscriptions/cutover/moved-position.ts';
 
 const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   {
@@ -20,7 +20,7 @@ const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   },
   {
     what: 'the stop reads only the new entries',
-    file: 'core/subscriptions/partition-pass.ts',
+    file: 'core/subscriptions/cutover/partition-pass.ts',
     from: '!this.isSettledAfter(one, known)',
     to: 'false',
     breaks: ['consumers'],
@@ -34,7 +34,7 @@ const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   },
   {
     what: 'a stretch with an open original counts as consumed',
-    file: 'core/subscriptions/source-cursor.ts',
+    file: 'core/subscriptions/cutover/source-cursor.ts',
     from: 'rangeAt(this.openIn(partition), ...bounds) !== undefined',
     to: 'false',
     breaks: ['consumers'],

@@ -27,7 +27,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: the follower keeps its consumer',
-    file: 'adapters/pulsar/subscriptions/followed-topic.ts',
+    file: 'adapters/pulsar/subscriptions/classic/followed-topic.ts',
     from: 'await consumer.close();',
     to: '',
     test,

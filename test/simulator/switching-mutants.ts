@@ -1,6 +1,6 @@
 /** Deliberate errors in the code that moves consumers. The simulated consumers must notice each of them. */
 
-const TRACKER = 'core/subscriptions/standby-tracker.ts';
+const TRACKER = 'core/subscriptions/failover/standby-tracker.ts';
 const HISTORY = 'core/subscriptions/history.ts';
 
 const CHANGES = [
@@ -36,13 +36,13 @@ const CHANGES = [
   },
   {
     what: 'the announced repeats count entries instead of messages',
-    file: 'runtime/subscriptions/counter.ts',
+    file: 'runtime/subscriptions/failover/counter.ts',
     from: 'this.messages += countMessages(bytes);',
     to: 'this.messages++;',
   },
   {
     what: 'one surviving part of a batch makes the whole batch count as found',
-    file: 'core/subscriptions/unacknowledged.ts',
+    file: 'core/subscriptions/switch/unacknowledged.ts',
     from: "if (found === 'all') continue;",
     to: 'if (found !== undefined) continue;',
   },
@@ -54,7 +54,7 @@ const CHANGES = [
   },
   {
     what: 'a failover acknowledges messages that never reached the lost cluster',
-    file: 'runtime/subscriptions/failover.ts',
+    file: 'runtime/subscriptions/failover/failover.ts',
     from: 'hasArrived(source, standby.arrivals, entry, origin)',
     to: 'true',
   },
@@ -100,7 +100,7 @@ const HISTORY_CHANGES = [
   },
   {
     what: 'a follower does not notice that other entries have the positions that it has counted',
-    file: 'runtime/subscriptions/counter.ts',
+    file: 'runtime/subscriptions/failover/counter.ts',
     from: 'witness && (await entryOn',
     to: 'undefined && (await entryOn',
   },

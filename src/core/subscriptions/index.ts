@@ -4,6 +4,7 @@
  *
  * Every transfer goes the same way: it reads the destination in stored order, some evidence judges each entry, and the plan turns
  * those verdicts into acknowledgements and counts (plan.ts). Only the evidence differs, because brokers show different facts.
+ * Each kind of evidence has a folder, and the files beside them are shared.
  *
  * Invariant: a message is acknowledged on the destination only if there is evidence for both of these facts.
  *
@@ -11,13 +12,13 @@
  *    origin to the source has passed it, and has not left it out. This must hold for the history that the source has now, because
  *    a restore or a new topic empties a backlog without any consumer (history.ts).
  * 2. The subscription on the source has acknowledged everything that the source stored of the message.
- *    - Planned switch (unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
+ *    - Planned switch (switch/unacknowledged.ts): consumers are locked out, and the whole backlog of every segment is read after fact 1
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
- *    - Cut-over of a move (moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
- *      broker leaves it out of the locked backlog (backlog-search.ts).
+ *    - Cut-over of a move (cutover/moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
+ *      broker leaves it out of the locked backlog (cutover/backlog-search.ts).
  *    - Topics that the brokers replicate themselves (classic/evidence.ts): the cursor lists a twin as acknowledged. Reading that
  *      twin proves fact 1 too.
- *    - Failover (standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
+ *    - Failover (failover/standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.
  *
  * Why this is safe: by fact 1, the message was on the source before the backlog was read or the snapshot was taken. So the
@@ -33,14 +34,17 @@
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './authority.js';
-export * from './backlog-search.js';
 export * from './classic/index.js';
 export * from './cluster-roles.js';
-export * from './cuts.js';
+export * from './cutover/backlog-search.js';
+export * from './cutover/moved-position.js';
+export * from './cutover/partition-pass.js';
+export * from './cutover/source-cursor.js';
 export type { Identity } from './entry-set.js';
+export * from './failover/cuts.js';
+export * from './failover/standby-position.js';
+export * from './failover/standby-tracker.js';
 export * from './history.js';
-export * from './moved-position.js';
-export * from './partition-pass.js';
 export * from './plan.js';
 export {
   appendRange,
@@ -56,8 +60,5 @@ export {
   withoutRanges,
 } from './position-ranges.js';
 export * from './segment-progress.js';
-export * from './source-cursor.js';
-export * from './standby-position.js';
-export * from './standby-tracker.js';
 export type { Stretch } from './stretches.js';
-export * from './unacknowledged.js';
+export * from './switch/unacknowledged.js';

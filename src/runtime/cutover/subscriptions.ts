@@ -6,7 +6,7 @@ import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from 
 import { waitForArrivals } from '../subscriptions/arrival.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 import { layoutOf } from '../subscriptions/layout.js';
-import { type PlannedTransfer, planTransfer } from '../subscriptions/transfer.js';
+import { type PlannedTransfer, planTransfer } from '../subscriptions/switch/transfer.js';
 import { CountedCursors } from './counted-cursors.js';
 import { planPositions, preparePositions } from './positions.js';
 import { type CutoverRun, MAX_STALL_MS } from './run.js';

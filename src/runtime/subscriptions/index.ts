@@ -1,11 +1,25 @@
 /**
- * Switches the consumers of a subscription to another cluster: `switchSubscription` while both clusters run, `SubscriptionFollower`
- * and `failOverSubscription` for the loss of one. core/subscriptions states the invariant that all of them keep.
+ * Carries the acknowledgements of a subscription to another cluster. Each way has a folder, and the files beside them are shared:
+ *
+ * - `switch`: both clusters run, and the consumers are stopped.
+ * - `failover`: a follower prepares for the loss of a cluster while the consumers run.
+ * - `classic`: the follower and the switch for topics that the brokers replicate themselves.
+ *
+ * The fourth way is the cut-over of a move, in runtime/cutover. core/subscriptions states the invariant that all of them keep.
  */
 export type { SubscriptionTopic } from './arrival.js';
 export * from './classic/index.js';
-export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover.js';
-export { type FollowedSubscription, SubscriptionFollower, type SubscriptionFollowerOptions } from './follower.js';
+export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover/failover.js';
+export {
+  type FollowedSubscription,
+  SubscriptionFollower,
+  type SubscriptionFollowerOptions,
+} from './failover/follower.js';
 export { declareMirror, loadRoles } from './stored-roles.js';
-export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch.js';
-export { type PlannedTransfer, planTransfer, type SubscriptionTransfer, type TransferOptions } from './transfer.js';
+export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch/switch.js';
+export {
+  type PlannedTransfer,
+  planTransfer,
+  type SubscriptionTransfer,
+  type TransferOptions,
+} from './switch/transfer.js';

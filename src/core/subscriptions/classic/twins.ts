@@ -14,7 +14,7 @@ import {
   type SourcePosition,
 } from '../../entry/index.js';
 import type { Fact, StoredEntry } from '../../replication/index.js';
-import { allButLast } from '../backlog-search.js';
+import { allButLast } from '../cutover/backlog-search.js';
 import type { Identity } from '../entry-set.js';
 import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRanges } from '../position-ranges.js';
 

@@ -4,7 +4,7 @@
  */
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
 import type { FollowedTopic, Random } from '../../../ports/index.js';
-import type { FollowedSubscription } from '../follower.js';
+import type { FollowedSubscription } from '../failover/follower.js';
 import { ClusterView } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
 import { Roles, type RolesOptions } from './roles.js';

@@ -1,7 +1,7 @@
 /** The rounds of the follower in one direction, and the lines of the status that they yield. */
 import { messageOf } from '../../../core/errors.js';
 import { grantOf, isStillMirror } from '../../../core/subscriptions/index.js';
-import type { FollowedSubscription } from '../follower.js';
+import type { FollowedSubscription } from '../failover/follower.js';
 import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';

@@ -5,7 +5,7 @@ import { compareBacklogs, grantOf, hasConsumers, latestOf, openRuns } from '../.
 import { allEnded, ConcurrencyLimit } from '../../../platform/index.js';
 import type { Clock, FollowedTopic } from '../../../ports/index.js';
 import { eachOnce, withAttempts } from '../attempts.js';
-import type { SwitchResult } from '../switch.js';
+import type { SwitchResult } from '../switch/switch.js';
 import { ClusterView, type Partitions, sideOf } from './cluster-view.js';
 import { StandbyDirection, sumOf } from './direction.js';
 import { createMissing, storeRoles } from './mirrors.js';

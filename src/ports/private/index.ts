@@ -1,0 +1,13 @@
+/**
+ * The ports between the program and its own adapters. No host implements them, so they can get required members. A few of their
+ * types occur in published signatures, and `npm run surface` guards those.
+ */
+export type * from './broker-scaling.js';
+export type * from './check.js';
+export type * from './classic-repair.js';
+export type * from './classic-topics.js';
+export type * from './cutover-group.js';
+export type * from './followed-topic.js';
+export type * from './move-positions.js';
+export type * from './operations.js';
+export type * from './subscription-roles.js';

@@ -1,0 +1,19 @@
+import type { Provenance } from '../../core/subscriptions/index.js';
+
+/** Stores the roles of the clusters for the subscriptions of one topic, and gives the facts that decide them. */
+export interface SubscriptionRoles {
+  /** The stored JSON; undefined if there is none. */
+  load(subscription: string): Promise<unknown>;
+  write(subscription: string, roles: object): Promise<void>;
+  provenance(subscription: string): Promise<Provenance>;
+  /** A number that grows when a consumer of an application acknowledges. It is 0 if the cluster remembers no such event. */
+  lastAcknowledgement(subscription: string): Promise<number>;
+  /** True if `lastAcknowledgement` includes consumers that have left. */
+  readonly remembersConsumers: boolean;
+  /** False if the cluster remembers no consumer. A lock counts as a consumer until `touch`, if the cluster has that. */
+  hadConsumers(subscription: string): Promise<boolean>;
+  /** Connects to an idle subscription for a moment, in a way that `hadConsumers` takes for no consumer. */
+  touch?(subscription: string): Promise<void>;
+  /** Prevents the expiry of an idle subscription for a minute. Rejects if it may have expired already. */
+  keep?(subscription: string): Promise<void>;
+}

@@ -1,0 +1,106 @@
+/** Measures what a failover of one subscription of a scalable topic would miss and skip. It asks the standby only about a backlog. */
+import { countMessages } from '../../../core/entry/index.js';
+import type { FailoverEffect } from '../../../core/health/index.js';
+import { BacklogBalance, type Backlogs, totalOf } from '../../../core/recovery-point/index.js';
+import { orUndefined, withTimeLimit } from '../../../platform/index.js';
+import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
+import { clusterOf, type SubscriptionTopic } from '../arrival.js';
+import { firstEntryOn } from '../first-entry.js';
+
+export interface GaugeOptions {
+  readonly topic: SubscriptionTopic;
+  readonly from: string;
+  readonly to: string;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly unreplicated?: () => Promise<Backlogs | undefined>;
+}
+
+/** A measurement counts for this time. */
+const CURRENT_MS = 60_000;
+const SAMPLE = { entries: 20, keptMs: 600_000, limitMs: 5_000 };
+/** A higher id is a bound, and not the position of an entry. */
+const MAX_ENTRY_ID = 2n ** 32n;
+
+export class BacklogGauge {
+  private balance = new BacklogBalance();
+  private last: { readonly effect: FailoverEffect; readonly atMs: number } | undefined;
+  private batches = { messages: 1, atMs: Number.NEGATIVE_INFINITY };
+  /** A reading of the standby that overlaps the acknowledgements of isthmus would take them for those of an operator. */
+  private readonly syncs = { begun: 0, ended: 0 };
+
+  constructor(
+    private readonly subscription: string,
+    private readonly options: GaugeOptions,
+  ) {}
+
+  get effect(): FailoverEffect {
+    const { last } = this;
+    return last !== undefined && this.options.clock.now() - last.atMs <= CURRENT_MS ? last.effect : {};
+  }
+
+  /** Runs a step that acknowledges on the standby. */
+  async syncing<Counts extends { readonly acknowledged: number }>(step: () => Promise<Counts>): Promise<Counts> {
+    let counts: Counts | undefined;
+    this.syncs.begun++;
+    try {
+      counts = await step();
+      return counts;
+    } finally {
+      this.syncs.ended++;
+      this.balance.noteSynced(counts?.acknowledged ?? Number.POSITIVE_INFINITY);
+    }
+  }
+
+  /** `isActive` is false while the consumers belong on another cluster. */
+  async measure(isActive: boolean): Promise<void> {
+    const { topic, from, to, clock, unreplicated } = this.options;
+    if (unreplicated === undefined) return;
+    if (!isActive || (await clusterOf(topic, to).failoversFrom(from).isWriter?.()) === false) {
+      this.balance = new BacklogBalance();
+      this.last = undefined;
+      return;
+    }
+    const source = clusterOf(topic, from);
+    const { ended } = this.syncs;
+    const active = await this.backlogsOn(source);
+    const isEmpty = totalOf(active) === 0;
+    const waiting = isEmpty ? active : await unreplicated();
+    const standby = isEmpty ? active : await orUndefined(() => this.backlogsOn(clusterOf(topic, to)));
+    if (waiting === undefined) return;
+    const isUndisturbed = isEmpty || this.syncs.begun === ended;
+    const { missed, skipped } = this.balance.add({
+      active,
+      unreplicated: waiting,
+      standby: isUndisturbed ? standby : undefined,
+    });
+    const isEstimate = missed + (skipped ?? 0) > 0;
+    if (isEstimate && clock.now() - this.batches.atMs > SAMPLE.keptMs) await this.sample(source);
+    const messagesIn = (count: number) => Math.round(count * this.batches.messages);
+    const skips = isUndisturbed ? skipped && messagesIn(skipped) : this.effect.skips;
+    const effect = { misses: messagesIn(missed), skips, ...(isEstimate && { isEstimate }) };
+    this.last = { effect, atMs: clock.now() };
+  }
+
+  private async backlogsOn(cluster: SubscriptionCluster): Promise<Backlogs> {
+    if (cluster.backlogs !== undefined) return cluster.backlogs(this.subscription);
+    return new Map(Array.from(await cluster.observe(this.subscription), ([id, { backlog }]) => [id, backlog]));
+  }
+
+  /** Brokers count entries, so the size of a batch is taken from the last entries of the newest segment that has some. */
+  private async sample(source: SubscriptionCluster): Promise<void> {
+    const { clock, signal } = this.options;
+    const sizes: number[] = [];
+    const read = async (reading: AbortSignal) => {
+      for (const [segmentId, end] of [...(await source.ends())].sort(([a], [b]) => b - a)) {
+        const entryId = end.entryId - BigInt(SAMPLE.entries);
+        const after = entryId >= 0n && entryId < MAX_ENTRY_ID ? { ...end, entryId } : undefined;
+        const isLast = ({ bytes }: StoredEntry) => sizes.push(countMessages(bytes)) >= SAMPLE.entries;
+        if (sizes.length === 0) await firstEntryOn(source, { segmentId, after, end }, reading, isLast);
+      }
+    };
+    await orUndefined(() => withTimeLimit(clock, SAMPLE.limitMs, read, signal));
+    const mean = sizes.reduce((sum, size) => sum + size, 0) / sizes.length;
+    this.batches = { messages: mean || this.batches.messages, atMs: clock.now() };
+  }
+}

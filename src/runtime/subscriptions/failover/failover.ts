@@ -1,0 +1,130 @@
+/** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
+import { hasReached, parseEntry, type SourcePosition } from '../../../core/entry/index.js';
+import { lastStepBackMs } from '../../../core/replication/index.js';
+import {
+  hasArrived,
+  mayFailOver,
+  originOf,
+  parseStandbyPosition,
+  type StandbyPosition,
+  TransferPlan,
+} from '../../../core/subscriptions/index.js';
+import { systemClock } from '../../../platform/index.js';
+import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../../ports/index.js';
+import { applyPlan } from '../apply-plan.js';
+import { eachOnce, withAttempts, withLock } from '../attempts.js';
+import { layoutOf } from '../layout.js';
+import { declareMirror, loadRoles, sideOf } from '../stored-roles.js';
+
+/** The options of `failOverSubscription`. */
+export interface FailoverOptions {
+  readonly subscription: string;
+  /** The name of the lost cluster. It is not contacted. */
+  readonly lost: string;
+  readonly to: SubscriptionCluster;
+  /** If true, nothing is changed. */
+  readonly isDryRun?: boolean;
+  /**
+   * Asked before that many messages are acknowledged without evidence that the application has processed them, for example because
+   * the clusters may be swapped. Default: the answer is no.
+   */
+  readonly confirm?: (messages: number) => Promise<boolean>;
+  /** Called with a sentence for operators when a step has failed and is repeated. */
+  readonly onWaiting?: (reason: string) => void;
+  readonly clock?: Clock;
+  readonly signal?: AbortSignal;
+}
+
+/** How recent the position of a subscription is after a failover, and how many messages it may repeat. */
+export interface FailoverResult {
+  /** When the subscription was last observed on the lost cluster. Messages that were acknowledged later come again too. */
+  readonly atMs: number;
+  /** An upper bound on the messages that were acknowledged at that time, and come again. */
+  readonly repeats: number;
+  /** False if the record proves no acknowledgement, for example because an earlier release wrote it. */
+  readonly hasEvidence: boolean;
+  /** The number of messages that stay unacknowledged for lack of `confirm`. If it is present, nothing was changed. */
+  readonly unconfirmed?: number;
+}
+
+/** Acknowledges on `to` what is proven to be acknowledged on `lost`. Returns undefined if `to` has no record. Safe to repeat. */
+export async function failOverSubscription(options: FailoverOptions): Promise<FailoverResult | undefined> {
+  const {
+    subscription,
+    lost,
+    to,
+    isDryRun = false,
+    clock = systemClock,
+    signal = new AbortController().signal,
+  } = options;
+  const record = (await to.failoversFrom(lost).load()).get(subscription);
+  if (record === undefined) return undefined;
+  const stored = parseStandbyPosition(record.evidence);
+  const standby = stored === undefined || (await isOutdated(stored, to, lost)) ? undefined : stored;
+  const bound = standby && record.repeats;
+  // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
+  const advance = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
+  const onRetry = eachOnce(options.onWaiting);
+  const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
+  const resultOf = ({ remaining, unproven }: TransferPlan['counts'], kept = 0) => ({
+    atMs: record.atMs,
+    repeats: kept + (bound === undefined ? remaining : bound + unproven),
+    hasEvidence: standby !== undefined,
+  });
+  const fitsRoles = async () => mayFailOver(await loadRoles([to], subscription), lost, await sideOf(to, subscription));
+  if (standby !== undefined && (standby.isInDoubt || !(await repeated(fitsRoles)))) {
+    const { messages, ...counts } = await repeated(() => advanceStandby({ ...advance, isDryRun: true }));
+    if (messages > 0 && (isDryRun || !(await options.confirm?.(messages))))
+      return { ...resultOf(counts, messages), unconfirmed: messages };
+  }
+  const counts = await repeated(() => advanceStandby(advance));
+  if (!isDryRun) await repeated(() => declareMirror([to], subscription, lost, clock));
+  return resultOf(counts);
+}
+
+/** True if a cluster has gone back in time since the position was taken. */
+async function isOutdated(standby: StandbyPosition, to: SubscriptionCluster, source: string): Promise<boolean> {
+  // Such a standby has no cursors of the lost cluster. Its record goes back in time together with its entries.
+  if (to.cursorsTo !== undefined) return false;
+  return lastStepBackMs(await to.cursorsFrom(source)) > (standby.stepBackMs ?? 0);
+}
+
+interface Advance {
+  readonly subscription: string;
+  /** The name of the consumers' cluster. */
+  readonly source: string;
+  readonly to: SubscriptionCluster;
+  readonly standby: StandbyPosition | undefined;
+  readonly isDryRun?: boolean;
+  /** If true, the backlog is read to its end, so that `remaining` is complete. */
+  readonly countsAll?: boolean;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
+ * cover messages that never reached the consumers' cluster.
+ */
+export function advanceStandby(advance: Advance): Promise<TransferPlan['counts'] & { readonly messages: number }> {
+  const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = advance;
+  return withLock(to, subscription, async (locked) => {
+    const { segments } = await layoutOf(to);
+    const ends = new Map<number, SourcePosition>();
+    for (const [segmentId, end] of standby === undefined || (await isOutdated(standby, to, source))
+      ? []
+      : standby.ends) {
+      if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
+    }
+    const needed = (segmentId: number, { position, bytes }: DeliveredEntry) => {
+      if (standby === undefined || !hasReached(ends.get(segmentId), position)) return 'all';
+      const entry = parseEntry(bytes);
+      const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
+      return hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven';
+    };
+    const plan = new TransferPlan();
+    const range = { upTo: countsAll ? undefined : ends, signal };
+    await locked.read((id, entry) => plan.of(id).addDelivered(entry, needed(id, entry)), range);
+    if (!isDryRun) await applyPlan(locked, plan);
+    return { ...plan.counts, messages: plan.messages };
+  });
+}
