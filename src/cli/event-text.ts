@@ -1,6 +1,7 @@
 /** Turns the events of the supervisor into lines of the log. */
 import { messageOf } from '../core/errors.js';
 import { type ProblemPlace, problemPlaceText, stepBackText } from '../core/health/index.js';
+import { RESTORED_REMOTE } from '../core/replication/index.js';
 import type { DirectionPlace, ReplicatorEvent, SupervisorEvent } from '../runtime/index.js';
 import type { CommandNotice } from './operator-requests.js';
 import type { LogFields } from './output.js';
@@ -77,9 +78,10 @@ function replicatorLine(event: ReplicatorEvent, direction: DirectionPlace): LogL
       return line('error', 'the source let entries go before they were replicated');
     case 'possiblyLostAtSource': {
       const deleted = `the source has deleted ${event.to === undefined ? 'the segment' : 'a ledger'} that was not read to its end`;
-      return event.cause === undefined
+      const cause = event.cause?.replace(RESTORED_REMOTE, 'the destination was restored');
+      return cause === undefined
         ? line('warning', `${deleted}, and keeps no record of its contents: cannot tell whether entries are lost`)
-        : line('warning', `${deleted}, so entries may be lost: ${event.cause}`);
+        : line('warning', `${deleted}, so entries may be lost: ${cause}`);
     }
     case 'gapPassed':
       return line(

@@ -152,13 +152,13 @@ async function switchOne(
   const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
   if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
     throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
-  if (lacksPositions) log(`${where}: ${LACKS_POSITIONS}. They come again, or count as missing`);
+  if (lacksPositions) log(`${where}: ${LACKS_POSITIONS}. They are redelivered, or count as missing`);
   if (isDryRun) {
     const { missing, repeated, skipped } = failover;
     const counts = `miss ${plural(missing, 'message')}, repeat ${plural(repeated, 'message')} and skip ${plural(skipped, 'message')}`;
     log(`if ${from.cluster} was lost now, ${where} would ${counts} on ${to.cluster}`);
     if (lost > 0 && !call.force)
-      log(`a switch would not succeed now: ${plural(lost, 'message')} would not come on ${to.cluster}`);
+      log(`a switch would not succeed now: ${plural(lost, 'message')} would be missed on ${to.cluster}`);
     if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
     if (there === undefined)
       log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);

@@ -105,7 +105,7 @@ export function describeSwitch(
 ): Facts {
   const where = `${subscription} of ${topic}`;
   if (notDelivered > 0) {
-    const lost = `${plural(notDelivered, 'message')} that ${where} has not acknowledged on ${from} will not come on ${to}, because they are acknowledged or deleted there, or were never replicated`;
+    const lost = `${plural(notDelivered, 'message')} that ${where} has not acknowledged on ${from} will be missed on ${to}, because they are acknowledged or deleted there, or were never replicated`;
     if (!isForced) throw new Error(`${lost}. Nothing was changed. To continue without them, add --force`);
     log(lost);
   }
@@ -116,7 +116,7 @@ export function describeSwitch(
     log(`up to ${unproven} of them may be repeats: nothing proves that they were acknowledged on ${from}`);
   if (unstoredRanges !== undefined) {
     const why = `the acknowledgements have ${plural(unstoredRanges, 'range')} more than the brokers of ${to} store (${RANGES_SETTING})`;
-    log(`${why}. Their messages come again if the topic is unloaded before the consumers have closed the gaps`);
+    log(`${why}. Their messages are redelivered if the topic is unloaded before the consumers have closed the gaps`);
   }
   const facts = { from, to, acknowledged, divided, remaining, repeats: unproven, notDelivered };
   return unstoredRanges === undefined ? facts : { ...facts, unstoredRanges };
@@ -163,7 +163,7 @@ export async function replaceLost(options: CommandOptions & { readonly lost: str
   if (!result.hasEvidence)
     log(`that state proves no acknowledgement, so consumers get everything that is unacknowledged on ${to}`);
   log(
-    `up to ${plural(result.repeats, 'message')} will come again, and those that were acknowledged on ${lost} after that time`,
+    `up to ${plural(result.repeats, 'message')} will be redelivered, and so will those that were acknowledged on ${lost} after that time`,
   );
   return { from: lost, to, ...result };
 }

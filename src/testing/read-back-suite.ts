@@ -173,8 +173,7 @@ export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): voi
 
   it('`holds` confirms a stored copy, and denies it after a restore, even if its position is used again', async (made) => {
     const { remote, segmentId, open, eventually } = made;
-    const holds =
-      remote.holds?.bind(remote) ?? skip('the remote has no `holds`, so a step back in time may go unnoticed');
+    const holds = remote.holds?.bind(remote) ?? skip('the remote has no `holds`, so a restore may go unnoticed');
     const restore = await made.backUp?.();
     const lane = await open(segmentId);
     const send = sendOf('7:1');

@@ -257,8 +257,7 @@ export function testEntrySource(
 
   it('`holds` confirms an entry, also an acknowledged one, and denies another entry or a later position', async (made) => {
     const { source, reader, append, segmentId } = made;
-    const holds =
-      source.holds?.bind(source) ?? skip('the source has no `holds`, so a step back in time goes unnoticed');
+    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`, so a restore goes unnoticed');
     await append(segmentId, 3);
     const [first, , last] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
     const { ledgerId, entryId } = last.position;

@@ -168,8 +168,7 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
       answer.type === 'known' && textOf(answer.watermark) === '7:2',
       'the watermark is not the last stored position',
     );
-    if (answer.checksum === undefined)
-      skip('the remote keeps no checksums, so a step back of a source may go unnoticed');
+    if (answer.checksum === undefined) skip('the remote keeps no checksums, so a restore of a source may go unnoticed');
     checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
   });
 

@@ -97,7 +97,7 @@ it('a source whose storage goes back in time holds only the kept entries, and ac
   const last = { ledgerId: 0n, entryId: 4n };
   const waiting = source.read(0, last, limits);
   restore();
-  await expect(waiting).rejects.toThrow('has gone back in time');
+  await expect(waiting).rejects.toThrow('was restored');
   await source.acknowledge(0, last);
   await send(10, 1);
   expect(await Promise.all(evidence.map((one) => source.holds?.(0, one)))).toEqual([true, true, true, false, false]);

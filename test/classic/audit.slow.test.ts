@@ -85,7 +85,7 @@ it('the audit finds a copy that is stored again later', () =>
 
 it.each([
   ['a', undefined],
-  ['b', expect.stringContaining('b has gone back in time')],
+  ['b', expect.stringContaining('b was restored')],
 ])('after a restore of %s, the audit begins again', (cluster, difference) =>
   onStage({}, async (stage) => {
     const supervisor = await started(stage);

@@ -230,16 +230,16 @@ it('the output for a namespace has the worst topic first, and one line for the h
     `);
     expect(await output(`switch --all ${WAY} --dry-run`)).toMatchInlineSnapshot(`
       "if a was lost now, billing of geo/shop/t4 would miss 30 messages, repeat 0 messages and skip 0 messages on b
-        a switch would not succeed now: 30 messages would not come on b
+        a switch would not succeed now: 30 messages would be missed on b
       if a was lost now, billing of geo/shop/t1 would miss 2 messages, repeat 0 messages and skip 0 messages on b
-        a switch would not succeed now: 2 messages would not come on b
+        a switch would not succeed now: 2 messages would be missed on b
       ready to switch: billing of geo/shop/t0, billing of geo/shop/t2, billing of geo/shop/t3 and 1 more
       dry run of 6 subscriptions: 4 with nothing to do, 2 with differences; a failover now would miss 32 messages; repeat 0 messages; skip 0 messages; look at billing of geo/shop/t4, billing of geo/shop/t1
       exit 1"
     `);
     expect(await output(`switch --all billing ${WAY}`)).toMatchInlineSnapshot(`
-      "billing of geo/shop/t1: 2 messages that billing of geo/shop/t1 has not acknowledged on a will not come on b, because they are acknowledged or deleted there, or were never replicated. Nothing was changed. To continue without them, add --force
-      billing of geo/shop/t4: 30 messages that billing of geo/shop/t4 has not acknowledged on a will not come on b, because they are acknowledged or deleted there, or were never replicated. Nothing was changed. To continue without them, add --force
+      "billing of geo/shop/t1: 2 messages that billing of geo/shop/t1 has not acknowledged on a will be missed on b, because they are acknowledged or deleted there, or were never replicated. Nothing was changed. To continue without them, add --force
+      billing of geo/shop/t4: 30 messages that billing of geo/shop/t4 has not acknowledged on a will be missed on b, because they are acknowledged or deleted there, or were never replicated. Nothing was changed. To continue without them, add --force
       switched to b: billing of geo/shop/t0, billing of geo/shop/t2, billing of geo/shop/t3 and 1 more
       6 subscriptions: 4 done, 2 failed; up to 0 messages repeated on b; look at billing of geo/shop/t1, billing of geo/shop/t4
       exit 1"

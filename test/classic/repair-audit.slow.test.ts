@@ -71,7 +71,11 @@ it('accept-loss gives missing messages up only after a confirmation, and a later
     expect(await accept()).toEqual([1, has('not accepted: a still has 3 messages that b lacks')]);
     expect(await accept(' --yes')).toEqual([0, has('accepted: 3 messages missing')]);
     await trim(stage);
-    expect([finding(), stored(stage), await accept()]).toEqual([undefined, [0, 0], [0, has('no loss is open')]]);
+    expect([finding(), stored(stage), await accept()]).toEqual([
+      undefined,
+      [0, 0],
+      [0, has('there is no loss to accept')],
+    ]);
     await stage.drop(1);
     await pass(30_000);
     expect(finding()).toContain('1 message missing');

@@ -177,7 +177,7 @@ it('a comparison in slices finds a late duplicate, and remembers the copies with
 
 it.each([
   ['created again', 'the topic was deleted and created again on a'],
-  ['restored', 'a has gone back in time'],
+  ['restored', 'a was restored'],
 ])('a comparison fails if the source is %s meanwhile', (how, reason) =>
   onStage({}, async (stage) => {
     await stage.write('a', 1);

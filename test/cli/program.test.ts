@@ -69,7 +69,7 @@ it('the status shows why topics are not found, if a policy cannot be read or the
   const shown = () => program.status().obstacles.map(({ where, what }) => `${where}: ${what}`);
   await until(() => shown().length === 3);
   expect(shown().sort()).toEqual([
-    'cluster west: the policies of shop/orders cannot be read: the role has too few rights',
+    'cluster west: the policies of shop/orders cannot be read: the role has too few permissions',
     'namespace shop/orders on cluster east: the brokers do not list its topics: no list of topics',
     'namespace shop/orders on cluster west: the brokers do not list its topics: no list of topics',
   ]);

@@ -442,7 +442,7 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
         `if east was lost now, billing of ${TOPIC} would miss 2 messages, repeat 3 messages and skip 1 message on west`,
       ]);
       expect(said.slice(1)).toEqual([
-        `billing of ${TOPIC}: a switch would not succeed now: 3 messages would not come on west`,
+        `billing of ${TOPIC}: a switch would not succeed now: 3 messages would be missed on west`,
         'dry run of 1 subscription: 1 with differences; a failover now would miss 2 messages; repeat 3 messages; skip 1 message',
       ]);
       await wait(10);

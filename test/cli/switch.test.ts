@@ -205,7 +205,7 @@ it('isthmus switch --lost moves the subscription on the surviving cluster to the
   await b.state.writeSubscription(storeOf(TOPIC, 'a', 'b'), 'billing', { atMs: 0, ends, repeats: 214, evidence });
   expect(await failOver(b, true)).toEqual([
     'billing of public/default/orders would continue on b with its state of 1970-01-01T00:00:00.000Z',
-    'up to 214 messages will come again, and those that were acknowledged on a after that time',
+    'up to 214 messages will be redelivered, and so will those that were acknowledged on a after that time',
   ]);
   expect(b.left).toEqual([9, 9]);
   await expect(failOver(b, false, { left: 1 })).rejects.toThrow('killed');
@@ -227,7 +227,7 @@ it.each([
     await b.state.writeSubscription(storeOf(TOPIC, 'a', 'b'), 'billing', { atMs: 0, ends, repeats: 2, evidence });
     expect((await failOver(b)).slice(1)).toEqual([
       'that state proves no acknowledgement, so consumers get everything that is unacknowledged on b',
-      'up to 18 messages will come again, and those that were acknowledged on a after that time',
+      'up to 18 messages will be redelivered, and so will those that were acknowledged on a after that time',
     ]);
     expect(b.left).toEqual([9, 9]);
     await Promise.all([a.state.close(), b.state.close()]);
@@ -299,7 +299,7 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
     expect([code, ...said]).toEqual([
       1,
       expect.stringMatching(/^billing of public.default.orders continues on b/),
-      expect.stringMatching(/^billing of public.default.orders: up to 214 messages will come again/),
+      expect.stringMatching(/^billing of public.default.orders: up to 214 messages will be redelivered/),
       expect.stringMatching(/^audit of public.default.reverse: b does not know what audit has acknowledged on a/),
       '2 subscriptions: 1 done, 1 failed; up to 214 messages repeated on b',
     ]);

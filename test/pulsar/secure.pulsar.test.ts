@@ -144,7 +144,7 @@ it('a cut-over that has accepted unreadable rights warns that it takes none', as
   await isthmus.until('all is copied', isCaughtUp);
 
   const { code, output } = await isthmus.call('cutover', topic);
-  expect(output).toContain('warning: the credentials may not read the rights');
+  expect(output).toContain('warning: the credentials may not read the permissions');
   expect(output).toContain('20 messages compared');
   expect(code).toBe(0);
 });

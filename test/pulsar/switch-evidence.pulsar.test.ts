@@ -74,7 +74,10 @@ async function announced(replicator: ReplicatorProcess, holds = (_: number) => t
 /** Fails over to `b`, and returns the announced number of repeats. */
 async function failOver(replicator: ReplicatorProcess, topic: string): Promise<number> {
   const { code, output } = await replicator.call('switch', topic, APP, '--lost', 'a', '--to', 'b');
-  expect({ code, output }).toEqual({ code: 0, output: expect.stringMatching(/up to \d+ messages? will come again/) });
+  expect({ code, output }).toEqual({
+    code: 0,
+    output: expect.stringMatching(/up to \d+ messages? will be redelivered/),
+  });
   return Number(/up to (\d+)/.exec(output)?.[1]);
 }
 

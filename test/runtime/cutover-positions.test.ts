@@ -216,7 +216,7 @@ describe('the preparation of a cut-over', () => {
     const { load, write } = move.a.cursors('b');
     const stepBack = { side: 'remote', atMs: move.clock.now() } as const;
     await write(new Map(Array.from(await load(), ([id, record]) => [id, { ...record, stepBack }])));
-    await expect(move.cut(run)).rejects.toThrow('gone back in time');
+    await expect(move.cut(run)).rejects.toThrow('was restored');
     move.remove(move.copies()[4] as Stored);
     await expect(move.prepare()).rejects.toThrow('2 messages missing');
   });

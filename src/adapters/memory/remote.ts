@@ -77,7 +77,7 @@ async function* readBack(
   if (to > log.end) throw new Error('the segment does not reach that far');
   for (let place = Math.max(log.placeAfter(after), log.start); place < to; place += READ_BACK_ENTRIES) {
     signal.throwIfAborted();
-    if (log.isUndone) throw new Error('the topic has gone back in time');
+    if (log.isUndone) throw new Error('the topic was restored');
     if (log.pruned || place < log.start) throw new Error('the entries were trimmed before they were read back');
     yield log.slice(place, Math.min(to, place + READ_BACK_ENTRIES));
   }

@@ -29,7 +29,7 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
       const next = () => Math.max(log.placeAfter(after), log.start);
       const hasGap = () => reportsGaps === true && log.placeAfter(after) < log.deletedEnd;
       while (log.end <= next() && !log.sealed && !hasGap() && !log.isUndone) await log.changed.changed(signal);
-      if (log.isUndone) throw new Error('the topic has gone back in time');
+      if (log.isUndone) throw new Error('the topic was restored');
       const [from, upTo] = [next(), log.lastDeleted];
       if (hasGap() && upTo !== undefined) return { entries: [], ended: false, gap: { upTo, held: 'entries' } };
       const entries = firstEntries(log.slice(from, from + Math.max(1, limits.maxEntries)), limits);
@@ -38,7 +38,7 @@ export function memorySource(store: TopicStore, remoteCluster: string): EntrySou
     acknowledge: async (segmentId, position, evidence) => {
       // Ignore a late acknowledgement if the segment or the subscription was removed in the meantime.
       const log = store.logs.get(segmentId);
-      if (evidence && log?.holds(evidence) === false) throw new Error('the topic has gone back in time');
+      if (evidence && log?.holds(evidence) === false) throw new Error('the topic was restored');
       if (store.subscriptions.has(name)) log?.acknowledge(name, log.placeAfter(position));
     },
     release: async () => store.unsubscribe(name),

@@ -23,7 +23,7 @@ export async function* pagesOf(
     const entries = await topic.entries(segmentId, part, next, PAGE);
     if (entries.length > 0) yield entries;
     else if (((await topic.records.get(topic.keys.segment(segmentId)))?.start ?? 0) < part.end) {
-      throw topic.error(`has gone back in time while its segment ${segmentId} was read`);
+      throw topic.error(`was restored while its segment ${segmentId} was read`);
     }
     next = entries.length > 0 ? indexAfter(entries.at(-1)?.position) : part.end;
   }

@@ -68,7 +68,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       const ready = (values: Values) => {
         const segment = topic.segmentIn(values, segmentId, expected);
         if (segment.end < next)
-          throw topic.error(`has gone back in time: its segment ${segmentId} ends before entry ${next - 1}`);
+          throw topic.error(`was restored: its segment ${segmentId} ends before entry ${next - 1}`);
         return segment.sealed || (reportsGaps ? next : Math.max(next, segment.start)) < segment.end
           ? segment
           : undefined;

@@ -16,7 +16,8 @@ export function classicSchema(clusters: readonly string[], warn: Warn) {
       absent: '`stop`',
     }),
     subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
-      about: 'Subscriptions whose positions follow on the other clusters, so that their consumers can fail over',
+      about:
+        'Subscriptions whose acknowledgements are synced to the other clusters, so that their consumers can fail over',
       absent: 'none',
     }),
     active: optional(one(clusterName(clusters)), {

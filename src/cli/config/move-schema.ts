@@ -80,7 +80,7 @@ export function movesSchema(clusters: readonly string[], warn: Warn, rate: z.Zod
     }),
     copyAttributes: optional(one(FLAG), {
       about:
-        'Give the destination the policies, rights and properties of the source, and create its tenant and namespace',
+        'Give the destination the policies, permissions and properties of the source, and create its tenant and namespace',
       absent: '`false`',
     }),
     rate: optional(rate, { about: 'The limit for each moved topic', absent: 'unlimited' }),

@@ -147,7 +147,7 @@ function clusterSchema(folder: string) {
     }),
     token: optional(tokenSchema(folder), {
       about:
-        'The token of a role with the rights produce and consume: `{ file: NAME }`, `{ env: NAME }` or `{ oauth2: ... }`',
+        'The token of a role with the permissions produce and consume: `{ file: NAME }`, `{ env: NAME }` or `{ oauth2: ... }`',
       example: '{ file: west.token }',
     }),
     layoutToken: optional(tokenSchema(folder), {

@@ -33,7 +33,7 @@ async function acceptTopic(operator: Operator): ReturnType<Job['run']> {
     }
   }
   if (accepted.length > 0) return accepted.includes(false) ? 'failed' : 'done';
-  operator.log(`${topic}: no loss is open`);
+  operator.log(`${topic}: there is no loss to accept`);
   return 'unchanged';
 }
 

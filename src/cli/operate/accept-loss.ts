@@ -16,7 +16,7 @@ export async function acceptLoss(operator: Operator, directions: readonly Direct
     ];
     for (const text of texts)
       operator.report(direction, `${isDryRun ? 'would accept' : 'accepted'}: ${text}`, { report: text });
-    if (texts.length === 0) operator.report(direction, 'no loss is open', { isChanged: false });
+    if (texts.length === 0) operator.report(direction, 'there is no loss to accept', { isChanged: false });
     else {
       operator.announce('accept-loss', direction);
       outcome = 'done';

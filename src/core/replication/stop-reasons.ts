@@ -5,7 +5,7 @@ export const STOP_REASONS = Object.freeze({
   pinLost:
     'The last sends cannot be read back, because a TTL, a quota or an operator moved the pin, and the destination has deleted them. Compare the topics, then remove the checkpoint to continue; that may create duplicates.',
   unauthorized:
-    'The destination refuses the credentials. Grant the rights or renew the secret. The replicator retries by itself.',
+    'The destination refuses the credentials. Grant the permissions or renew the secret. The replicator retries by itself.',
   unsupported:
     'The destination does not support replication. Upgrade it or remove it from the replication set. It retries by itself.',
   sourceWentBackwards:

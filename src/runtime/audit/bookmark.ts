@@ -74,10 +74,7 @@ export function withWitnesses(before: Witnesses | undefined, { extents }: TopicR
 /** Throws if a cluster has gone back in time since a bookmark was made. */
 export function checkStepBack(since: Partial<Bookmark> | undefined, cursors: ReadonlyMap<number, CursorRecord>): void {
   if (since?.stepBackMs !== undefined && lastStepBackMs(cursors) > since.stepBackMs)
-    throw new IsthmusError(
-      'invalidOperation',
-      'a cluster has gone back in time during the comparison. Repeat the command',
-    );
+    throw new IsthmusError('invalidOperation', 'a cluster was restored during the comparison. Repeat the command');
 }
 
 /** Returns why a bookmark cannot be trusted. With `needsCopies`, the destination must still have all that was compared. */
@@ -86,7 +83,7 @@ export async function whyOutdated(
   bookmark: Bookmark,
   options: ReaderOptions & { readonly needsCopies: boolean },
 ): Promise<string | undefined> {
-  if (lastStepBackMs(await ports.cursors.load()) !== bookmark.stepBackMs) return 'a cluster has gone back in time';
+  if (lastStepBackMs(await ports.cursors.load()) !== bookmark.stepBackMs) return 'a cluster was restored';
   for (const side of ['source', 'destination'] as const) {
     const mayDelete = side === 'source' || !options.needsCopies;
     if (!(await holds(ports[side], bookmark[side], mayDelete, options)))
@@ -108,7 +105,7 @@ export async function whyBroken(
   const times = [trace.createdAtMs, createdAtMsOf(await new TopicReader(topic, options).layout())];
   const { answer, reason } = continuity({ segment: times.includes(0) || times[0] === times[1] ? 'same' : 'replaced' });
   if (answer !== 'continues') return `${reason} on ${topic.cluster}`;
-  return (await holds(topic, trace.witnesses, true, options)) ? undefined : `${topic.cluster} has gone back in time`;
+  return (await holds(topic, trace.witnesses, true, options)) ? undefined : `${topic.cluster} was restored`;
 }
 
 async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, { clock, signal }: ReaderOptions) {

@@ -94,7 +94,7 @@ export class RestartingReplicator implements Replicator {
     const status = this.run.status();
     if (this.restarting === undefined || this.stopping.signal.aborted) return status;
     const state = this.shared.paused.has(undefined) ? 'paused' : 'running';
-    return { ...status, state, segments: [], failure: 'a cluster has gone back in time, so replication starts again' };
+    return { ...status, state, segments: [], failure: 'a cluster was restored, so replication starts again' };
   }
 
   activity(): Activity | undefined {

@@ -98,6 +98,6 @@ export class StepBackChecker {
   private act(rewinds: Rewinds): void {
     if (rewinds.size === 0) return;
     if (!this.ending.aborted) this.context.wentBack(this.segment.segmentId, rewinds);
-    throw new Error('a cluster has gone back in time');
+    throw new Error('a cluster was restored');
   }
 }

@@ -66,7 +66,7 @@ export class WatchedCursors implements CursorStore {
   private async watchedWrite(changes: Changes, write: () => Promise<CursorWrite>): Promise<CursorWrite> {
     // The failure can come from a restore. A repeated write could then replace a cursor that the backup has brought.
     if (this.isDoubted && (await this.watched(() => this.store.load())).hasGoneBack)
-      throw new Error('the cursor store has gone back in time');
+      throw new Error('the cursor store was restored');
     for (const [id, record] of changes) if (record === undefined) this.confirmed.delete(id);
     try {
       const result = await write();

@@ -75,7 +75,7 @@ async function waitFor(
   while (!trustsCursors) {
     const stale = await staleSegment(from, to, signal);
     if (stale === undefined) break;
-    onWaiting?.(`${from.cluster} has gone back in time: waiting until its segment ${stale} is replicated again`);
+    onWaiting?.(`${from.cluster} was restored: waiting until its segment ${stale} is replicated again`);
     await clock.sleep(STALE_POLL_MS, signal);
   }
   const layout = await from.layout();

@@ -33,7 +33,11 @@ export class ClassicFollowing {
       if (subscriptions.length === 0 || running?.isGone) continue;
       const topics = [...clusters.values()].flatMap((cluster) => cluster.followedTopic?.(topic) ?? []);
       const onBegun = (name: string, from: string, to: string) =>
-        emit({ type: 'notice', place: { topic, from, to }, message: `the subscription ${name} follows its consumers` });
+        emit({
+          type: 'notice',
+          place: { topic, from, to },
+          message: `syncing acknowledgements: the subscription ${name} follows its consumers`,
+        });
       const onActive = (name: string, cluster: string) =>
         emit({
           type: 'notice',

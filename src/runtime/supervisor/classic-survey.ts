@@ -111,7 +111,7 @@ async function positionFindings(
       if (!isNeeded && (audit || subscriptions.length > 0))
         isNeeded = (await ports.replication(topic).catch(() => undefined))?.cursors.size !== 0;
     }
-    const what = `${lacksPositionText(cluster, version)}. Its messages cannot be compared, and positions cannot follow them`;
+    const what = `${lacksPositionText(cluster, version)}. Its messages cannot be compared, and their acknowledgements cannot be synced`;
     const remedy = 'upgrade its brokers to 3.0.11, 3.3.6 or 4.0.4, or to a later patch or a version from 4.1';
     findings.push({ ...classicFinding({ cluster }, what, remedy), severity: isNeeded ? 'fault' : 'advice' });
   }

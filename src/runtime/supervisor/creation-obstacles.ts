@@ -41,7 +41,7 @@ export function explainAttributes(topic: string, directions: readonly CheckedDir
     if (missingAttributes === undefined) return [];
     const place = { topic, cluster: to };
     const what = `it still lacks attributes of the source: ${missingAttributes}`;
-    const remedy = 'isthmus keeps trying; if the cluster refuses them, grant the right or set them yourself';
+    const remedy = 'isthmus keeps trying; if the cluster refuses them, grant the permission or set them yourself';
     return { step: 'createTopic', place, severity: 'fault', where: placeText(place), what, remedy };
   });
 }

@@ -229,7 +229,7 @@ function bytesOf({ metadataBytes, payload }: BatchMessage): string {
 
 function checkEachOnce(parts: readonly OpenedPart[], { messages }: RoutedBatch): void {
   const found = parts.flatMap(({ indexes }) => indexes).sort((a, b) => a - b);
-  checkEqual(found, [...messages.keys()], 'a message is lost or doubled');
+  checkEqual(found, [...messages.keys()], 'a message is lost or duplicated');
 }
 
 /** A dedup window takes a part index as the promise that the segment has all messages up to that bucket hash. */

@@ -245,8 +245,8 @@ describe('with copyAttributes', () => {
   it('the rights of a namespace count as left behind if only the topic gets them', () => {
     const rights = inventory({ source, move: COPY }).filter(({ kind }) => kind === 'rights');
     expect(rights.map(({ fate, what }) => `${fate}: ${what.replace(/ \(.*/, '')}`)).toEqual([
-      'carried: the rights of shop on the topic',
-      'leftBehind: the rights of shop on the namespace',
+      'carried: the permissions of shop on the topic',
+      'leftBehind: the permissions of shop on the namespace',
     ]);
   });
 

@@ -46,7 +46,7 @@ it('a topic pattern within one tenant works without permission to list tenants, 
   const answers = { 'namespaces/shop': ['shop/orders', 'shop/bills'], 'namespaces/shop/orders': ORDERS };
   const { policies, said } = await policiesOf('{ shop/*/*: { directions: policy } }', answers);
   expect(policies).toMatchObject({ 'shop/orders': { clusters: ['east', 'west'] } });
-  expect(said).toEqual(['the policies of shop/bills cannot be read: the role has too few rights']);
+  expect(said).toEqual(['the policies of shop/bills cannot be read: the role has too few permissions']);
   expect((await policiesOf('policy', answers)).said).toEqual(['the tenants cannot be listed: no']);
   // The message TTL is optional, so a missing permission to read it is not reported.
   expect(await policiesOf('[shop/bills/x]', answers)).toEqual({

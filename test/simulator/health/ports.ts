@@ -15,7 +15,7 @@ const EFFECTS = {
   producerRefused: { fails: ['open'], answer: 'Topic reached max producers limit' },
   silentLink: { waits: ['open', 'write', 'load', 'connect'] },
   destinationDown: { fails: ['prepare', 'open', 'write', 'load', 'connect'], answer: 'connect ECONNREFUSED' },
-  statisticsRefused: { fails: ['backlog'], answer: 'the role has too few rights' },
+  statisticsRefused: { fails: ['backlog'], answer: 'the role has too few permissions' },
   statisticsHang: { waits: ['backlog'] },
   acknowledgementRefused: { fails: ['acknowledge'], answer: 'the cursor cannot be stored' },
   segmentsLocked: { waits: ['claim'] },

@@ -62,7 +62,7 @@ async function createLock(connection: PulsarConnection, signal: AbortSignal): Pr
       : type === 'unauthorized'
         ? stateRights(stateNamespace)
         : lock.type === 'unauthorized'
-          ? `create it yourself, or grant the right: ${lock.reason}`
+          ? `create it yourself, or grant the permission: ${lock.reason}`
           : 'name a layoutToken that may create it, or create it yourself';
   return [{ severity: 'fault', where: `cluster ${name}`, what: `${lockTopic}: ${reason}`, remedy }];
 }

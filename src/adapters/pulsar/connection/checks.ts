@@ -81,7 +81,7 @@ export async function checkBrokersOf(namespace: string, cluster: PulsarConnectio
 
 const NEWER = 'scalable topics need Pulsar 5.0.1 or newer, on the brokers and on a proxy';
 const VALID_TOKEN = 'name a valid token in the configuration';
-const RIGHTS = 'configure a token of a role that has the rights produce and consume on the namespace';
+const RIGHTS = 'configure a token of a role that has the permissions produce and consume on the namespace';
 
 function remedyOf(reason: string): string {
   if (/(ENOENT|EACCES): /.test(reason)) return 'correct the name of this file in the configuration, or its permissions';
@@ -92,7 +92,7 @@ function remedyOf(reason: string): string {
 }
 
 export function stateRights(namespace: string): string {
-  return `create the state namespace ${namespace} if it is missing, and grant that right. Or set stateNamespace to another one`;
+  return `create the state namespace ${namespace} if it is missing, and grant that permission. Or set stateNamespace to another one`;
 }
 
 async function checkState({ name, admin, stateNamespace, stateTopic }: PulsarConnection): Promise<readonly Finding[]> {

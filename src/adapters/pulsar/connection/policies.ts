@@ -44,7 +44,7 @@ export async function readPolicies(
     if (clusters === 'unknown' && usesPolicy(selection, namespace)) {
       fault(`the policies of ${namespace} cannot be read`, {
         type: 'unauthorized',
-        reason: 'the role has too few rights',
+        reason: 'the role has too few permissions',
       });
       // Omit an unreadable namespace policy, so that the last known one stays in effect. An empty one would stop replication.
       continue;

@@ -44,7 +44,7 @@ export interface MoveCheck {
 type Clusters = ReadonlyMap<string, PulsarConnection>;
 
 const AT_ONCE = 8;
-const GRANT = 'grant that right';
+const GRANT = 'grant that permission';
 
 /** Leaves out the moves of clusters that cannot be used. With `group`, it checks only those topics. */
 export async function checkMoves(

@@ -162,7 +162,7 @@ async function warningsOf(source: Fenced, records: MoveRecords): Promise<readonl
   const warnings: string[] = [];
   if (isClassic(topic) && (await producerRights(cluster.admin, topic)) === undefined) {
     warnings.push(
-      'the credentials may not read the rights on the source, so none is taken. Producers are stopped only while the move runs',
+      'the credentials may not read the permissions on the source, so none is taken. Producers are stopped only while the move runs',
     );
   }
   for (const name of await exclusiveProducers(source)) {

@@ -9,7 +9,7 @@ import type { TakenRight } from './record.js';
 export async function producerRights(admin: PulsarAdmin, source: string): Promise<readonly TakenRight[] | undefined> {
   const policies = await admin.namespacePolicies(namespaceOf(plainName(source)));
   if (policies.type === 'unauthorized') return undefined;
-  const byTopic = valuesOf(valuesOf(required(policies, `the rights on ${source}`).auth_policies).destination_auth);
+  const byTopic = valuesOf(valuesOf(required(policies, `the permissions on ${source}`).auth_policies).destination_auth);
   return Object.entries(byTopic).flatMap(([topic, roles]) => {
     if (topic.replace(/-partition-\d+$/, '') !== source) return [];
     return Object.entries(valuesOf(roles)).flatMap(([role, actions]) =>
@@ -25,6 +25,6 @@ export async function setProducing(
 ): Promise<void> {
   for (const { topic, role, actions } of rights) {
     const kept = actions.filter((action) => isAllowed || action !== 'produce');
-    required(await admin.classic.setRights(topic, role, kept), `the rights of ${role} on ${topic}`);
+    required(await admin.classic.setRights(topic, role, kept), `the permissions of ${role} on ${topic}`);
   }
 }

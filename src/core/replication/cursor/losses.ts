@@ -48,7 +48,7 @@ export type LossNotice =
 export const DELETED_PARENTS =
   'the remote has gone back in time, and the source has deleted the parents of the segment';
 
-/** The cause of a possible loss of entries that were replicated once. */
+/** The cause of a possible loss of entries that were replicated once. Cursors store both causes, so their texts must stay. */
 export const RESTORED_REMOTE = 'the remote has gone back in time';
 
 /** The beginning of a cause that only says that nothing rules a loss out. */

@@ -15,7 +15,7 @@ const MAX_GAP = 2n ** 32n;
 /** The topic has changed in such a way that some of its messages can no longer be counted. */
 export class CountLost extends Error {}
 
-const wentBack = () => new CountLost('the topic has gone back in time');
+const wentBack = () => new CountLost('the topic was restored');
 
 class CountedSegment {
   entries = 0;

@@ -77,14 +77,14 @@ export function* rightEntries(facts: Facts): Iterable<Entry> {
     const isShared = level === 'onNamespace' && ownsNamespace(facts);
     for (const [role, actions] of wanted[level]) {
       const [onNamespace = [], onTopic = []] = [has.onNamespace.get(role), has.onTopic.get(role)];
-      const whatOn = (place: string) => `the rights of ${role} on the ${place} (${actions.join(', ')})`;
+      const whatOn = (place: string) => `the permissions of ${role} on the ${place} (${actions.join(', ')})`;
       const isNarrowed = level === 'onNamespace' && !isShared && lacks(onNamespace, actions);
       const what = whatOn(level === 'onTopic' || isNarrowed ? 'topic' : 'namespace');
       const path = `${isShared ? paths.namespace : paths.topic}/permissions/${encodeURIComponent(role)}`;
       const call = { method: 'POST', path, body: union(isShared ? onNamespace : onTopic, actions) } as const;
       const isThere = !lacks(isShared ? onNamespace : union(onNamespace, onTopic), actions);
       const isScalable = !isShared && destination.partitions === undefined;
-      const obstacle = isScalable ? 'a scalable topic has only the rights of its namespace' : undefined;
+      const obstacle = isScalable ? 'a scalable topic has only the permissions of its namespace' : undefined;
       const entry = copied(facts, { kind: 'rights', what }, isThere, call, obstacle);
       if (!isNarrowed || entry.fate === 'carried') yield entry;
       if (!isNarrowed) continue;
@@ -168,7 +168,10 @@ export function* unknownEntries({ move, source, destination }: Facts): Iterable<
     if (namespace !== 'unreadable' && policies !== 'unreadable') continue;
     const remedy = `give the cluster ${end === 'source' ? move.from : move.to} the layoutToken of a tenant admin`;
     const why = refusal ?? 'the credentials may not read them';
-    yield { ...left('unknown', `the policies and rights of the ${end}`, why, remedy, true), name: 'unreadPolicies' };
+    yield {
+      ...left('unknown', `the policies and permissions of the ${end}`, why, remedy, true),
+      name: 'unreadPolicies',
+    };
   }
   if (move.from !== move.to && (source.broker === undefined || destination.broker === undefined)) {
     const why = "only a super-user may read them, so Pulsar's defaults were compared";

@@ -63,7 +63,7 @@ function* acknowledgementEntries({ name, ranges }: SubscriptionFacts, { move, de
   const entry = left(
     'acknowledgements',
     `some acknowledgements of the subscription ${name}`,
-    `one partition of the destination gets ${most} separate ranges of them, and its broker stores ${limit}. The other messages come again after an unload`,
+    `one partition of the destination gets ${most} separate ranges of them, and its broker stores ${limit}. The other messages are redelivered after an unload`,
     `let the consumers acknowledge the messages in between, or raise ${RANGES_SETTING} on ${move.to}`,
     true,
   );

@@ -56,7 +56,7 @@ async function createOrMark(given: NamespaceMove): Promise<string[]> {
   // The role of isthmus needs its rights from the first moment, because other moves already look into the namespace.
   const { auth_policies: rights } = required(
     await source.namespacePolicies(namespaceOf(topic)),
-    `the rights on ${topic}`,
+    `the permissions on ${topic}`,
   );
   const auth_policies = { namespace_auth: valuesOf(valuesOf(rights).namespace_auth) };
   await create(`the namespace ${namespace}`, path, { properties: { [CREATED_FROM]: label }, auth_policies });
