@@ -5,9 +5,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-/** The commits that were released, oldest first: the versions 0.1.0, 0.1.1, 0.2.0, 0.3.0 and 0.4.0 of the changelog. */
+/** The commits that were released, oldest first. */
 export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc'] as const;
 export type Release = (typeof RELEASES)[number];
+
+/** The version of each release in the changelog. */
+export const VERSIONS: Readonly<Record<Release, string>> = {
+  '7aaa885': '0.1.0',
+  a25858d3: '0.1.1',
+  '851e82d6': '0.2.0',
+  '8bb6baa4': '0.3.0',
+  '10d153bc': '0.4.0',
+};
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const CACHE = join(ROOT, 'node_modules/.cache/isthmus-releases');

@@ -2,7 +2,6 @@
  * `npm run surface` fails if a name or a signature of a release is gone or narrower today. Additions need no record.
  * `npm run surface -- --record RELEASE` writes the records of a commit that is listed in scripts/releases.ts.
  */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { RELEASES } from '../releases.js';
@@ -19,8 +18,7 @@ else {
 
 function check(): void {
   const today = new Map(entryPointsOf(ROOT).map(({ name, module }) => [name, join(ROOT, 'src', `${module}.ts`)]));
-  const recorded = RELEASES.filter((release) => existsSync(join(ROOT, 'api', release)));
-  const breaks = breaksOf(new Map(recorded.map((release) => [release, readRecords(release)])), today);
+  const breaks = breaksOf(new Map(RELEASES.map((release) => [release, readRecords(release)])), today);
   for (const [release, found] of breaks) {
     const known = knownBreaks(release);
     const fresh = found.filter((finding) => !known.has(finding));

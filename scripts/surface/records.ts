@@ -1,4 +1,4 @@
-/** The records in `api/RELEASE`: one report of signatures for each entry point of a release. They never change. */
+/** The records in `api/VERSION`: one report of signatures for each entry point of a release. They never change. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { checkOut, installRelease, type Release } from '../releases.js';
+import { checkOut, installRelease, type Release, VERSIONS } from '../releases.js';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -34,9 +34,13 @@ export function entryPointsOf(home: string): readonly EntryPoint[] {
   });
 }
 
+export function recordsFolder(release: Release): string {
+  return join(ROOT, 'api', VERSIONS[release]);
+}
+
 /** Returns the declarations that a release had, by the name of the entry point. */
 export function readRecords(release: Release): ReadonlyMap<string, string> {
-  const folder = join(ROOT, 'api', release);
+  const folder = recordsFolder(release);
   const reports = readdirSync(folder).filter((file) => file.endsWith('.api.md'));
   return new Map(
     reports.map((file) => [
@@ -64,7 +68,7 @@ async function writeReports(release: Release, home: string): Promise<void> {
   const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
   execFileSync(process.execPath, [tsc, '-p', join(home, 'tsconfig.build.json'), '--noCheck'], { stdio: 'inherit' });
   const built = join(await installRelease(release), 'node_modules/isthmus/dist');
-  const folder = join(ROOT, 'api', release);
+  const folder = recordsFolder(release);
   mkdirSync(folder, { recursive: true });
   for (const { name, module } of entryPointsOf(home)) {
     const main = join(home, 'dist', `${module}.d.ts`);
@@ -111,6 +115,6 @@ function withTypeOnlyClasses(report: string, values: object): string {
 
 /** The differences that a later release introduced before this check existed. docs/operating/upgrading.md explains them. */
 export function knownBreaks(release: Release): ReadonlySet<string> {
-  const file = join(ROOT, 'api', release, 'known-breaks.txt');
+  const file = join(recordsFolder(release), 'known-breaks.txt');
   return new Set(existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
 }

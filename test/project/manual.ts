@@ -23,7 +23,12 @@ export const DOCS: readonly string[] = pagesIn('docs').filter(
 );
 
 /** The pages that lie beside the code that they explain. */
-export const NOTES: readonly string[] = [...pagesIn('src'), ...pagesIn('scripts/chaos'), 'test/field-reports.md'];
+export const NOTES: readonly string[] = [
+  ...pagesIn('src'),
+  ...pagesIn('scripts/chaos'),
+  'api/README.md',
+  'test/field-reports.md',
+];
 
 export const PAGES: readonly string[] = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...DOCS, ...FORWARDING];
 

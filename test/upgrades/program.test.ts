@@ -1,4 +1,4 @@
-/** The program still has everything that `api/RELEASE/program.txt` lists, and reads the configuration files of each release. */
+/** The program still has everything that `api/VERSION/program.txt` lists, and reads the configuration files of each release. */
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -10,7 +10,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { RELEASES, type Release } from '../../scripts/releases.js';
 import { pathsOfType, pathsOfValue } from '../../scripts/surface/paths.js';
-import { knownBreaks, ROOT } from '../../scripts/surface/records.js';
+import { knownBreaks, ROOT, recordsFolder } from '../../scripts/surface/records.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { main } from '../../src/cli/commands.js';
 import { parseConfig, settingsFor, translateCall } from '../../src/cli/config/index.js';
@@ -29,7 +29,7 @@ const configFiles = (release: Release) =>
 /** The lines of one kind in the list of a release, without those that are known to be gone. */
 function listed(release: Release, kind: string): readonly string[] {
   const known = knownBreaks(release);
-  const lines = readFileSync(join(ROOT, 'api', release, 'program.txt'), 'utf8').split('\n');
+  const lines = readFileSync(join(recordsFolder(release), 'program.txt'), 'utf8').split('\n');
   const found = lines.filter((line) => line.startsWith(`${kind} `) && !known.has(`${line} is gone`));
   expect(found.length).toBeGreaterThan(0);
   return found.map((line) => line.slice(kind.length + 1));
