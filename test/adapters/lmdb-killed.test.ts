@@ -4,15 +4,14 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import type { Layout, Segment } from 'isthmus';
 import type { LmdbTopic } from 'isthmus/adapters/lmdb';
 import { expect, it } from 'vitest';
+import { bundle } from '../support/bundle.js';
 import { openTopic, storeFolder } from '../support/lmdb.js';
 import { readBody, SOURCES } from '../support/lmdb-stream.js';
 
 const KILLS = 5;
-const writer = fileURLToPath(new URL('../support/lmdb-writer.ts', import.meta.url));
 
 interface Run {
   readonly child: ChildProcess;
@@ -23,8 +22,8 @@ interface Run {
 }
 
 /** Starts a process that loads its modules, waits for a signal, and then writes to the store. */
-function start(folder: string): Run {
-  const child = spawn(process.execPath, ['--import', 'tsx', writer, folder], { stdio: ['pipe', 'pipe', 'inherit'] });
+function start(writer: string, folder: string): Run {
+  const child = spawn(process.execPath, [writer, folder], { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines: string[] = [];
   let rest = '';
   const changed: (() => void)[] = [];
@@ -131,16 +130,17 @@ async function checkLayout(lines: readonly string[], topic: LmdbTopic): Promise<
 }
 
 it('after a writer process is killed, each completed write is stored once, and no cursor is ahead of the stored entries; see B31 (early cursor)', async () => {
+  const writer = await bundle(new URL('../support/lmdb-writer.ts', import.meta.url));
   const folder = storeFolder();
   await openTopic(await folder.open());
   const lines: string[] = [];
-  let next = start(folder.path);
+  let next = start(writer, folder.path);
   try {
     for (let kills = 0; kills < KILLS; kills++) {
       const run = next;
       await folder.close();
       await kill(run, kills % 3 === 2 ? 'layout' : 'stored');
-      next = start(folder.path);
+      next = start(writer, folder.path);
       lines.push(...run.lines);
       const topic = await openTopic(await folder.open());
       const contents = contentsOf(topic);

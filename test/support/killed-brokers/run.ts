@@ -4,14 +4,10 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { BrokerTopic, Consumer } from 'isthmus/adapters/storage';
-import { build } from 'vite';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, vi } from 'vitest';
+import { bundle } from '../bundle.js';
 import { freePort } from '../free-port.js';
 import { BATCH, brokerOf, KEYS, type ProcessSettings, TOPIC } from './common.js';
 
@@ -81,7 +77,7 @@ class Checker {
 }
 
 export async function runKilledBrokers({ place, processesPerCluster, messages, kills }: KillRun): Promise<void> {
-  const script = await bundleProcess();
+  const script = await bundle(new URL('process.ts', import.meta.url));
   const ending = new AbortController();
   const ports = await Promise.all([0, 1].map(() => Promise.all(Array.from({ length: processesPerCluster }, freePort))));
   const clusters = await Promise.all(
@@ -161,25 +157,4 @@ function splitWidest(topic: BrokerTopic): Promise<void> {
     const [widest] = active.toSorted((a, b) => b.range.end - b.range.start - (a.range.end - a.range.start));
     await topic.split(widest?.segmentId ?? 0);
   }, PATIENCE);
-}
-
-/** A bundle starts many times faster than the sources do. Returns its path. */
-async function bundleProcess(): Promise<string> {
-  const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-  const folder = mkdtempSync(join(tmpdir(), 'isthmus-process-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  symlinkSync(pathOf('../../../node_modules'), join(folder, 'node_modules'), 'junction');
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-  await build({
-    root: folder,
-    configFile: false,
-    logLevel: 'error',
-    resolve: { alias: [{ find: /^isthmus(\/.+)?$/, replacement: `${pathOf('../../../src')}$1/index.ts` }] },
-    build: {
-      ssr: true,
-      target: 'es2022',
-      rolldownOptions: { input: pathOf('process.ts'), external: ['better-sqlite3'] },
-    },
-  });
-  return join(folder, 'dist', 'process.js');
 }
