@@ -45,8 +45,8 @@ const faultRun = (name: string, options: string): Step => ({
 });
 
 export const AREAS: Readonly<Record<string, Area>> = {
-  replication: onBrokers('replication', 18, 'takeovers, outages, limits, three clusters, many topics'),
-  moves: onBrokers('moves', 26, 'moves and cut-overs, also from older versions of Pulsar'),
+  replication: onBrokers('replication', 20, 'takeovers, outages, limits, three clusters, many topics, older releases'),
+  moves: onBrokers('moves', 27, 'moves and cut-overs, also from older versions of Pulsar'),
   operations: onBrokers('operations', 22, 'switch, verify, check, losses, policies, topic creation'),
   deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
