@@ -89,8 +89,10 @@ const OF_MUTATION: Options = {
 };
 
 /** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
-const LONG =
-  'simulation deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh';
+const LONG = [
+  'worlds simulator/simulation stories switching audit/simulation',
+  'deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh older-releases',
+].flatMap((names) => names.split(' '));
 
 export default defineConfig({
   resolve: {
@@ -109,7 +111,7 @@ export default defineConfig({
     ),
     // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
     expect: { poll: { timeout: 30_000 } },
-    sequence: { sequencer: longFirst(LONG.split(' ')) },
+    sequence: { sequencer: longFirst(LONG) },
     experimental: { fsModuleCache: true },
     // This reporter prints only failures and the totals.
     reporters: report === undefined ? ['minimal'] : ['minimal', ['json', { outputFile: report }]],

@@ -49,7 +49,7 @@ export class Steps {
     return this.execute(step, this.print);
   }
 
-  /** Runs lists of steps that need one core each, two lists at a time. The steps of a list run in their order. */
+  /** Runs lists of steps, two lists at a time. The steps of a list run in their order. */
   async runInPairs(lists: readonly (readonly Step[])[]): Promise<void> {
     const left = [...lists];
     const work = async () => {
