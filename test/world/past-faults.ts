@@ -31,7 +31,6 @@ const hasWithin = ({ happenings }: Plan, outer: readonly string[], inner: readon
   );
 const PROCESS_ENDS = ['stopAllProcesses', 'killProcess', 'stopProcess', 'loseHost'];
 const NEW_LEDGERS = ['unloadTopic', 'killBroker', 'stopBroker'];
-const SEALS = ['split', 'merge', 'rebucket'];
 const retains = ({ mix }: Plan) => mix.policies.retention?.retentionTimeInMinutes !== 0;
 const sleeps = ({ mix }: Plan) => mix.sleepAfterMs !== undefined && !mix.audit && !mix.follows;
 
@@ -65,25 +64,6 @@ export const PAST_FAULTS: readonly PastFault[] = [
     needs: (plan) => sleeps(plan) && has(plan, 'deleteSubscription') && !sendsAtEnd(plan.seed),
   },
   {
-    what: 'a restored source doubles a segment that was pruned after the backup',
-    mutants: ['restore: a pruned segment that a backup brings back has no cursor, with dedup by readBack'],
-    rules: ['messages: duplicate'],
-    seed: 31,
-    needs: (plan) => isStory(plan.seed) && hasOn(plan, 'restore', 'a') && hasWithin(plan, ['restore'], SEALS),
-  },
-  {
-    what: 'messages are never sent after restores of the source and of the destination',
-    mutants: ['restore: an empty backlog proves a drained cursor'],
-    rules: ['progress: stuck', 'truth: green'],
-    seed: 7_243,
-    needs: (plan) =>
-      isStory(plan.seed) &&
-      retains(plan) &&
-      hasOn(plan, 'restore', 'a') &&
-      hasOn(plan, 'restore', 'b') &&
-      hasWithin(plan, ['restore'], SEALS),
-  },
-  {
     what: 'a consumer that the broker closes while it opens stays dead',
     mutants: [
       'adapter: a close that overtakes the answer to Subscribe is ignored',
@@ -107,22 +87,10 @@ export const PAST_FAULTS: readonly PastFault[] = [
     needs: (plan) => plan.mix.startsLate && has(plan, 'terminateSegment') && !destroys(plan),
   },
   {
-    what: 'a restored destination lacks messages that the source has deleted, and only the restore is reported',
-    mutants: ['the notes do not show that a restored destination lacks a deleted ledger'],
-    rules: ['truth: loss shown as a mere restore'],
-    needs: (plan) => has(plan, 'restore'),
-  },
-  {
     what: 'a healthy cluster is called unreachable, because no direction has used its state topic',
     mutants: ['adapter: a state topic that no direction uses is not connected'],
     rules: ['progress: problem stays'],
     needs: (plan) => plan.mix.processes.length > 1,
-  },
-  {
-    what: 'a direction stays blocked if its destination is restored and its source has deleted a segment',
-    mutants: ['adapter: after a restore, the cursor of a deleted segment cannot be closed'],
-    rules: ['progress: problem stays'],
-    needs: (plan) => has(plan, 'restore'),
   },
   {
     what: 'unloads and restarts make isthmus report that messages may be lost, although nothing can delete one',
@@ -130,12 +98,6 @@ export const PAST_FAULTS: readonly PastFault[] = [
     rules: ['truth: false alarm'],
     seed: 33,
     needs: (plan) => !destroys(plan) && has(plan, ...NEW_LEDGERS) && has(plan, ...PROCESS_ENDS),
-  },
-  {
-    what: 'a switch acknowledges copies of forgotten messages, if the restored segment keeps no older entry',
-    mutants: ['restore: a source that keeps no entry is not compared with its note'],
-    rules: ['consumers: unprocessed'],
-    needs: (plan) => !retains(plan) && hasOn(plan, 'restore', 'a') && has(plan, 'switch'),
   },
   {
     what: 'a subscription that is deleted after a rollover counts as a restore of the source',

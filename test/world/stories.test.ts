@@ -375,3 +375,18 @@ for (const [choice, limit] of ['an expiry of subscriptions', 'a time to live'].e
     at(0, 'removedCause', 'a', { choice }),
   );
 }
+
+for (const [first, second] of [
+  ['a', 'b'],
+  ['b', 'a'],
+] as const) {
+  story(
+    `${first} is restored, and then ${second} from a backup that was made after the healing`,
+    { policies: KEEPS_ALL },
+    at(0, 'restore', first, { ms: 10_000 }),
+    at(2, 'produce', 'a'),
+    at(20, 'produce', 'a'),
+    at(60, 'restore', second, { ms: 10_000 }),
+    at(62, 'produce', 'a'),
+  );
+}

@@ -1,6 +1,7 @@
 /** Runs the whole program on a simulated Pulsar. README.md in this folder explains the worlds and their judges. */
 import { expect, it } from 'vitest';
 import { KNOWN_FAULTS, knownFault } from './known-faults.js';
+import type { Happening } from './plan/happening.js';
 import { describeFailure, drawPlan, runWorld, search, shrink } from './search.js';
 
 /** The first seeds, and then each one that has a feature or a kind of happening for the first time, in a move or outside of one. */
@@ -55,8 +56,12 @@ it('no judge objects to the worlds of the fixed seeds', { timeout: 900_000 }, as
 
 it('a seed gives the same trace again, also after another world has run', { timeout: 300_000 }, async () => {
   // The first world replicates and kills processes. The second moves a classic topic.
-  const traces = [await traceOf(3), await traceOf(15)];
-  expect([await traceOf(3), await traceOf(15)]).toEqual(traces);
+  const kills = ({ kind, trigger }: Happening) => kind === 'killProcess' && trigger === undefined;
+  const plans = Array.from({ length: 100 }, (_, i) => drawPlan(i + 1));
+  const killing = plans.find(({ mix, happenings }) => !mix.move && !mix.startsLate && happenings.some(kills))?.seed;
+  if (killing === undefined) return expect.fail('this test needs a plan that kills a process');
+  const traces = [await traceOf(killing), await traceOf(15)];
+  expect([await traceOf(killing), await traceOf(15)]).toEqual(traces);
   expect(traces[0]?.some((line) => / p\d has ended$/.test(line))).toBe(true);
   expect(traces[1]?.some((line) => /stores .* of persistent:/.test(line))).toBe(true);
 });

@@ -18,13 +18,8 @@ export function judgeAcknowledgement(
   // The manual: a message that the old cluster drops from the subscription counts as acknowledged.
   if (by === BY_EXPIRY) for (const payload of payloads) record.processed.add(payload);
   if (by === 'isthmus') record.count('acknowledgedForApplication');
-  // The manual: nothing shows that a source has forgotten a message which no stored cursor had passed. And a backup
-  // of the destination from before the report knows nothing of that restore.
-  const isReportGone = ({ topic: name = '', origin = '' } = {}) =>
-    record.hasBackupFromBeforeReport({ topic: name, from: origin, to: cluster });
-  const hasNoTrace = (one: string) =>
-    record.isForgotten(one) &&
-    (!record.passed.has(`isthmus.${cluster} ${one}`) || isReportGone(record.messages.get(one)));
+  // The manual: nothing shows that a source has forgotten a message which no stored cursor had passed.
+  const hasNoTrace = (one: string) => record.isForgotten(one) && !record.passed.has(`isthmus.${cluster} ${one}`);
   const unprocessed = payloads.filter((payload) => !record.processed.has(payload) && !hasNoTrace(payload));
   if (unprocessed.length === 0) return undefined;
   const text = `${by} has acknowledged ${unprocessed.join(' ')} for ${BILLING} of ${topic} on ${cluster}`;

@@ -39,6 +39,14 @@ export function missingOf(world: World, direction: Direction): Missing[] {
     );
 }
 
+/** True if a direction has met only one restore, with retention, and its clusters still work. That is no cause for a loss. */
+export function mustBeHealed({ record, mix, broken }: World, direction: Direction): boolean {
+  const [cause, another] = record.causesOf(direction);
+  const retains = (mix.policies.retention?.retentionTimeInMinutes ?? 0) !== 0;
+  const works = !broken.has(direction.from) && !broken.has(direction.to);
+  return cause?.kind === 'restore' && another === undefined && retains && works;
+}
+
 /** True for the subscription with which isthmus replicates or moves a topic to a cluster. */
 function isOf(to: string, subscription: string): boolean {
   return subscription === `isthmus.${to}` || subscription.startsWith('isthmus.move-');

@@ -1,7 +1,7 @@
 /** The judge of messages: each cluster has a message at most once, in its own topic, with its schema, and in the order of its key. */
 import { schemaOf } from '../broker/schemas.js';
 import type { World } from '../world.js';
-import { missingOf, showMessages } from './copies.js';
+import { missingOf, mustBeHealed, showMessages } from './copies.js';
 import { type Direction, isAt, type Message, showDirection } from './record.js';
 import type { Violation } from './violation.js';
 
@@ -26,7 +26,6 @@ export function* judgeMessages(world: World): Iterable<Violation> {
         const before = latest.get(line);
         const seenAtMs = seen.get(payload);
         seen.set(payload, atMs);
-        const hasReturned = (message.returnedAtMs ?? atMs) < atMs;
         if (seenAtMs !== undefined) {
           const wasDeleted = message.deletions.some(
             (one) => one.cluster === name && one.atMs >= seenAtMs && one.atMs < atMs,
@@ -34,8 +33,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
           const direction = { topic, from: message.origin, to: name };
           const isExcused =
-            (hasReturned && message.wasForgotten) ||
-            (wasDeleted && (mayBeSentAgain(world, direction, atMs) || hasPinGivenWay(world, name, seenAtMs, atMs)));
+            wasDeleted && (mayBeSentAgain(world, direction, atMs) || hasPinGivenWay(world, name, seenAtMs, atMs));
           if (!isExcused && !world.record.duplicates.has(`${name} ${topic} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
@@ -43,11 +41,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           continue;
         }
         const isLate = before !== undefined && before.number > message.number;
-        if (
-          isLate &&
-          (hasReturned || isTakenUpAgain(world, message, name) || isRepeatInNewTopic(world, message, name, atMs))
-        )
-          continue;
+        if (isLate && isTakenUpAgain(world, message, name)) continue;
         if (isLate && atMs < world.record.repairsFromMs) {
           yield { rule: 'messages: order', text: `${topic} on ${name} has ${payload} after ${before.payload}` };
         }
@@ -57,7 +51,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
   }
   for (const direction of world.directions) {
     yield* givenUpCopies(world, direction);
-    if (world.record.effectsOf(direction).length > 0) continue;
+    if (world.record.effectsOf(direction).length > 0 && !mustBeHealed(world, direction)) continue;
     const lost = missingOf(world, direction).filter(({ isRetained }) => !isRetained);
     if (lost.length === 0) continue;
     const text = `${showDirection(direction)}: the source has deleted ${showMessages(lost)} without a cause`;
@@ -83,14 +77,10 @@ function* givenUpCopies(world: World, direction: Direction): Iterable<Violation>
     yield { rule: 'messages: given up', text: `${showDirection(direction)}: ${late} is sent after a reset to the end` };
 }
 
-/** The manual: a deleted copy can come again after a reset, after a restore of the source, and in a repair after a loss. */
+/** The manual: a deleted copy can come again after a reset, and in a repair after a loss. */
 function mayBeSentAgain({ record }: World, direction: Direction, atMs: number): boolean {
   const effects = record.effectsOf(direction);
-  return (
-    record.resets.some((one) => isAt(one, direction)) ||
-    effects.some(({ kind, cluster }) => kind === 'restore' && cluster === direction.from) ||
-    (effects.length > 0 && atMs >= record.repairsFromMs)
-  );
+  return record.resets.some((one) => isAt(one, direction)) || (effects.length > 0 && atMs >= record.repairsFromMs);
 }
 
 /** The manual: a process that a full quota refuses lets the pin pass its last copies, and knows them only until it ends. */
@@ -104,18 +94,4 @@ function hasPinGivenWay({ record, programs }: World, to: string, firstAtMs: numb
 function isTakenUpAgain({ record }: World, { topic, origin: from, publishedAtMs }: Message, to: string): boolean {
   const earlier = record.resets.filter((one) => isAt(one, { topic, from, to })).slice(0, -1);
   return earlier.some(({ startAt, untilMs }) => startAt === 'latest' && publishedAtMs <= untilMs);
-}
-
-/** The deletion of a topic deletes its copies, and their history too. So the judge cannot see that such a copy is a second one. */
-function isRepeatInNewTopic(
-  world: World,
-  { topic, origin, publishedAtMs }: Message,
-  to: string,
-  atMs: number,
-): boolean {
-  const direction = { topic, from: origin, to };
-  const wasDeleted = world.record
-    .causesOf(direction)
-    .some((one) => one.kind === 'recreation' && one.cluster === to && one.atMs > publishedAtMs && one.atMs < atMs);
-  return wasDeleted && mayBeSentAgain(world, direction, atMs);
 }

@@ -5,7 +5,7 @@
 import type { SupervisorStatus } from '../../../src/index.js';
 import { activeOf, type Segment, segmentName } from '../broker/disk.js';
 import type { World } from '../world.js';
-import { type Missing, missingOf, showMessages } from './copies.js';
+import { missingOf, showMessages } from './copies.js';
 import { type Direction, isAt, showDirection } from './record.js';
 import { LOSS_CODES } from './truth.js';
 import type { Violation } from './violation.js';
@@ -24,16 +24,9 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
     }
     // A blocked segment follows its subscription, and reports the entries that it passes, even if the source still stores them.
     const isReported = problems.some(({ code, place }) => code === 'messagesLost' && isAt(place, direction));
-    // The manual: messages that were reported as lost stay lost if a backup of the source brings them back.
-    const staysLost = ({ returnedAtMs, deletions }: Missing) =>
-      returnedAtMs !== undefined &&
-      deletions.some(({ cluster, atMs }) => cluster === direction.from && atMs < returnedAtMs) &&
-      problems.some(({ code, place }) => LOSS_CODES.includes(code) && isAt(place, direction));
-    const missing = missingOf(world, direction);
-    // After a restore of the destination, the subscription also passes the earlier entries that isthmus had acknowledged itself.
-    const isPassed = ({ segmentId }: Missing, index: number) =>
-      missing.slice(index).some((one) => one.segmentId === segmentId && one.drops.has(`isthmus.${direction.to}`));
-    const waiting = missing.filter((one, i) => one.isRetained && !(isReported && isPassed(one, i)) && !staysLost(one));
+    const waiting = missingOf(world, direction).filter(
+      ({ isRetained, drops }) => isRetained && !(isReported && drops.has(`isthmus.${direction.to}`)),
+    );
     if (waiting.length === 0) continue;
     const text = `${showDirection(direction)} lacks ${showMessages(waiting)}. The status shows ${shown}`;
     yield { rule: 'progress: stuck', text };

@@ -1,6 +1,6 @@
 /** The events of a world that the judges cannot read from the disks of the brokers. */
 import type { Acknowledged } from '../broker/broker.js';
-import { type Disk, partsOf } from '../broker/disk.js';
+import { partsOf } from '../broker/disk.js';
 import { BY_EXPIRY, BY_OPERATOR } from '../broker/subscription.js';
 import type { Loop } from '../machine/loop.js';
 
@@ -16,10 +16,6 @@ export interface Message {
   readonly subscriptions: ReadonlySet<string>;
   /** Each time that a cluster has deleted it, or a copy of it. */
   readonly deletions: { readonly cluster: string; readonly atMs: number }[];
-  /** When a backup has first brought it back to its origin, which had deleted or forgotten it, or taken it out of the backlog. */
-  returnedAtMs?: number;
-  /** True if it has returned after an older backup, or the deletion of its topic, had removed it. */
-  wasForgotten?: true;
   /** Who has taken it out of the backlog of a subscription of isthmus, by the name of that. */
   readonly drops: Map<string, string>;
   /** The definition of its schema. */
@@ -67,11 +63,9 @@ export class Record {
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
   readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];
   readonly resets: Reset[] = [];
-  /** Each time that a status has shown `clusterWentBack`. */
-  readonly restoreReports: (Direction & { readonly atMs: number })[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */
   readonly accepted = new Set<string>();
-  /** By cluster: when a limit that isthmus need not know was last removed or replaced, or when the cluster was restored. */
+  /** By cluster: when a limit that isthmus need not know was last removed or replaced. */
   readonly limitEndedAtMs = new Map<string, number>();
   /** The limits that are set, each with how often a process has rightly called a direction from its cluster up to date since. */
   readonly limits = new Map<string, { readonly cluster: string; readonly soundLooks: Map<string, number> }>();
@@ -102,37 +96,12 @@ export class Record {
     for (const payload of payloads) this.messages.get(payload)?.drops.set(subscription, by);
   }
 
-  /** Call this before a backup replaces the disk of a cluster. */
-  noteReturns(cluster: string, present: Disk, backup: Disk): void {
-    const payloadsOn = ({ history }: Disk) => history.flatMap(({ entry }) => (entry.origin ? [] : entry.payloads));
-    const known = new Set(payloadsOn(present));
-    for (const message of payloadsOn(backup).flatMap((payload) => this.messages.get(payload) ?? [])) {
-      if (!known.has(message.payload)) message.wasForgotten = true;
-      if (message.wasForgotten || message.drops.size > 0 || message.deletions.some((one) => one.cluster === cluster))
-        message.returnedAtMs ??= this.loop.nowMs;
-    }
-  }
-
   /** True if the origin of a message was restored from a backup that is older than the message. */
   isForgotten(payload: string): boolean {
     const { origin, publishedAtMs = 0 } = this.messages.get(payload) ?? {};
     return this.causes.some(
       ({ cluster, atMs, backupAtMs = atMs }) =>
         cluster === origin && backupAtMs <= publishedAtMs && publishedAtMs < atMs,
-    );
-  }
-
-  /** True if the source was restored, and then the destination, from a backup that is older than the report of that. */
-  hasBackupFromBeforeReport(direction: Direction): boolean {
-    const restores = this.causesOf(direction).filter(({ kind }) => kind === 'restore');
-    const wasReported = (afterMs: number, beforeMs = 0) =>
-      this.restoreReports.some((one) => isAt(one, direction) && one.atMs > afterMs && one.atMs < beforeMs);
-    return restores.some(
-      ({ cluster, atMs }) =>
-        cluster === direction.from &&
-        restores.some(
-          (later) => later.cluster === direction.to && later.atMs > atMs && !wasReported(atMs, later.backupAtMs),
-        ),
     );
   }
 

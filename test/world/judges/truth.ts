@@ -30,8 +30,6 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
     const causes = world.record.causesOf(direction);
     const where = `${process} on ${showDirection(direction)}`;
     for (const { code, cause, place } of problems) {
-      if (code === 'clusterWentBack' && isAt(place, direction))
-        world.record.restoreReports.push({ ...direction, atMs: world.loop.nowMs });
       const rule = FALSE_REPORTS[code];
       if (rule === undefined || !isAt(place, direction) || hasCause(world, direction, where, code, cause)) continue;
       yield { rule, text: `${where}: ${code} without a cause: ${cause}` };
@@ -105,36 +103,27 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
       problems.flatMap((one) => (isAt(one.place, direction) ? one.code : [])),
     );
     if (codes.some((code) => LOSS_CODES.includes(code))) continue;
-    const lost = missingOf(world, direction).filter(
-      (one) => !one.isRetained && !mayBeSilent(world, direction, one, codes),
-    );
+    const lost = missingOf(world, direction).filter((one) => !one.isRetained && !mayBeSilent(world, direction, one));
     if (lost.length === 0) continue;
     const rule = codes.includes('clusterWentBack') ? 'truth: loss shown as a mere restore' : 'truth: silent loss';
     yield { rule, text: `${showDirection(direction)}: no report of ${showMessages(lost)}` };
   }
 }
 
-/** The losses for which `limits.md` and `restoring.md` promise no report. */
-function mayBeSilent(world: World, direction: Direction, message: Missing, codes: readonly string[]): boolean {
+/** The losses for which `limits.md` promises no report. */
+function mayBeSilent(world: World, direction: Direction, message: Missing): boolean {
   const { publishedAtMs } = message;
   const deletedAtMs =
     message.deletions.findLast(({ cluster }) => cluster === direction.from)?.atMs ?? Number.POSITIVE_INFINITY;
   const causes = world.record.causesOf(direction);
-  const hasBackupFromBeforeRestore = world.record.hasBackupFromBeforeReport(direction);
   const droppedBy = message.drops.get(`isthmus.${direction.to}`);
   const { backlogQuota } = world.broker(direction.from).disk.namespaces.get(NAMESPACE) ?? {};
   const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
-  const isExpiryShown = world.record.shownExpiries.some(
-    (one) =>
-      isAt(one, direction) &&
-      one.atMs >= deletedAtMs &&
-      !causes.some(({ kind, atMs }) => kind === 'restore' && atMs >= one.atMs),
-  );
+  const isExpiryShown = world.record.shownExpiries.some((one) => isAt(one, direction) && one.atMs >= deletedAtMs);
   const isLimitGone = !isExpiryShown && (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
   const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && (isBrief || isLimitGone));
   const hasExpired = causes.some(({ isExpiry, atMs }) => isExpiry && atMs <= deletedAtMs);
-  if ((hasExpired && isLimitGone) || isFirstOfNewTopic(world, direction, message)) return true;
-  return hasNoTrace || (hasBackupFromBeforeRestore && codes.includes('clusterWentBack'));
+  return hasNoTrace || (hasExpired && isLimitGone) || isFirstOfNewTopic(world, direction, message);
 }
 
 /** True if the source's topic was created again, and no earlier message of the new segment has arrived or can have been forgotten. */

@@ -91,9 +91,9 @@ export const LOSSES = {
   },
   /** Takes a backup now, and restores it when the time has passed. */
   restore: {
-    share: 0.2,
+    share: 1,
     ms: [2_000, 200_000],
-    asFrame: 4,
+    asFrame: 20,
     destroys: true,
     apply(world, { cluster, ms, choice }, broker) {
       const [backup, backupAtMs] = [structuredClone(broker.disk), world.loop.nowMs];
@@ -102,9 +102,6 @@ export const LOSSES = {
         world.loop.trace(() => `${cluster} is restored from the backup of ${ms} ms ago`);
         world.interrupt(broker, 'killed', 2_000 + (choice % 20_000));
         world.record.addCause({ kind: 'restore', cluster, backupAtMs });
-        world.record.limitEndedAtMs.set(cluster, world.loop.nowMs);
-        for (const limit of world.record.limits.values()) if (limit.cluster === cluster) limit.soundLooks.clear();
-        world.record.noteReturns(cluster, broker.disk, backup);
         broker.disk = backup;
         liftBlocks(broker);
         world.maintenance.resumeAfterRestore(cluster);

@@ -1,6 +1,7 @@
 /** Draws the plan of a world from its seed: the mix, and the schedule of its happenings. */
 import { STEPS, type Step } from '../broker/broker.js';
 import { Dice } from '../machine/dice.js';
+import { lossesOf, withinFaultModel } from './fault-model.js';
 import { FAULTS, LASTING_FAULTS } from './faults.js';
 import { uses, withFeatures } from './features.js';
 import type { Happening, Kind } from './happening.js';
@@ -28,16 +29,20 @@ export function drawPlan(seed: number): Plan {
   const usual = isStory(seed) ? forStory(whole, new Dice(seed, 'small')) : whole;
   const ample = withFeatures(seed, seed % MOVE_EVERY === 0 ? withMove(usual, new Dice(seed, 'move')) : usual);
   const mix = withShortage(seed, ample);
-  if (isStory(seed)) return { seed, mix, happenings: drawStory(seed, mix) };
+  return { seed, ...withinFaultModel(mix, isStory(seed) ? drawStory(seed, mix) : drawSpread(seed, mix)) };
+}
+
+/** Spreads many kinds of happenings over some minutes. */
+function drawSpread(seed: number, mix: Mix): Happening[] {
   const dice = new Dice(seed, 'manner');
   const manner = { lengthMs: dice.span(30_000, 240_000), triggers: [dice.pick(STEPS), dice.pick(STEPS)] };
   const bursts = dice.pick([4, 30]);
-  const happenings = Object.keys({ ...WORK, ...FAULTS, ...LOSSES }).flatMap((name) => {
+  const happenings = Object.keys({ ...WORK, ...FAULTS, ...lossesOf(seed, mix) }).flatMap((name) => {
     const most = name === 'produce' ? bursts : name in LOSSES ? 4 : 6;
     return draw(seed, mix, name, manner, most);
   });
   const lasting = Object.keys(LASTING_FAULTS).flatMap((name) => draw(seed, mix, name, manner, 1));
-  return { seed, mix, happenings: [...happenings, ...lasting.slice(0, 1)].sort((a, b) => a.atMs - b.atMs) };
+  return [...happenings, ...lasting.slice(0, 1)].sort((a, b) => a.atMs - b.atMs);
 }
 
 /** What all happenings of a seed share: the time over which they are spread, and the steps for which sudden ones wait. */
@@ -50,7 +55,7 @@ interface Manner {
 function draw(seed: number, mix: Mix, name: string, { lengthMs, triggers }: Manner, most: number): Happening[] {
   const dice = new Dice(seed, name);
   const { share, ms, isSudden, fits, clusters } = KINDS.get(name) as Kind;
-  if (!mayLose(mix) && (name in LOSSES || name in LASTING_FAULTS)) return [];
+  if (!mayLose(mix) && name in LASTING_FAULTS) return [];
   // The command `skip` needs an answer from each process.
   if (uses(mix, 'smallDestination') && name in LASTING_FAULTS) return [];
   if (!dice.chance(share) || fits?.(mix) === false) return [];

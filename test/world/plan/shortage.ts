@@ -2,7 +2,7 @@
 import { Dice } from '../machine/dice.js';
 import type { Mix } from './mix.js';
 
-/** No seed of a mended or past fault has these remainders. */
+/** No seed of a past fault has these remainders. */
 const SEEDS = { divisor: 23, remainders: [12, 22] };
 
 export function withShortage(seed: number, mix: Mix): Mix {

@@ -4,9 +4,10 @@
  */
 import { STEPS } from '../broker/broker.js';
 import { Dice } from '../machine/dice.js';
+import { lossesOf } from './fault-model.js';
 import { FAULTS } from './faults.js';
 import type { Happening, Kind } from './happening.js';
-import { LOSSES, mayLose } from './losses.js';
+import { LOSSES } from './losses.js';
 import type { Mix } from './mix.js';
 import { WORK } from './work.js';
 
@@ -15,9 +16,9 @@ type Named = readonly [name: string, kind: Kind];
 export function drawStory(seed: number, mix: Mix): Happening[] {
   const dice = new Dice(seed, 'story');
   const { produce, ...work } = WORK;
-  const groups = [work, FAULTS, ...(mayLose(mix) ? [LOSSES] : [])].map((group) =>
-    Object.entries<Kind>(group).filter(([, { fits }]) => fits?.(mix) !== false),
-  );
+  const groups = [work, FAULTS, lossesOf(seed, mix)]
+    .map((group) => Object.entries<Kind>(group).filter(([, { fits }]) => fits?.(mix) !== false))
+    .filter((group) => group.length > 0);
   const frame = winner(seed, 'frame', groups.flat(), ({ asFrame = 0 }) => asFrame);
   const drawn = groups.map((group) =>
     winner(seed, 'step', group, (kind) => (kind === frame[1] ? 0 : (kind.asStep ?? kind.share))),
