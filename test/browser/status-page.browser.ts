@@ -359,6 +359,24 @@ it.runIf(process.env.SCREENSHOTS).each(['light', 'dark'] as const)('a picture wi
   await view.page.locator('#topics').screenshot({ path: `${name}-topic.png` });
 });
 
+it.runIf(process.env.SCREENSHOTS)('a picture of classic topics', async () => {
+  const last = fiftyClassicTopics();
+  const members = last.members.slice(0, 1).map((member) => ({ ...member, leads: 0 }));
+  const at = (seconds: number): StatusView => ({
+    ...last,
+    members,
+    atMs: nowMs + seconds * 1_000,
+    lags: last.lags?.map((lag) => ({ ...lag, lagMs: Math.max(0, (lag.lagMs ?? 0) + seconds * 1_000) })) ?? [],
+  });
+  const view = await shown(at(-200), { width: 1280 });
+  for (let seconds = -160; seconds < 0; seconds += 40) await showAt(seconds, at(seconds), view);
+  view.tell(at(0));
+  await view.page.locator('#process', { hasText: /^isthmus-1$/ }).waitFor();
+  await view.page.setViewportSize({ width: 1280, height: 580 });
+  await view.page.screenshot({ path: `${process.env.SCREENSHOTS}/status-page-classic.png` });
+  expect(view.complaints).toEqual([]);
+});
+
 /**
  * Returns sample status data for a topic replicated among three clusters in a full mesh. Only one cluster has split a segment, so
  * the layouts differ.
