@@ -338,7 +338,7 @@ export type SegmentWait =
   | { readonly for: 'budget' }
   /** The rate limit is reached. Do: Raise `rate` of the topic, or of the destination cluster. */
   | { readonly for: 'rateLimit' }
-  /** A schema is being copied to the destination. Do: Grant the right to add schemas, or allow the schema there. */
+  /** A schema is being copied to the destination. Do: Grant the permission to add schemas, or allow the schema there. */
   | { readonly for: 'schema'; readonly reason: string }
   /** The progress is not stored yet. Do: Check that the state topic of the destination can be written. */
   | { readonly for: 'cursor' }
