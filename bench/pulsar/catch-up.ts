@@ -56,7 +56,12 @@ async function catchUp(bed: Testbed, fleet: Fleet, load: CatchUpLoad, say: Say):
   await fleet.create(load.kind === 'move');
   await bed.network.setBandwidth(bytesPerSecond);
   if (load.kind === 'move') await fill();
+  const begunAtMs = performance.now();
   await fleet.start();
+  if (fleet.process !== undefined) {
+    const cost = `${shown((performance.now() - begunAtMs) / 1_000)} s and ${shown(await peakMemory(fleet.process.pid))} MB`;
+    say(`  the start of all topics took ${cost}; critical problems: ${[...fleet.alarms].join(', ') || 'none'}`);
+  }
   const probe = await Probe.open(bed, small, true);
   const measure = async () => {
     if (load.kind === 'replicate') await fill();

@@ -45,6 +45,8 @@ interface Backlog {
 
 /** The size of a backlog of the warm-up round, relative to the others. */
 const WARM_UP_SHARE = 0.5;
+/** Each of several topics gets at least this many MiB, which is far more than a replicator reads before its first copy. */
+const LEAST_TOPIC_MIB = 64;
 
 export class Contest {
   private readonly ways = new Map<string, Way>();
@@ -125,7 +127,8 @@ export class Contest {
 
   private async write(load: Load, to: Site, way: Way, round: number): Promise<Backlog> {
     const { bed, options } = this;
-    const bytes = options.mib * 1024 * 1024 * load.size * (round === 0 ? WARM_UP_SHARE : 1);
+    const mib = Math.max(options.mib * load.size, load.topics > 1 ? load.topics * LEAST_TOPIC_MIB : 0);
+    const bytes = mib * 1024 * 1024 * (round === 0 ? WARM_UP_SHARE : 1);
     const entries = Math.ceil(bytes / (load.topics * load.batch * MESSAGE_BYTES));
     const topics = way.topicsOf({ from: bed.source, to, name: `load${this.groups++}`, count: load.topics });
     await topics.create();
@@ -147,10 +150,11 @@ export class Contest {
     if (load.roundTripMs > 0 && carried < written.bytes) {
       throw new Error(`${way.name} has bypassed the link: it carried ${carried} of ${written.bytes} bytes`);
     }
-    const { entriesPerSecond, bytesPerSecond, seconds } = drained;
+    const { entriesPerSecond, bytesPerSecond, seconds, aheadBytes } = drained;
+    const ahead = aheadBytes === undefined ? '' : `; ${(aheadBytes / 1e6).toFixed(0)} MB were read ahead at the start`;
     const rate = `${entriesPerSecond.toFixed(0)} entries/s, ${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
     const title = round === 0 ? 'warm-up' : `round ${round}`;
-    this.options.say(`  ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s`);
+    this.options.say(`  ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s${ahead}`);
     return drained;
   }
 }

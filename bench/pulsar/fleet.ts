@@ -38,6 +38,8 @@ export class Fleet {
   /** The names of the Pulsar topics that store the entries. */
   readonly names: readonly string[];
   process: ReplicatorProcess | undefined;
+  /** The critical problems that the status has shown during the start. */
+  readonly alarms = new Set<string>();
   private readonly topics: readonly string[];
 
   constructor(
@@ -87,7 +89,10 @@ export class Fleet {
     });
     await this.process.until(
       'all topics have started',
-      ({ lags = [] }) => lags.filter(({ backlog }) => backlog !== undefined).length === topics.length,
+      ({ lags = [], problems = [] }) => {
+        for (const { code, severity } of problems) if (severity === 'critical') this.alarms.add(code);
+        return lags.filter(({ backlog }) => backlog !== undefined).length === topics.length;
+      },
       START_MS,
     );
   }

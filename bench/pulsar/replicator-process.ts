@@ -81,10 +81,15 @@ export class ReplicatorProcess {
 
   /** Resolves when a condition holds for the status. `what` describes the condition for the error after a time limit. */
   async until(what: string, holds: (status: StatusDocument) => boolean, limitMs = START_MS): Promise<void> {
-    for (const endMs = performance.now() + limitMs; ; await sleep(Math.min(2_000, limitMs / 240))) {
+    for (const endMs = performance.now() + limitMs; ; ) {
+      const askedAtMs = performance.now();
       const status = await this.status().catch(() => undefined);
       if (status !== undefined && holds(status)) return;
       if (this.hasEnded || performance.now() > endMs) throw new Error(`expected that ${what}:\n${this.output}`);
+      // The status of a thousand topics is costly, and must not slow their start.
+      await sleep(
+        Math.min(limitMs / 60, Math.max(Math.min(2_000, limitMs / 240), 20 * (performance.now() - askedAtMs))),
+      );
     }
   }
 
