@@ -197,6 +197,8 @@ export interface MoveContext {
   readonly onChanged: () => void;
   /** Call this when the stage of the cut-over has changed. @internal */
   readonly onStage?: () => void;
+  /** Resolves when it is the turn of this move to open. Call it once, after a fence is set again. @internal */
+  readonly untilTurn?: () => Promise<void>;
 }
 
 /** The two topics of a move. */

@@ -5,7 +5,8 @@ import { judgeMemory, unreturnedMemory } from './judges/memory.js';
 import { Loop } from './machine/loop.js';
 import { withSimulatedNode } from './machine/replace-node.js';
 import type { Mix } from './plan/mix.js';
-import { PLAIN, TOPIC } from './plan/plain.js';
+import { at, PLAIN, TOPIC } from './plan/plain.js';
+import { runWorld } from './run.js';
 import { World } from './world.js';
 
 const ENTRY_BYTES = 20_000;
@@ -33,7 +34,9 @@ function stageOf(world: World) {
     write(topic: string, entries: number, bytes = ENTRY_BYTES) {
       const outer = { producerName: 'shop', sequenceId: 0, publishedAtMs: loop.nowMs };
       const entry = readEntry(writeEntry(outer, [{ key: 'k', payload: 'm'.padStart(bytes, PADDING) }], true));
-      for (let i = 0; i < entries; i++) world.broker('a').controller.segmentsOf(topic)[0]?.append(entry);
+      const broker = world.broker('a');
+      const stored = world.mix.move ? broker.topic(`persistent://${topic}`) : broker.controller.segmentsOf(topic)[0];
+      for (let i = 0; i < entries; i++) stored?.append(entry);
     },
     copies: (...topics: string[]) => world.broker('b').disk.history.filter(({ topic }) => topics.includes(topic)),
     async run(ms: number, each = () => {}) {
@@ -98,3 +101,54 @@ it('one busy topic reaches the rate of a wide link within a few round trips', ()
     expect(times).toHaveLength(600);
     expect(Math.max(...times) - Math.min(...times)).toBeLessThan(1_200 + 5 * 80);
   }));
+
+it('eight busy topics reach the rate of a wide link within a few round trips', () => {
+  const topics = LARGE.slice(0, 8);
+  return onLink({ topics, bytesPerSecond: 100_000_000 }, async ({ write, copies, run }) => {
+    for (const topic of topics) write(topic, 300, 25_000);
+    await run(4_000);
+    const times = copies(...topics).map(({ atMs }) => atMs);
+    expect(times).toHaveLength(2_400);
+    expect(Math.max(...times) - Math.min(...times)).toBeLessThan(600 + 5 * 80);
+  });
+});
+
+it('many moves start in turns over a full link, and a small topic that starts last is soon prompt', async () => {
+  const large = Array.from({ length: 72 }, (_, i) => `shop/eu/large${i}`);
+  const world = new World(new Loop(1), {
+    ...PLAIN,
+    topics: [...large, TOPIC],
+    move: { partitions: 0, destination: { partitions: 0 } },
+    broker: { ...PLAIN.broker, entriesPerLedger: 50_000 },
+    ...{ latencyMs: 1, bytesPerSecond: 2_500_000, memoryBytes: 4_000_000 },
+  });
+  const { program, write, copies, run } = stageOf(world);
+  for (const topic of large) write(topic, 40);
+  write(TOPIC, 100, 200);
+  await withSimulatedNode(world.network, async () => {
+    await world.loop.run(20_000);
+    program.start();
+    await world.loop.run(15_000);
+    expect(large.filter((topic) => copies(topic).length === 0)).toEqual([]);
+    expect(copies(TOPIC)).toHaveLength(100);
+    await run(2_000, () => write(TOPIC, 1, 200));
+    await world.loop.run(500);
+  });
+  expect(copies(TOPIC)).toHaveLength(110);
+  expect(copies(...large).length * ENTRY_BYTES).toBeGreaterThan(0.95 * 15 * 2_500_000);
+  expect([...world.violations.values()]).toEqual([]);
+});
+
+it.each<[string, Partial<Mix>]>([
+  ['chunked messages', { features: ['chunks'] }],
+  ['the audit and the follower', { audit: true, consumer: 'stream', follows: true }],
+])('%s get through a crash and a split with a budget below one entry', async (_, more) => {
+  const mix = { ...PLAIN, memoryBytes: 100, ...more };
+  const happenings = [
+    at(10, 'produce', 'a', { choice: 29, ms: 2_000 }),
+    at(11, 'killProcess', 'a', { ms: 8_000 }),
+    at(14, 'split', 'a'),
+    at(16, 'produce', 'a', { choice: 29 }),
+  ];
+  expect((await runWorld({ seed: 2, mix, happenings })).violations).toEqual([]);
+});

@@ -64,7 +64,14 @@ export class CatchUpMeter {
       const all = directions.filter((one) => one.from === from && one.to === to);
       const pair = advanced(this.pairs.get(key), all, nowMs, busyMs);
       pairs.set(key, pair);
-      catchUps.push({ from, to, ...summary(pair.steps, all.filter(isOnlySlow)) });
+      catchUps.push({
+        from,
+        to,
+        ...summary(
+          pair.steps,
+          all.filter((one) => one.isQueued || isOnlySlow(one)),
+        ),
+      });
     }
     this.pairs = pairs;
     return catchUps;
@@ -160,4 +167,14 @@ export function catchUpConditions(
   const { name, remedy } = CATCH_UP_LIMITS[limitedBy];
   const cause = `messages of ${lagging.length} topics have waited for more than a minute: ${name} limits the catch-up`;
   return [{ code: 'lagging', place: { from, to }, cause, remedy }];
+}
+
+/** The moves that wait for their start are one warning. If starts hang, the moves that have had their turn raise the alarm. */
+export function* queueConditions(directions: readonly DirectionFacts[]): Iterable<Condition> {
+  const queued = directions.filter(({ isQueued }) => isQueued);
+  for (const { from, to } of new Map(queued.map((one) => [pairKey(one), one])).values()) {
+    const { length } = queued.filter((one) => one.from === from && one.to === to);
+    const cause = `moves start in turns, and ${length} of them ${length === 1 ? 'has' : 'have'} not started yet`;
+    yield { code: 'lagging', place: { from, to }, cause, remedy: 'wait, or move fewer topics at a time' };
+  }
 }

@@ -248,7 +248,7 @@ export const PROBLEM_KINDS = Object.freeze({
   paused: warning('resume replication; the backlog grows until then'),
   /**
    * The oldest message that the destination lacks is more than a minute old. If more than three topics catch up between two clusters,
-   * they are one problem, without a topic.
+   * they are one problem, without a topic. So are the moves that wait for their turn to start.
    * Do: The cause says what the segment waits for. In a catch-up, `isthmus status` shows the time that remains, and what limits the
    * rate. More processes help only if that is the CPU. For a classic topic, look at the dispatch rate of Pulsar's replicator.
    */

@@ -1,4 +1,4 @@
-import { catchUpConditions, pairKey } from './catch-up.js';
+import { catchUpConditions, pairKey, queueConditions } from './catch-up.js';
 import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
 import { failoverConditions } from './failover.js';
@@ -22,13 +22,14 @@ export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
 
 function* conditionsOfDirections({ directions, catchUps = [], nowMs }: HealthFacts): Iterable<Condition> {
   const pairs = new Map(catchUps.map((catchUp) => [pairKey(catchUp), { catchUp, lagging: [] as Condition[] }]));
-  for (const direction of directions) {
+  for (const direction of directions.filter(({ isQueued }) => !isQueued)) {
     const pair = isOnlySlow(direction) ? pairs.get(pairKey(direction)) : undefined;
     for (const condition of directionConditions(direction, nowMs, Boolean(pair?.catchUp.bytesPerSecond))) {
       if (pair !== undefined && condition.code === 'lagging') pair.lagging.push(condition);
       else yield condition;
     }
   }
+  yield* queueConditions(directions);
   for (const { catchUp, lagging } of pairs.values()) yield* catchUpConditions(catchUp, lagging);
 }
 

@@ -23,6 +23,8 @@ export interface DirectionFacts {
   /** Undefined if other processes replicate all segments. */
   readonly lag: DirectionLag | undefined;
   readonly isPaused: boolean;
+  /** True while a move waits for other moves to start. */
+  readonly isQueued?: boolean | undefined;
   /** What the running replicator has stored on the destination. */
   readonly copied?: { readonly entries: number; readonly bytes: number } | undefined;
   /** Why no segment can continue. */

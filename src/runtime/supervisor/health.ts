@@ -179,6 +179,7 @@ export class HealthMonitor {
         to,
         lag,
         isPaused: status?.state === 'paused',
+        isQueued: this.topics.moved.byName.get(name)?.isQueued,
         copied: status && {
           entries: status.counters.verbatimEntries + status.counters.rebatchedEntries,
           bytes: status.counters.verbatimBytes + status.counters.rebatchedBytes,

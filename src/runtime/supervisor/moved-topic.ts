@@ -7,6 +7,7 @@ import type { Context } from './context.js';
 import { Direction } from './direction.js';
 import { auditOf } from './direction-audit.js';
 import type { Leadership } from './leadership.js';
+import type { EndOfTurn, MoveStarts } from './move-starts.js';
 import { Refused } from './obstacles.js';
 import { type Instance, Restarter } from './restarter.js';
 import type { RunningTopic } from './topic.js';
@@ -26,6 +27,7 @@ const CUT_OVER = { restMs: 1_000 };
 
 export interface MoveOwner {
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
+  readonly starts: MoveStarts;
   leadership(cluster: string): Leadership | undefined;
   /** The settings that apply to the name of the source. A move uses those of the audit. */
   settings(): TopicSettings;
@@ -41,6 +43,8 @@ export class MovedTopic implements RunningTopic {
   private readonly only: Direction;
   private readonly opener: Restarter<Instance>;
   private opened: OpenedMove | undefined;
+  /** Only the first attempt takes a turn, so that a running move that is opened again does not wait for new ones. */
+  private turn: 'due' | 'awaited' | 'taken' = 'due';
 
   constructor(
     private readonly context: Context,
@@ -69,6 +73,10 @@ export class MovedTopic implements RunningTopic {
 
   get directions(): readonly Direction[] {
     return [this.only];
+  }
+
+  get isQueued(): boolean {
+    return this.turn === 'awaited';
   }
 
   get cutover(): CutoverPorts | undefined {
@@ -107,8 +115,12 @@ export class MovedTopic implements RunningTopic {
     const conflicts = owner.conflicts();
     if (conflicts.length > 0) throw new Refused(conflicts);
     await context.admissions.get(place.from)?.(signal);
-    const opened = await source.openMove(current, destination, {
+    let endTurn: EndOfTurn | undefined;
+    const opening = source.openMove(current, destination, {
       signal,
+      untilTurn: async () => {
+        endTurn = await this.firstTurn(signal);
+      },
       notify: (message) => context.emit({ type: 'notice', place, message }),
       moves: owner.moves,
       isLeader: () => owner.leadership(place.from)?.holds() === true,
@@ -117,6 +129,11 @@ export class MovedTopic implements RunningTopic {
         if (!signal.aborted) this.restart();
       },
     });
+    const opened = await opening.catch((error: unknown) => {
+      endTurn?.(false);
+      throw error;
+    });
+    endTurn?.('close' in opened);
     if (!('close' in opened)) throw new Refused(opened);
     // The adapter has checked settings that no longer apply, so no replicator may start with this move.
     if (signal.aborted) return { stop: () => opened.close() };
@@ -130,6 +147,16 @@ export class MovedTopic implements RunningTopic {
         await opened.close();
       },
     };
+  }
+
+  private async firstTurn(signal: AbortSignal): Promise<EndOfTurn | undefined> {
+    if (this.turn === 'taken') return undefined;
+    this.turn = 'awaited';
+    try {
+      return await this.owner.starts.turn(signal);
+    } finally {
+      this.turn = signal.aborted ? 'due' : 'taken';
+    }
   }
 
   private get runsHere(): boolean {

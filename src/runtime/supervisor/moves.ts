@@ -1,5 +1,5 @@
 /** Keeps the set of moved topics: those that the settings name, those that a pattern finds, and the retry topics of both. */
-import { placeText } from '../../core/health/index.js';
+import { pairKey, placeText } from '../../core/health/index.js';
 import {
   isPattern,
   type Move,
@@ -11,10 +11,11 @@ import {
   settingsFor,
   sourceNamespaces,
 } from '../../core/selection/index.js';
-import { sleepOrAbort, withSignals } from '../../platform/index.js';
+import { getOrCreate, sleepOrAbort, withSignals } from '../../platform/index.js';
 import type { Finding, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
+import { MoveStarts } from './move-starts.js';
 import { MovedTopic } from './moved-topic.js';
 import { Step } from './obstacles.js';
 import type { Obstacle } from './types.js';
@@ -41,6 +42,8 @@ export class MovedTopics {
   readonly byName = new Map<string, MovedTopic>();
   private readonly stopping = new Set<string>();
   private readonly listings = new Map<string, Listing>();
+  /** By pair of clusters. */
+  private readonly starts = new Map<string, MoveStarts>();
   /** The topics whose move is refused because they are replicated. */
   private readonly replicated = new Set<string>();
 
@@ -93,8 +96,10 @@ export class MovedTopics {
 
   private add(move: Move): void {
     const { topic: name } = move;
+    const { clock, links } = this.context;
     const topic = new MovedTopic(this.context, move, {
       ready: this.owner.ready,
+      starts: getOrCreate(this.starts, pairKey(move), () => new MoveStarts(clock, links.get(move.to))),
       leadership: this.owner.leadership,
       settings: () => settingsFor(this.owner.selection(), name),
       moves: () => this.moves,

@@ -21,11 +21,20 @@ interface Course {
   readonly busy?: number;
   /** Until this second, only ten topics lag. */
   readonly fewUntil?: number;
+  /** For each further move that has not started, whether it waits for its turn. */
+  readonly unstarted?: readonly boolean[];
 }
 
 const ON_LINK = { limitedBy: 'link' } as const;
 
-function after100Seconds({ segment = () => ON_LINK, copied = 1, written = 0, busy = 0.3, fewUntil = 0 }: Course) {
+function after100Seconds({
+  segment = () => ON_LINK,
+  copied = 1,
+  written = 0,
+  busy = 0.3,
+  fewUntil = 0,
+  unstarted = [],
+}: Course) {
   const meter = new CatchUpMeter();
   let catchUps: readonly CatchUp[] = [];
   let judged: Pick<Judgement, 'state' | 'problems'> = { state: new Map(), problems: [] };
@@ -46,6 +55,16 @@ function after100Seconds({ segment = () => ON_LINK, copied = 1, written = 0, bus
         copied: { entries, bytes: entries * 102_400 },
       };
     });
+    for (const [i, isQueued] of unstarted.entries()) {
+      const place = { topic: `new${i}`, from: 'east', to: 'west' };
+      directions.push({
+        ...place,
+        isQueued,
+        segments: [],
+        isPaused: false,
+        lag: lagOfSegments(place, [], true, nowMs),
+      });
+    }
     catchUps = meter.measure(directions, nowMs, nowMs * busy);
     judged = judgeHealth(
       judged.state,
@@ -63,6 +82,12 @@ it('a catch-up of many topics is one line and one warning, in the terminal and o
   expect([catchUpLines({ catchUps }), problems]).toEqual([[`catch-up east -> west: ${text}`], ['lagging all']]);
   const page = ['formats', 'catch-ups'].map((name) => readFileSync(`src/cli/status/page/${name}.js`, 'utf8'));
   expect(runInNewContext(`${page.join('')}catchUps.map(catchUpText).join()`, { catchUps })).toBe(text);
+});
+
+it('moves that wait for their turn raise no alarm and leave the backlog unknown, but a start that hangs raises one', () => {
+  const { catchUps, problems } = after100Seconds({ unstarted: [true, false, true] });
+  expect(problems).toEqual(['lagUnknown new1', 'lagging all']);
+  expect(catchUpLines({ catchUps })[0]).toContain('backlog unknown, 11.7 MiB/s');
 });
 
 it('the rate of a catch-up leaves out the time before most of its topics lagged', () => {

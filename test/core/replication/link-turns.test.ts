@@ -20,8 +20,8 @@ interface Sent {
 
 /** A link with one queue, on a virtual clock. */
 class Path {
-  private readonly clock = new VirtualClock(0);
-  private readonly turns = new LinkTurns<Sent>();
+  readonly clock = new VirtualClock(0);
+  readonly turns = new LinkTurns<Sent>();
   private readonly topics: Topic[] = [];
   private freeAtMs = 0;
   private storedBytes = 0;
@@ -65,7 +65,7 @@ class Path {
     return topic;
   }
 
-  private every(ms: number, act: () => void): void {
+  every(ms: number, act: () => void): void {
     act();
     this.clock.schedule(ms, () => this.every(ms, act));
   }
@@ -123,6 +123,25 @@ it('a topic that is up to date and needs most of the link stays up to date, and 
   path.measure();
   expect(longest(busy)).toBeLessThan(500);
   for (const { delays } of backlogs) expect([4, 5, 6]).toContain(delays.length);
+});
+
+it('a backlog of small entries gets its share of the bytes, although its memory holds only a few at a time', () => {
+  const path = new Path(100, 1);
+  path.backlogs(1_000, 100_000, 1);
+  const [small] = path.backlogs(1, 250, 20);
+  path.measure();
+  expect((small?.delays.length ?? 0) * 250).toBeGreaterThan(100_000);
+});
+
+it('a shortened queue keeps the link full, and lets other traffic pass sooner', () => {
+  const path = new Path(100, 1);
+  const thin = path.steady(200, 200);
+  path.backlogs(100, 100_000, 2);
+  path.every(1_000, () => path.clock.nowMs < 40_000 && path.turns.shortenQueue(path.clock.nowMs));
+  expect(path.measure()).toBeGreaterThan(0.95);
+  expect(longest(thin)).toBeLessThan(75);
+  path.measure();
+  expect(longest(thin)).toBeGreaterThan(150);
 });
 
 it('a backlog advances even if the topics that are up to date want more than the link has', () => {

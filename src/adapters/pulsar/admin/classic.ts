@@ -49,6 +49,8 @@ export class ClassicAdmin {
   private readonly large = new Set<string>();
   /** The topics that had partitions at the last look. */
   private readonly partitioned = new Set<string>();
+  /** The topics that had none. Their statistics take one request instead of two. */
+  private readonly whole = new Set<string>();
   /** The requests for statistics that are not sent yet, by topic. */
   private readonly nextStatistics = new Map<string, Reply<ClassicStatistics>>();
 
@@ -65,6 +67,8 @@ export class ClassicAdmin {
     ]);
     if (count.type === 'ok' && count.value > 0) this.partitioned.add(topic);
     else this.partitioned.delete(topic);
+    if (count.type === 'ok' && count.value === 0) this.whole.add(topic);
+    else this.whole.delete(topic);
     if (count.type !== 'ok') return count;
     const names = partitionNames(topic, count.value);
     const created = (count.value > 0 && ofFirst) || (await this.createdAtMs(names[0] ?? topic));
@@ -141,6 +145,11 @@ export class ClassicAdmin {
 
   private async readStatistics(topic: string): Reply<ClassicStatistics> {
     if (this.large.has(topic)) return this.ofEachPartition(topic);
+    if (this.whole.has(topic)) {
+      const only = await this.ofWhole(topic);
+      if (only.type === 'ok' || only.type === 'unavailable') return only;
+      this.whole.delete(topic);
+    }
     const all = await this.requests.read(
       `${persistentPath(topic)}/partitioned-stats?perPartition=true&${STATISTICS}`,
       byPartition,
@@ -149,7 +158,10 @@ export class ClassicAdmin {
       this.large.add(topic);
       return this.ofEachPartition(topic);
     }
-    if (all.type !== 'notFound') return all;
+    return all.type === 'notFound' ? this.ofWhole(topic) : all;
+  }
+
+  private async ofWhole(topic: string): Reply<ClassicStatistics> {
     const only = await this.ofPartition(topic);
     return only.type === 'ok'
       ? { type: 'ok', value: { count: 1, isWhole: true, partitions: new Map([[0, only.value]]) } }

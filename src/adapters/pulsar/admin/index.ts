@@ -41,6 +41,7 @@ export {
   policyValue,
   subscriptionRate,
 } from './policy-table.js';
+export { PollTurns } from './poll-turns.js';
 export { backlogsIn, quotaOf, readQuota } from './quotas.js';
 export { dispatchRateOf, trafficIn } from './rates.js';
 export { classicTopics } from './replicated-classic.js';

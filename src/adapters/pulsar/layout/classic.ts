@@ -2,10 +2,11 @@
 import type { Layout } from '../../../core/layout/index.js';
 import { orAborted, sharedAbortController, sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { LayoutReader } from '../../../ports/index.js';
-import type { PulsarAdmin } from '../admin/index.js';
+import { PollTurns, type PulsarAdmin } from '../admin/index.js';
 
 /** Pulsar's own clients look for new partitions once a minute. */
 const POLL_MS = 20_000;
+const POLLS = new PollTurns();
 
 /** The layout never changes. If the topic gets another one, or is deleted, `onChanged` is called, and all calls reject. */
 export class ClassicLayouts implements LayoutReader {
@@ -69,7 +70,7 @@ export class ClassicLayouts implements LayoutReader {
       !signal.aborted;
       await sleepOrAbort(systemClock, POLL_MS, signal)
     ) {
-      await this.reload().catch(() => undefined);
+      await POLLS.run([this.admin], () => this.reload(), signal).catch(() => undefined);
     }
   }
 }

@@ -26,6 +26,7 @@ export async function openMove(
   const names = directionNames(subscriptionPrefix, move);
   const records = new MoveRecords(to.state, names.store);
   const earlyFence = await keptFence(move, from, records, context);
+  await context.untilTurn?.();
   const { findings, plan } = await inspectMove(move, from, to);
   if (plan === undefined) return findings;
   context.signal.throwIfAborted();

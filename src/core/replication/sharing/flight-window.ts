@@ -26,7 +26,7 @@ export class FlightWindow {
 
   constructor(
     public bytes: number,
-    private readonly slackMs: number,
+    public slackMs: number,
   ) {}
 
   /** The last send may exceed the window, so an entry of any size passes. */

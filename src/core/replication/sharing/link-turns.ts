@@ -8,6 +8,8 @@ import { type Departure, FlightWindow } from './flight-window.js';
 const FIRST_WINDOW_BYTES = 1024 * 1024;
 /** The window of a producer has more slack, so it limits only a producer whose topic or connection is slower than the link. */
 const SLACK_MS = { link: 150, producer: 400 };
+/** The slack of the link after `shortenQueue`. A pause of the process or the broker then leaves the link idle sooner. */
+const SHORT_QUEUE = { slackMs: 25, forMs: 5_000 };
 const TURN_BYTES = 64 * 1024;
 /** While both kinds wait, the producers that are up to date get this many times the bytes of those that lag. */
 const PREFERENCE = 15;
@@ -47,6 +49,12 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   /** The producers that have a send, and room for it in their own window, in the order of their turns. */
   private readonly upToDate = new Set<LinkUser<Send>>();
   private readonly lagging = new Set<LinkUser<Send>>();
+  /**
+   * The lagging producers that ran out of sends within their turn, and now get the rest of it. If memory is short, a segment with
+   * small entries holds much less than a turn, and would otherwise never catch up.
+   */
+  private readonly resuming = new Set<LinkUser<Send>>();
+  private shortUntilMs = Number.NEGATIVE_INFINITY;
   /** Above 0, it is the turn of a producer that lags. */
   private owedBytes = 0;
   private thinBytes = 0;
@@ -57,7 +65,12 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
 
   /** When `next` must be called even without an answer; undefined if no producer waits for a turn. */
   get dueAtMs(): number | undefined {
-    return this.upToDate.size + this.lagging.size > 0 ? this.probeAtMs : undefined;
+    return this.upToDate.size + this.resuming.size + this.lagging.size > 0 ? this.probeAtMs : undefined;
+  }
+
+  /** Keeps less in flight for some seconds. Call this while many requests in a row have to cross the link. */
+  shortenQueue(nowMs: number): void {
+    this.shortUntilMs = nowMs + SHORT_QUEUE.forMs;
   }
 
   join(): LinkUser<Send> {
@@ -80,9 +93,10 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   next(nowMs: number): Send | undefined {
     while (this.dueAtMs !== undefined) {
       if (!this.window.hasRoom) return this.mayProbe || nowMs >= this.probeAtMs ? this.probe(nowMs) : undefined;
-      const isContended = this.upToDate.size > 0 && this.lagging.size > 0;
-      const lags = isContended ? this.owedBytes > 0 : this.lagging.size > 0;
-      const user = (lags ? this.lagging : this.upToDate).values().next().value as LinkUser<Send>;
+      const lagging = this.resuming.size > 0 ? this.resuming : this.lagging;
+      const isContended = this.upToDate.size > 0 && lagging.size > 0;
+      const lags = isContended ? this.owedBytes > 0 : lagging.size > 0;
+      const user = (lags ? lagging : this.upToDate).values().next().value as LinkUser<Send>;
       if (!user.maySend(nowMs)) {
         this.endTurn(user);
         continue;
@@ -130,7 +144,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   }
 
   private probe(nowMs: number): Send | undefined {
-    const user = [...this.upToDate, ...this.lagging].find(({ flights }) => flights.size === 0);
+    const user = [...this.upToDate, ...this.resuming, ...this.lagging].find(({ flights }) => flights.size === 0);
     const send = user && this.take(user, nowMs);
     this.lastProbe = user?.flights.first ?? this.lastProbe;
     this.mayProbe = false;
@@ -143,21 +157,31 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
     const send = user.waiting.shift() as Send;
     this.depart(user, send, true, nowMs);
     user.turnBytes += send.bytes;
-    if (user.turnBytes >= TURN_BYTES || user.waiting.size === 0 || !user.window.hasRoom) {
+    if (user.turnBytes >= TURN_BYTES || !user.window.hasRoom) {
       this.endTurn(user);
       this.enter(user);
+    } else if (user.waiting.size === 0) {
+      if (user.isUpToDate) this.endTurn(user);
+      else this.dequeue(user);
     }
     return send;
   }
 
   private enter(user: LinkUser<Send>): void {
     if (user.waiting.size === 0 || !user.window.hasRoom) return;
-    (user.isUpToDate ? this.lagging : this.upToDate).delete(user);
-    (user.isUpToDate ? this.upToDate : this.lagging).add(user);
+    const queue = user.isUpToDate ? this.upToDate : user.turnBytes > 0 ? this.resuming : this.lagging;
+    if (queue.has(user)) return;
+    this.dequeue(user);
+    queue.add(user);
   }
 
   private endTurn(user: LinkUser<Send>): void {
     user.turnBytes = 0;
+    this.dequeue(user);
+  }
+
+  private dequeue(user: LinkUser<Send>): void {
+    this.resuming.delete(user);
     this.upToDate.delete(user);
     this.lagging.delete(user);
   }
@@ -171,6 +195,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
 
   private stored(user: LinkUser<Send>, { own, onLink }: Flight, nowMs: number): void {
     this.storedAtMs = nowMs;
+    this.window.slackMs = nowMs < this.shortUntilMs ? SHORT_QUEUE.slackMs : SLACK_MS.link;
     user.window.stored(own, nowMs);
     if (onLink === undefined) this.thinBytes -= own.bytes;
     else this.window.stored(onLink, nowMs);

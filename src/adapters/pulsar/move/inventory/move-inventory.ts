@@ -2,7 +2,7 @@
 import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
 import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { sharedAbortController, systemClock, timeOfDay } from '../../../../platform/index.js';
-import { type Values, valuesOf } from '../../admin/index.js';
+import { PollTurns, type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
 import { deletingLimits } from '../../source/index.js';
 import { directionOf, keeperOf, storeOf } from '../../topic/index.js';
@@ -32,6 +32,7 @@ const FRESH_MS = 30_000;
 const STATUS_MS = 300_000;
 /** The delays before a change is read back. A change that is not there then is sent again. */
 const READ_BACK_MS = [50, 250, 1_000, APPLY_MS];
+const POLLS = new PollTurns();
 
 /** The record that says that a cut-over has set the last policies. After that, they belong to the operator of the destination. */
 const CARRIED = 'carried';
@@ -140,7 +141,8 @@ export class MoveInventory {
       await this.noteLimits(facts.source);
       return takeInventory(withTakenRights(facts, (await this.records.cutover())?.rights ?? [])).map(itemOf);
     };
-    return new InventoryWatch(() => this.surveyOf(begun).move, take, isLeader);
+    const inTurn = (signal: AbortSignal) => POLLS.run([this.ends.to.admin, this.ends.from.admin], take, signal);
+    return new InventoryWatch(() => this.surveyOf(begun).move, inTurn, isLeader);
   }
 
   /** A limit of the source explains a loss, also if an operator removes it before the replicator finds the gap. */

@@ -18,7 +18,7 @@ export class InventoryWatch {
 
   constructor(
     private readonly move: () => Facts['move'],
-    private readonly take: () => Promise<readonly InventoryItem[]>,
+    private readonly take: (signal: AbortSignal) => Promise<readonly InventoryItem[]>,
     private readonly isLeader: () => boolean,
   ) {
     void this.run(this.closing.signal);
@@ -48,7 +48,7 @@ export class InventoryWatch {
     while (!signal.aborted) {
       const leads = this.isLeader();
       try {
-        this.items = leads ? await this.take() : [];
+        this.items = leads ? await this.take(signal) : [];
         this.failures = [];
       } catch (error) {
         this.failures = [...this.failures, messageOf(error)].slice(-REPORTED_FAILURES);

@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { PollTurns } from '../../../src/adapters/pulsar/admin/index.js';
+import { Loop, Process } from '../../world/machine/loop.js';
+import { Network } from '../../world/machine/network.js';
+import { withSimulatedNode } from '../../world/machine/replace-node.js';
+
+it('only four polls run while a cluster is busy, and polls that hang hold up no others once it is calm', async () => {
+  const loop = new Loop(1);
+  const polls = new PollTurns();
+  const clusters = [{ isBusy: false }, { isBusy: true }] as const;
+  const ends: (() => void)[] = [];
+  const poll = () => new Promise<void>((end) => ends.push(end));
+  const process = new Process(loop, 'p1');
+  const begunAfter = async (act: () => void) => {
+    process.after(0, act);
+    await loop.run(1_000);
+    return ends.length;
+  };
+  await withSimulatedNode(new Network(loop, 1), async () => {
+    const askAll = () => Array.from({ length: 20 }, () => polls.run(clusters, poll, new AbortController().signal));
+    expect(await begunAfter(askAll)).toBe(4);
+    expect(await begunAfter(() => ends[0]?.())).toBe(5);
+    expect(await begunAfter(() => Object.assign(clusters[1], { isBusy: false }))).toBe(20);
+  });
+});
