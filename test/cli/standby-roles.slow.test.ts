@@ -5,6 +5,7 @@ import { onStage, type Site, type Stage, type StageOptions, TOPIC, wait } from '
 
 const lineOf = (supervisor: Supervisor) => supervisor.status().topics[0]?.subscriptions[0];
 const FOUR = ['m0', 'm1', 'm2', 'm3'];
+const PLAIN = { partitions: 0 };
 const SETTLE = `${TOPIC} billing --from west --to east`;
 
 function story(title: string, options: StageOptions, script: (stage: Stage) => Promise<void>) {
@@ -97,6 +98,33 @@ describe('the backlog of a stopped application stays', () => {
       stage.west.clear();
       await wait(30);
       expect([stage.east.open, lineOf(program)?.failure]).toEqual([FOUR, expect.stringContaining('without evidence')]);
+    },
+  );
+
+  story('if one message is skipped on the standby, just before a consumer gets all others', PLAIN, async (stage) => {
+    const { east, west } = stage;
+    await stopWithBacklog(stage);
+    west.subscriptions[0]?.skip(1);
+    west.connect();
+    west.consume('m2', 'm3');
+    await wait(30);
+    expect([west.open, east.open]).toEqual([['m2', 'm3'], FOUR]);
+  });
+
+  story(
+    'if the standby is cleared under a consumer that has acknowledged a part, and is seen only once',
+    PLAIN,
+    async (stage) => {
+      const { east, west } = stage;
+      await stopWithBacklog(stage);
+      west.connect();
+      west.consume('m2', 'm3');
+      west.clear();
+      const roleOf = () => west.partitions[0]?.stored.subscriptionProperties?.get('billing')?.['isthmus.role'];
+      while (!roleOf()?.includes('"active":"west"')) await wait(0.001);
+      west.disconnect();
+      await wait(30);
+      expect(east.open).toEqual(FOUR);
     },
   );
 
@@ -350,6 +378,22 @@ story('a failback needs no confirmation if isthmus has watched the consumers', {
   west.disconnect();
   expect([(await command(SETTLE)).code, east.open]).toEqual([0, ['m3']]);
 });
+
+story(
+  "another process's acknowledgement does not use up the delivery of a message that is held",
+  PLAIN,
+  async (stage) => {
+    const { east, west } = stage;
+    await stopWithBacklog(stage);
+    west.subscriptions[0]?.acknowledge(west.partitions[0]?.ledgers.last ?? 0, 'isthmus');
+    west.connect();
+    west.consume('m0');
+    await wait(20);
+    west.consume();
+    await wait(20);
+    expect(east.open).toEqual(['m1', 'm2', 'm3']);
+  },
+);
 
 story('the log has one line for each change of the active cluster', {}, async ({ east, west, program }) => {
   const log: string[] = [];

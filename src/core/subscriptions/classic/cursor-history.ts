@@ -45,6 +45,8 @@ export class CursorHistory {
   private recent: readonly PositionRanges[] = [];
   /** Accounted positions at which the reader got no entry. They are markers if it later gets an entry of their ledger. */
   private unread: PositionRanges = [];
+  /** See `Accounted`. */
+  private provisional: PositionRanges = [];
   private spent = 0;
   private hasWritten = false;
 
@@ -70,7 +72,11 @@ export class CursorHistory {
       const ranges = unionOf(this.unread, accounted.ranges);
       this.processed = unionOf(this.processed, commonRanges(ranges, accounted.covered));
       this.unread = withoutRanges(ranges, accounted.covered).slice(-1);
+    } else if (now.usage.acknowledgedAtMs === 0 && this.provisional.length > 0) {
+      this.processed = withoutRanges(this.processed, this.provisional);
+      this.unread = [];
     }
+    this.provisional = accounted?.provisional ?? [];
     // A consumer that has left, or whose messages are all acknowledged, can acknowledge nothing more.
     const useless = entriesIn(now, openOn(now)) > 0 ? now.usage.departed : now.usage.delivered;
     const spent = interval?.spent ?? (this.isReset(now.usage) ? 0 : this.spent);
@@ -92,22 +98,15 @@ export class CursorHistory {
     if (to === undefined) return undefined;
     const { last } = this;
     const needsWitness = this.hasWritten || hasOtherWriter || isAfterOutage;
-    const sinceLoad = { from: UNUSED, to, spent: 0, readUpTo: undefined, needsWitness, isStandby, isSinceLoad: true };
+    const end = { to, readUpToNow: now.readUpTo, needsWitness, isStandby };
+    const sinceLoad = { from: UNUSED, spent: 0, readUpTo: undefined, isSinceLoad: true, ...end };
     if (last === undefined) {
       // The deliveries of deleted entries would account for others.
       const isComplete = now.added <= entriesIn(now, allOf(now));
       return isComplete && entriesIn(now, now.acknowledged) <= MAX_FIRST_ENTRIES ? sinceLoad : undefined;
     }
     if (this.isReset(to)) return sinceLoad;
-    return {
-      from: last.usage,
-      to,
-      spent: this.spent,
-      readUpTo: last.readUpTo,
-      needsWitness,
-      isStandby,
-      isSinceLoad: false,
-    };
+    return { from: last.usage, spent: this.spent, readUpTo: last.readUpTo, isSinceLoad: false, ...end };
   }
 
   /** A reset that goes unnoticed only makes the number of deliveries too low. */
