@@ -185,7 +185,7 @@ const OF_REPLICATOR: Readonly<Record<string, Kind>> = {
 };
 
 /** They let positions repeat. */
-const SETBACKS: Readonly<Record<string, Kind>> = {
+export const SETBACKS: Readonly<Record<string, Kind>> = {
   restore: {
     share: 0.35,
     most: 1,

@@ -5,7 +5,7 @@ import type { SubscriptionType } from '../broker/subscription.js';
 import { Dice } from '../machine/dice.js';
 import type { Happening } from '../plan/happening.js';
 import { NAMESPACE } from '../plan/mix.js';
-import { KINDS } from './kinds.js';
+import { KINDS, SETBACKS } from './kinds.js';
 import { drawLimit } from './policies.js';
 
 export interface Mix {
@@ -68,7 +68,10 @@ export function drawPlan(seed: number): Plan {
       ...(isSudden && dice.chance(0.4) && { trigger: dice.pick(TRIGGERS) }),
     }));
   });
-  return { seed, mix, happenings: happenings.sort((a, b) => a.atMs - b.atMs) };
+  happenings.sort((a, b) => a.atMs - b.atMs);
+  // The fault model has one restore at a time.
+  const [, ...chained] = happenings.filter(({ kind }) => Object.hasOwn(SETBACKS, kind));
+  return { seed, mix, happenings: happenings.filter((one) => !chained.includes(one)) };
 }
 
 function drawMix(dice: Dice): Mix {
