@@ -35,6 +35,8 @@ export interface Row {
     readonly repeated: number;
     /** For the oldest repeat: how long before the move it was processed. The batch of an open message does not count. */
     readonly oldestMs: number;
+    /** The same for the messages that Pulsar's replicator has stored twice, which `oldestMs` leaves out. */
+    readonly oldestDuplicateMs: number;
     /** How long the broker has refused the consumer. */
     readonly refusedMs: number;
   }[];
@@ -136,19 +138,35 @@ export class Failover {
       async () => (await this.unreplicated(up.filter((one) => one !== this.current))) === 0,
     );
     const stored = new Map<Case, ReadonlySet<string>>();
+    const duplicates = new Map<Case, readonly ReadonlySet<string>[]>();
     const reading = this.cases.map(async (of) => {
       const isDone = async () =>
         Object.values((await this.statistics(of, this.current)).subscriptions).every((one) => one.msgBacklog === 0);
       await waitFor(`${of.topic} has no backlog`, isDone);
-      const all = await this.app(of).replay(of.topic, { atLeast: 1, quietMs: 2_000 });
-      stored.set(of, new Set(all.map(({ value }) => String(value))));
+      const textsOn = async (cluster: Cluster) => {
+        const all = up.includes(cluster)
+          ? await this.app(of, cluster).replay(of.topic, { atLeast: 1, quietMs: 2_000 })
+          : [];
+        return all.map(({ value }) => String(value));
+      };
+      const texts = await Promise.all(this.clusters.map(textsOn));
+      stored.set(of, new Set(texts[this.clusters.indexOf(this.current)]));
+      duplicates.set(
+        of,
+        texts.map((all) => new Set(all.filter((text, i) => all.indexOf(text) < i))),
+      );
     });
     await Promise.all(reading);
     await Promise.all(this.subscribers.map((one) => this.leave(one)));
     const lost = [...this.sent].flatMap(([of, { confirmed }]) =>
       confirmed.filter((text) => !stored.get(of)?.has(text)),
     );
-    return { rows: this.subscribers.map((one) => this.rowOf(one, stored.get(one.of) ?? new Set())), lost: lost.length };
+    return {
+      rows: this.subscribers.map((one) =>
+        this.rowOf(one, stored.get(one.of) ?? new Set(), duplicates.get(one.of) ?? []),
+      ),
+      lost: lost.length,
+    };
   }
 
   close(): Promise<void> {
@@ -214,18 +232,27 @@ export class Failover {
     this.writers.push({ of, cluster, stop });
   }
 
-  private rowOf({ of, client, type, by, stays }: Subscriber, stored: ReadonlySet<string>): Row {
+  /** `duplicates` has, for each cluster, the messages that it stores twice. */
+  private rowOf(
+    { of, client, type, by, stays }: Subscriber,
+    stored: ReadonlySet<string>,
+    duplicates: readonly ReadonlySet<string>[],
+  ): Row {
     /** For each processed message, how long before the end of its stay it was last processed. */
     const ages = new Map<string, number>();
     const moves = stays.map(({ heard, refusedMs }, i) => {
       const repeats = [...new Set(heard.map(({ text }) => text))].filter((text) => ages.has(text));
       const counted = repeats.filter((text) => !(of.leavesOneOpen && isInOpenBatch(text)));
-      const oldestMs = Math.max(0, ...counted.map((text) => ages.get(text) ?? 0));
+      // A killed broker sends its last copies again when it returns. They reach consumers that have already moved.
+      const isDuplicate = (text: string) => duplicates[i % 2]?.has(text) === true;
+      const oldestOf = (texts: readonly string[]) => Math.max(0, ...texts.map((text) => ages.get(text) ?? 0));
+      const oldestMs = oldestOf(counted.filter((text) => !isDuplicate(text)));
+      const oldestDuplicateMs = oldestOf(counted.filter(isDuplicate));
       const isLast = i === stays.length - 1;
       for (const { text, atMs } of heard) {
         if (isLast || !of.leavesOneOpen || text !== OPEN) ages.set(text, (this.movedAtMs[i] ?? atMs) - atMs);
       }
-      return { repeated: repeats.length, oldestMs, refusedMs };
+      return { repeated: repeats.length, oldestMs, oldestDuplicateMs, refusedMs };
     });
     const skipped = [...stored].filter((text) => !ages.has(text)).length;
     return { title: of.title, client, type, by, skipped, moves: moves.slice(1) };
@@ -239,9 +266,10 @@ export function tableOf(rows: readonly Row[]): string {
     const same = rows.filter((one) => one.title === title && one.by === by);
     const cells = moves.map((_, i) => {
       const all = same.flatMap((one) => one.moves[i] ?? []);
-      const most = (name: 'oldestMs' | 'refusedMs') => (Math.max(...all.map((one) => one[name])) / 1_000).toFixed(1);
+      const most = (name: 'oldestMs' | 'oldestDuplicateMs' | 'refusedMs') =>
+        (Math.max(...all.map((one) => one[name])) / 1_000).toFixed(1);
       const repeated = span(all.map((one) => one.repeated));
-      return `${repeated} repeated, the oldest from ${most('oldestMs')} s before, refused for ${most('refusedMs')} s`;
+      return `${repeated} repeated, the oldest from ${most('oldestMs')} s before (of duplicates: ${most('oldestDuplicateMs')} s), refused for ${most('refusedMs')} s`;
     });
     return [title, by, `${span(same.map(({ skipped }) => skipped))} skipped`, ...cells].join(' | ');
   };
