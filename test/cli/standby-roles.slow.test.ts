@@ -120,8 +120,9 @@ describe('the backlog of a stopped application stays', () => {
       west.connect();
       west.consume('m2', 'm3');
       west.clear();
-      const roleOf = () => west.partitions[0]?.stored.subscriptionProperties?.get('billing')?.['isthmus.role'];
-      while (!roleOf()?.includes('"active":"west"')) await wait(0.001);
+      const roleOf = () =>
+        Object.values(west.partitions[0]?.stored.subscriptionProperties?.get('billing') ?? {}).join();
+      while (!roleOf().includes('"active":"west"')) await wait(0.001);
       west.disconnect();
       await wait(30);
       expect(east.open).toEqual(FOUR);
