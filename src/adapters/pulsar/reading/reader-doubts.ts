@@ -16,11 +16,13 @@ export class ReaderDoubts {
   private doubted: { readonly reader: object | undefined; readonly upTo: EntryPosition } | undefined;
 
   opened(): void {
-    [this.isNew, this.isMoved] = [true, false];
+    this.isNew = true;
+    this.isMoved = false;
   }
 
   returnedEntries(): void {
-    [this.isNew, this.doubted] = [false, undefined];
+    this.isNew = false;
+    this.doubted = undefined;
   }
 
   /** Call this when the feed goes back. The earlier readers have shown nothing about that range. */
