@@ -5,6 +5,7 @@ import { systemClock } from '../platform/index.js';
 import { RestartingReplicator } from './replicator/restarts.js';
 import { TopicReplicator } from './replicator/topic-replicator.js';
 import type { Replicator, ReplicatorOptions, ReplicatorPorts } from './replicator/types.js';
+import { withCapabilities } from './source.js';
 
 export { acceptLosses } from './replicator/reports.js';
 export type * from './replicator/types.js';
@@ -21,7 +22,8 @@ export type * from './replicator/types.js';
  * ```
  */
 export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOptions): Replicator {
-  const { cluster } = ports.source;
+  const source = withCapabilities(ports.source);
+  const { cluster, claims } = source;
   const { startAt = 'earliest', move } = options;
   if (move?.hash !== undefined && !PARTITION_HASHES.includes(move.hash)) {
     throw new IsthmusError('invalidArgument', `hash is ${show(move.hash)}: ${PARTITION_HASHES.join(', ')}`);
@@ -29,7 +31,7 @@ export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOpti
   if (startAt !== 'earliest' && startAt !== 'latest') {
     throw new IsthmusError('invalidArgument', `startAt is ${show(startAt)}: earliest or latest`);
   }
-  if (startAt === 'latest' && ports.source.claim !== undefined && ports.source.startAtEnd === undefined) {
+  if (startAt === 'latest' && claims !== undefined && claims.startAtEnd === undefined) {
     throw new IsthmusError('invalidArgument', 'startAt is "latest", and the source has `claim` without `startAtEnd`');
   }
   if (cluster === ports.remote.cluster && options.move === undefined) {
@@ -39,9 +41,9 @@ export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOpti
     );
   }
   // A later run must not skip to the end, even if the cursors are gone. Shared segments start where the subscription is.
-  const later = ports.source.claim === undefined ? { ...options, startAt: 'earliest' as const } : options;
+  const later = claims === undefined ? { ...options, startAt: 'earliest' as const } : options;
   return new RestartingReplicator(
     ports.clock ?? systemClock,
-    (host) => new TopicReplicator(ports, host.isFirst ? options : later, host),
+    (host) => new TopicReplicator(source, ports, host.isFirst ? options : later, host),
   );
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { BacklogWatch } from '../../src/runtime/segment/backlog.js';
+import { withCapabilities } from '../../src/runtime/source.js';
 
 it('deleted entries that a stalled read still returns are no progress on the backlog', async () => {
   const now = { ms: 0, backlog: 5, passed: 0 };
@@ -11,7 +12,7 @@ it('deleted entries that a stalled read still returns are no progress on the bac
     isIdle: () => false,
   };
   const source = { backlog: async () => now.backlog };
-  const watch = new BacklogWatch(source as never, { now: () => now.ms } as never, segment as never);
+  const watch = new BacklogWatch(withCapabilities(source as never), { now: () => now.ms } as never, segment as never);
   await watch.refresh();
   Object.assign(now, { ms: 60_000, backlog: 2 });
   await watch.refresh();

@@ -12,11 +12,13 @@ import { describe, expect, it } from 'vitest';
 import { type SourceLoss, sessionRecord, TOPIC_ID, withLoss } from '../../src/core/replication/index.js';
 import { systemClock, systemRandom } from '../../src/platform/index.js';
 import { closeVanished } from '../../src/runtime/replicator/deleted-segments.js';
+import { withCapabilities } from '../../src/runtime/source.js';
 import { until } from '../support/until.js';
 
 function stage() {
   const topic = (cluster: string) => new MemoryTopic({ cluster, layout: createLayout({ segments: 1, nowMs: 1 }) });
-  const [a, b] = [topic('a'), topic('b')];
+  const a = topic('a');
+  const b = topic('b');
   const cursors = a.cursors('b');
   const start = (ports: Partial<ReplicatorPorts> = {}, options: Partial<ReplicatorOptions> = {}) => {
     const all = { source: a.source('b'), remote: b.remote('a'), cursors, ...ports };
@@ -80,7 +82,7 @@ it.each([
   const record = { ...sessionRecord(5), drained: false };
   const own = { record, lastStored: wasStored ? record : undefined, lastRead: undefined, wasIdle: false };
   const ports = {
-    source: a.source('b'),
+    source: withCapabilities(a.source('b')),
     cursors,
     clock: systemClock,
     random: systemRandom,
@@ -101,7 +103,8 @@ it.each([
   const record = { ...sessionRecord(5), createdAtMs: 1, settled: last };
   const own = { record, lastStored: undefined, lastRead: undefined, wasIdle: false };
   const { signal } = new AbortController();
-  const ports = { source: { ...a.source('b'), notes }, cursors, clock: systemClock, random: systemRandom, signal };
+  const source = withCapabilities({ ...a.source('b'), notes });
+  const ports = { source, cursors, clock: systemClock, random: systemRandom, signal };
   expect((await closeVanished(ports, { segments: new Map() }, 0, own)).loss).toEqual(expected);
 });
 

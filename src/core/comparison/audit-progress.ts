@@ -85,7 +85,7 @@ export function markOf(segment: Segment): SegmentMark {
 /** False if the marks belong to a deleted topic of the same name. */
 export function belongTo(marks: ReadonlyMap<number, SegmentMark>, layout: Layout): boolean {
   const verdicts = Array.from(marks, ([id, mark]) =>
-    continuity({ segment: segmentFact(layout, id, mark.createdAtMs) }),
+    continuity('segment', { segment: segmentFact(layout, id, mark.createdAtMs) }),
   );
   return verdicts.every(({ answer }) => answer === 'continues');
 }

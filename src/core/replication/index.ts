@@ -3,6 +3,8 @@ export * from './continuity/decision.js';
 export * from './continuity/facts.js';
 export * from './continuity/past-limits.js';
 export * from './continuity/pruned.js';
+export * from './continuity/rewind-facts.js';
+export * from './continuity/rewinds.js';
 export {
   copyOfCounters,
   type DuplicateCause,

@@ -103,7 +103,9 @@ export async function whyBroken(
   options: ReaderOptions,
 ): Promise<string | undefined> {
   const times = [trace.createdAtMs, createdAtMsOf(await new TopicReader(topic, options).layout())];
-  const { answer, reason } = continuity({ segment: times.includes(0) || times[0] === times[1] ? 'same' : 'replaced' });
+  const { answer, reason } = continuity('segment', {
+    segment: times.includes(0) || times[0] === times[1] ? 'same' : 'replaced',
+  });
   if (answer !== 'continues') return `${reason} on ${topic.cluster}`;
   return (await holds(topic, trace.witnesses, true, options)) ? undefined : `${topic.cluster} was restored`;
 }
@@ -127,6 +129,6 @@ async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, 
     if (!mayDelete && (await entryAt(segment, witness.first)) === undefined) return false;
     const found = entryFact({ ...witness, position: witness.last }, await entryAt(segment, witness.last));
     const isDeleted = !found && mayDelete && hasReached(await reader.deletedUpTo(segment), witness.last);
-    return continuity({ entry: found ?? (isDeleted ? 'deleted' : 'gone') }).answer === 'continues';
+    return continuity('entry', { entry: found ?? (isDeleted ? 'deleted' : 'gone') }).answer === 'continues';
   });
 }

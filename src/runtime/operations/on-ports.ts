@@ -7,7 +7,6 @@ import type {
   AuditPorts,
   Clock,
   CursorStore,
-  EntrySource,
   KeptBacklog,
   NamedDirection,
   Operations,
@@ -17,6 +16,7 @@ import type {
   SupervisedTopic,
 } from '../../ports/index.js';
 import { currentLayout } from '../replicator/until-replicated.js';
+import { type Source, withCapabilities } from '../source.js';
 import { checkOnPorts } from './check-ports.js';
 import { withTopic } from './with-topic.js';
 
@@ -126,7 +126,8 @@ class DirectionOnPorts implements StoredDirection {
         const settled =
           start === 'latest'
             ? await source.lastPosition(segmentId)
-            : ((await source.acknowledged(segmentId, { isStart: true })) ?? (await source.deletedUpTo?.(segmentId)));
+            : ((await source.acknowledged(segmentId, { isStart: true })) ??
+              (await source.retention?.deletedUpTo(segmentId)));
         const drained = start === 'latest' && segment.state === 'sealed';
         changes.set(segmentId, { ...recordAfter(segment, settled), drained, session });
       }
@@ -166,9 +167,9 @@ class DirectionOnPorts implements StoredDirection {
     );
   }
 
-  private source(ports: SupervisedTopic): EntrySource {
+  private source(ports: SupervisedTopic): Source {
     if (ports.source === undefined) throw this.lacks('source');
-    return ports.source(this.named.to);
+    return withCapabilities(ports.source(this.named.to));
   }
 
   private cursors(ports: SupervisedTopic): CursorStore {
@@ -176,7 +177,7 @@ class DirectionOnPorts implements StoredDirection {
     return ports.cursors(this.named.to);
   }
 
-  private layoutOf(source: EntrySource): Promise<Layout> {
+  private layoutOf(source: Source): Promise<Layout> {
     return currentLayout((signal) => source.layouts(signal), this.context.signal);
   }
 

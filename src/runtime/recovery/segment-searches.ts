@@ -14,7 +14,6 @@ import type {
 import type {
   CursorRecord,
   CursorStore,
-  EntrySource,
   OpenResult,
   RemotePin,
   RemoteProducer,
@@ -23,12 +22,13 @@ import type {
   StoredEntry,
   WatermarkResult,
 } from '../../ports/index.js';
+import type { Source } from '../source.js';
 import type { StepBackChecker } from '../step-backs/checker.js';
 import { EarlySearches } from './early-searches.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 
 export interface SearchContext {
-  readonly source: EntrySource;
+  readonly source: Source;
   readonly remote: RemoteTopic;
   readonly cursors: CursorStore;
   readonly options: SegmentOptions;

@@ -78,7 +78,9 @@ export class BacklogPolls {
 
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { clock, drivers, pacing, source } = this.host;
-    const watch: Pick<EntrySource, 'whileIdle'> = source.whileIdle ? { whileIdle: (idle) => this.whileIdle(idle) } : {};
+    const watch: Pick<EntrySource, 'whileIdle'> = source.idleness.whileIdle
+      ? { whileIdle: (idle) => this.whileIdle(idle) }
+      : {};
     for (;;) {
       signal.throwIfAborted();
       const isRepeated = this.begunAtMs !== undefined;
@@ -118,7 +120,7 @@ export class BacklogPolls {
   private async whileIdle(signal: AbortSignal): Promise<void> {
     this.watchedSinceMs = this.host.clock.now();
     try {
-      await this.host.source.whileIdle?.(signal);
+      await this.host.source.idleness.whileIdle?.(signal);
     } finally {
       this.noteIdle();
       this.watchedSinceMs = undefined;

@@ -6,6 +6,7 @@
 import { hasReached } from '../../core/entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import {
+  decided,
   deletedAt,
   hasStartedChild,
   predecessorFact,
@@ -17,14 +18,14 @@ import {
   withStepBack,
 } from '../../core/replication/index.js';
 import { ABORTED, Backoff, orAborted, orUndefined, RETRY, timeOfDay, withSignals } from '../../platform/index.js';
-import type { Clock, CursorRecord, CursorStore, EntrySource, Random, SegmentClaim } from '../../ports/index.js';
+import type { Clock, CursorRecord, CursorStore, Random, SegmentClaim } from '../../ports/index.js';
 import { loadAsWritten, storeClaim } from '../recovery/sessions.js';
 import type { SegmentDriver } from '../segment/driver.js';
-import { decided } from '../step-backs/ask.js';
+import type { Source } from '../source.js';
 import { lossIn } from '../step-backs/gaps.js';
 
 export interface ClaimHost {
-  readonly source: EntrySource;
+  readonly source: Source;
   readonly cursors: CursorStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -55,7 +56,7 @@ const CLAIM_PAUSE_MS = 1_000;
 export async function shareSegment(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<void> {
   const { source, clock } = host;
   for (;;) {
-    const claim = await host.retry('the claims', signal, async () => source.claim?.(segment.segmentId, signal));
+    const claim = await host.retry('the claims', signal, async () => source.claims?.claim(segment.segmentId, signal));
     if (claim === undefined) return;
     try {
       if (await replicateClaimed(segment, claim, host, signal)) return;
@@ -110,9 +111,9 @@ async function replicateClaimed(
 
 /** Lets the source open its reader while the session is stored. The start of a legacy segment reads at another position first. */
 async function readAhead(segment: Segment, { source, cursors, isPaused }: ClaimHost): Promise<void> {
-  if (source.readAhead === undefined || isLegacy(segment) || isPaused(segment.segmentId)) return;
+  if (source.claims?.readAhead === undefined || isLegacy(segment) || isPaused(segment.segmentId)) return;
   const record = recordOf(segment, await loadAsWritten(cursors));
-  source.readAhead(segment.segmentId, record && readFromOf(record));
+  source.claims.readAhead(segment.segmentId, record && readFromOf(record));
 }
 
 /**
@@ -151,7 +152,7 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
     const loaded = stored ?? withRestore(await firstRecord(segment, records, host, signal), segment, records, host);
     const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
     const hasChild = hasStartedChild(host.latest(segment), host.sourceLayout(), records);
-    const isUnproven = record.drained && host.source.holds !== undefined && !hasChild;
+    const isUnproven = record.drained && host.source.history !== undefined && !hasChild;
     // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
     if (record.drained && !isUnproven) await cursors.write(new Map([[segment.segmentId, record]]));
     return { record, isUnproven };
@@ -167,7 +168,7 @@ function withRestore(
 ): CursorRecord {
   const layout = host.sourceLayout() ?? { segments: new Map() };
   const fact = predecessorFact(layout, host.latest(segment), records.get(segment.segmentId));
-  if (decided({ segment: fact }).answer !== 'wentBack') return first;
+  if (decided('segment', { segment: fact }).answer !== 'wentBack') return first;
   return withStepBack(first, stepBack('source', Math.floor(timeOfDay(host.clock)), undefined, undefined));
 }
 
@@ -192,8 +193,8 @@ async function firstRecord(
   // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
   const mayHaveGoneBack = acknowledged !== undefined && !isStart;
   const rest = recordAfter(segment, acknowledged);
-  if (!mayHaveGoneBack || source.deletedUpTo === undefined) return rest;
-  if (!hasReached(await source.deletedUpTo(segmentId), acknowledged)) return whole;
+  if (!mayHaveGoneBack || source.retention === undefined) return rest;
+  if (!hasReached(await source.retention.deletedUpTo(segmentId), acknowledged)) return whole;
   // No read passes the deleted entries, so they are judged here.
   const place = { segmentId, record: rest, from: undefined, signal };
   const loss = await lossIn(host, place, { upTo: acknowledged, held: 'unknown' }, false);

@@ -134,7 +134,7 @@ export class DeletedSegments {
     const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, records) !== undefined);
     const lossesOf = (id: number) => records.get(id)?.losses ?? [];
     const kept = hasOthers ? undefined : gone.findLast((id) => lossesOf(id).length === 0);
-    const restorable = source.holds && restorableIds(deleted, layout);
+    const restorable = source.history && restorableIds(deleted, layout);
     const removed = gone.filter((id) => id !== kept && !restorable?.has(id));
     const claims = gone.map(claimIdOf).filter((id) => records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.

@@ -44,7 +44,7 @@ export async function proveRest(host: OwnershipHost, unclaimed: ReadonlySet<numb
   const { drivers, source, sourceLayout } = host;
   if (!sourceLayout()?.active.every(({ segmentId }) => drivers.has(segmentId))) return false;
   // The watch of a sleeping topic would not notice that the subscription was deleted while it had consumers.
-  if ((await source.renewSubscription?.(FRESH_MS)) === false) return false;
+  if (!(await source.idleness.renewSubscription(FRESH_MS))) return false;
   const own = Array.from(drivers.values(), (driver) => driver.proveRest());
   const others = Array.from(unclaimed, async (segmentId) => (await source.backlog(segmentId)) === 0);
   return (await Promise.all([...own, ...others])).every(Boolean);

@@ -44,7 +44,7 @@ export class SharedOwnership implements Ownership {
     this.startsAtEnd = startsAtEnd;
     await this.reload(signal);
     if (!startsAtEnd || [...host.records.keys()].some((id) => id !== TOPIC_ID && id !== ACCEPTED_ID)) return;
-    await host.retry('the start position', signal, async () => host.source.startAtEnd?.());
+    await host.retry('the start position', signal, async () => host.source.claims?.startAtEnd?.());
   }
 
   /** A failure shows in the status, because it keeps waiting segments from starting. */
@@ -61,7 +61,7 @@ export class SharedOwnership implements Ownership {
     if (this.unclaimed.has(segmentId)) return;
     this.unclaimed.add(segmentId);
     const record = recordOf(segment, this.host.records);
-    if (this.host.source.holds && record?.drained) this.doubts.set(segmentId, record.session);
+    if (this.host.source.history && record?.drained) this.doubts.set(segmentId, record.session);
     if (!this.isDrainedForGood(segment)) return this.compete(segment);
     this.finished.set(segmentId, segment);
     this.host.run(segmentId, this.competeUnlessAcknowledged(segment));
@@ -70,7 +70,8 @@ export class SharedOwnership implements Ownership {
   /** An empty backlog ends no doubt, because a restored remote loses copies whose entries stay acknowledged. */
   isDoubted(segmentId: number): boolean {
     const { records, sourceLayout } = this.host;
-    const [session, segment] = [this.doubts.get(segmentId), sourceLayout()?.segments.get(segmentId)];
+    const session = this.doubts.get(segmentId);
+    const segment = sourceLayout()?.segments.get(segmentId);
     if (session === undefined || segment === undefined || !this.unclaimed.has(segmentId)) return false;
     // A later owner stores its session only after it has compared the cursor with the source.
     return records.get(segmentId)?.session === session && !hasStartedChild(segment, sourceLayout(), records);
@@ -79,7 +80,7 @@ export class SharedOwnership implements Ownership {
   /** True if the cursor is drained, and no later owner can still replace it with an older one. */
   private isDrainedForGood(segment: Segment | undefined): boolean {
     // An active segment may have been sealed before its source went back in time. Its owner finds that out.
-    if (segment === undefined || (segment.state === 'active' && this.host.source.holds !== undefined)) return false;
+    if (segment === undefined || (segment.state === 'active' && this.host.source.history !== undefined)) return false;
     if (this.isDoubted(segment.segmentId)) return false;
     const { records } = this.host;
     const record = recordOf(segment, records);

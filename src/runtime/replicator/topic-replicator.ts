@@ -13,6 +13,7 @@ import {
   countLoss,
   FirstNewSegment,
   layoutVerdict,
+  type Rewinds,
   recordOf,
   resumedRecord,
 } from '../../core/replication/index.js';
@@ -30,7 +31,7 @@ import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.j
 import { keepPin } from '../recovery/pins.js';
 import { laterSessionOf } from '../recovery/sessions.js';
 import { type SegmentContext, SegmentDriver } from '../segment/driver.js';
-import type { Rewinds } from '../step-backs/check.js';
+import type { Source } from '../source.js';
 import { POLL_MS } from '../step-backs/checker.js';
 import { dropCheckpoints } from '../step-backs/stale-checkpoints.js';
 import { WatchedCursors } from '../step-backs/watched-cursors.js';
@@ -80,11 +81,12 @@ export class TopicReplicator implements Run {
   private recreatedOn: string | undefined;
 
   constructor(
-    private readonly ports: ReplicatorPorts,
+    private readonly source: Source,
+    private readonly ports: Omit<ReplicatorPorts, 'source'>,
     private readonly options: ReplicatorOptions,
     private readonly shared: RunHost,
   ) {
-    const { source, remote, schemas, slowPath, rate, clock = systemClock } = ports;
+    const { remote, schemas, slowPath, rate, clock = systemClock } = ports;
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new Tasks();
@@ -112,7 +114,7 @@ export class TopicReplicator implements Run {
     const exists = (id: number) => this.sourceLayout?.segments.has(id) === true;
     const cursors = new WatchedCursors(ports.cursors, exists, () => this.restart());
     this.ownership =
-      source.claim === undefined
+      source.claims === undefined
         ? new SoleOwnership(this.host, cursors)
         : new SharedOwnership(this.host, cursors, options.drainDelayMs ?? 1_000);
     this.backlogs = new BacklogPolls(this.host, () =>
@@ -222,7 +224,7 @@ export class TopicReplicator implements Run {
     if (isStale) await dropStale();
     const result = await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
     // Without claims, a restart would take the topic back from the successor, and fence that one's own step back.
-    if (result.type === 'fenced' && this.ports.source.claim === undefined && this.isForeign(result.session)) {
+    if (result.type === 'fenced' && this.source.claims === undefined && this.isForeign(result.session)) {
       const message = `session ${result.session} has written the cursor`;
       return this.context.notice(finderId, { type: 'stoppedBy', reason: 'fenced', message });
     }
@@ -253,7 +255,8 @@ export class TopicReplicator implements Run {
   }
 
   async leave(): Promise<void> {
-    const { source, remote } = this.ports;
+    const { source } = this;
+    const { remote } = this.ports;
     const all = [() => source.release(), () => remote.pin?.remove(), () => this.removeCursors()];
     const removals = await Promise.allSettled(all.map(async (remove) => remove()));
     for (const removal of removals) if (removal.status === 'rejected') throw removal.reason;
@@ -267,7 +270,7 @@ export class TopicReplicator implements Run {
 
   async untilReplicated(signal?: AbortSignal): Promise<void> {
     const stopping = this.tasks.signal;
-    const { source } = this.ports;
+    const { source } = this;
     // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
     const segments = (layout: Layout) =>
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
@@ -344,8 +347,10 @@ export class TopicReplicator implements Run {
       isSame = await this.isSameTopic();
     });
     if (isSame) {
-      const { source, remote } = this.ports;
-      const [from, to] = [show(source.cluster), show(remote.cluster)];
+      const { source } = this;
+      const { remote } = this.ports;
+      const from = show(source.cluster);
+      const to = show(remote.cluster);
       return this.refuse(`clusters ${from} and ${to} have the same topic: they are one cluster`);
     }
     await this.retry('the remote layout', signal, async () => {
@@ -397,19 +402,20 @@ export class TopicReplicator implements Run {
   }
 
   private async isSameTopic(): Promise<boolean> {
-    const { source, remote } = this.ports;
-    const [from, to] = await Promise.all([source.identity?.(), remote.identity?.()]);
+    const { source } = this;
+    const { remote } = this.ports;
+    const [from, to] = await Promise.all([source.identity(), remote.identity?.()]);
     return from !== undefined && from === to;
   }
 
   private async followSource(signal: AbortSignal): Promise<void> {
-    const { source } = this.ports;
+    const { source } = this;
     const startsAtEnd = this.options.startAt === 'latest';
     // Only a start at the end depends on the cursors. `layouts` repeats this after a failure, and reports it.
     if (!startsAtEnd)
       this.run(
         undefined,
-        orUndefined(async () => source.prepare?.()),
+        orUndefined(async () => source.prepare()),
       );
     await this.ownership.load(startsAtEnd, signal);
     await this.retry('the source layout', signal, async () => {
@@ -440,10 +446,11 @@ export class TopicReplicator implements Run {
     isTrusted: boolean,
   ): CursorRecord {
     if (this.sourceLayout === undefined) return record;
-    const { source, remote } = this.ports;
+    const { source } = this;
+    const { remote } = this.ports;
     const firstNew = this.firstNew.of(records, this.sourceLayout);
     if (remote.supports.dedup !== 'readBack') {
-      const canLoseUnseen = source.claim !== undefined || source.discardRules !== undefined;
+      const canLoseUnseen = source.claims !== undefined || source.limits !== undefined;
       return canLoseUnseen ? { ...record, firstNewSegmentId: firstNew } : record;
     }
     const isStored = recordOf(segment, records) !== undefined;

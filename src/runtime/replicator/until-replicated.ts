@@ -3,8 +3,9 @@ import { backoffMs } from '../../core/backoff.js';
 import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import { allEnded, orAborted, withSignals } from '../../platform/index.js';
-import type { Clock, EntrySource } from '../../ports/index.js';
+import type { Clock } from '../../ports/index.js';
 import type { SegmentStatus } from '../segment/driver.js';
+import type { Source } from '../source.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 
 const POLL = { initialMs: 5, maxMs: 200 };
@@ -23,7 +24,7 @@ export function currentLayout<T>(layouts: (signal: AbortSignal) => AsyncIterable
  * subscription, which moves only after a cursor is stored. Rejects if the signal aborts, or if the source keeps failing.
  */
 export async function untilReplicated(
-  source: EntrySource,
+  source: Source,
   segments: (layout: Layout) => readonly SegmentStatus[],
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<void> {
@@ -35,7 +36,7 @@ export async function untilReplicated(
     if (!layout.segments.has(segmentId) || status?.state === 'drained') return true;
     // If processes share the segments, only the owner of a segment can ask for its positions.
     const isOwn = status !== undefined && status.waitingFor.for !== 'claim';
-    if (isOwn || source.claim === undefined) {
+    if (isOwn || source.claims === undefined) {
       if (!ends.has(segmentId)) ends.set(segmentId, await source.lastPosition(segmentId));
       const reached = isOwn ? status.settled : await source.acknowledged(segmentId);
       if (hasReached(reached, ends.get(segmentId))) return true;

@@ -4,7 +4,8 @@ import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
 import type { Evidence, SegmentReport } from '../../core/replication/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
-import type { Clock, EntrySource, StoredEntry } from '../../ports/index.js';
+import type { Clock, StoredEntry } from '../../ports/index.js';
+import type { Source } from '../source.js';
 
 /** The measured backlog of one source segment. */
 export interface BacklogStatus {
@@ -82,13 +83,14 @@ export class BacklogWatch {
   private readPublishedAtMs: number | undefined;
 
   constructor(
-    private readonly source: EntrySource,
+    private readonly source: Source,
     private readonly clock: Clock,
     private readonly segment: WatchedSegment,
   ) {}
 
   resend(upTo: SourcePosition): void {
-    [this.resendsUpTo, this.isResending] = [upTo, true];
+    this.resendsUpTo = upTo;
+    this.isResending = true;
     this.query++;
     this.age = new BacklogAge();
     this.entries = 1;
@@ -151,7 +153,7 @@ export class BacklogWatch {
     const { segment } = this;
     this.unacknowledged = position;
     try {
-      if (this.source.holds === undefined) await this.source.acknowledge(segment.segmentId, position);
+      if (this.source.history === undefined) await this.source.acknowledge(segment.segmentId, position);
       else await this.source.acknowledge(segment.segmentId, position, await segment.checkSource());
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
@@ -199,7 +201,7 @@ export class BacklogWatch {
     if (Math.abs(ageMs) > FRESH_MS) return false;
     const query = ++this.query;
     const atMs = clock.now() - Math.max(0, ageMs);
-    const last = await orUndefined(async () => this.source.lastReadable?.(segment.segmentId));
+    const last = await orUndefined(() => this.source.idleness.lastReadable(segment.segmentId));
     if (query !== this.query) return true;
     const { settled } = segment.report();
     if (last === undefined || last.ledgerId !== settled?.ledgerId || last.entryId < settled.entryId) return false;
@@ -217,7 +219,8 @@ export class BacklogWatch {
       const unacknowledged = await this.source.backlog(this.segment.segmentId);
       const reported = Math.max(0, unacknowledged - this.segment.sharedEntries());
       if (query === this.query && this.isStillResending()) {
-        [this.entries, this.failure] = [reported + Math.max(1, this.segment.report().unsettledEntries), undefined];
+        this.entries = reported + Math.max(1, this.segment.report().unsettledEntries);
+        this.failure = undefined;
         return this.age.measured(UNKNOWN_ENTRIES, this.segment.passedEntries(), askedAtMs, this.clock.now());
       }
       const mayBeWrong =
@@ -227,7 +230,9 @@ export class BacklogWatch {
       const waiting = isDrained || (isDoubted && (await this.isAtLastPosition())) ? 0 : reported;
       if (query !== this.query) return;
       if (this.figures().stillMs >= DOUBT_MS) this.vanished += Math.max(0, (this.entries ?? 0) - reported);
-      [this.entries, this.failure, this.answeredQuery] = [reported, undefined, query];
+      this.entries = reported;
+      this.failure = undefined;
+      this.answeredQuery = query;
       this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
       this.age.measured(
         waiting === 0 ? 0 : waiting + this.mayBeDeleted(waiting),
@@ -236,7 +241,10 @@ export class BacklogWatch {
         this.clock.now(),
       );
     } catch (error) {
-      if (query === this.query) [this.entries, this.failure] = [undefined, messageOf(error)];
+      if (query === this.query) {
+        this.entries = undefined;
+        this.failure = messageOf(error);
+      }
     }
   }
 
@@ -298,7 +306,7 @@ export class BacklogWatch {
 
   /** False while the read still opens. It may then find entries before the position, or a gap. */
   private async isWaitingAfter(position: SourcePosition): Promise<boolean> {
-    const ask = async () => (await this.source.waitsAfter?.(this.segment.segmentId, position)) ?? true;
+    const ask = () => this.source.idleness.waitsAfter(this.segment.segmentId, position);
     return (await orUndefined(ask)) === true;
   }
 }

@@ -131,7 +131,7 @@ export class SegmentDriver {
     this.permits = new Permits(context, () => this.dispatch({ type: 'granted' }));
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
-    this.isUnchecked = source.holds !== undefined;
+    this.isUnchecked = source.history !== undefined;
     this.checker = new StepBackChecker(
       context,
       segment,
@@ -156,7 +156,7 @@ export class SegmentDriver {
     this.backlog = new BacklogWatch(source, clock, {
       segmentId: segment.segmentId,
       ending: this.ending.signal,
-      skipsMarkers: segment.legacy && source.watchMarkers !== undefined,
+      skipsMarkers: segment.legacy && source.markers.watchMarkers !== undefined,
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       sharedEntries: () => this.machine.sharing.entries,
@@ -198,7 +198,7 @@ export class SegmentDriver {
         translateSchemas: schemas !== undefined && options.translateSchemas !== false,
       },
       record,
-      notesCatchUp: source.discardRules !== undefined,
+      notesCatchUp: source.limits !== undefined,
       counters,
     };
     this.machine = new SegmentReplicator(start);
@@ -216,7 +216,8 @@ export class SegmentDriver {
       this.trace = new SegmentTrace(start, (line) => callHost('trace', () => trace(segment.segmentId, line)));
     }
     // The cursor of a legacy segment never moves onto a marker, so the source has to acknowledge these itself.
-    if (!segment.legacy) source.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
+    if (!segment.legacy)
+      source.markers.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
     if (this.machine.isDrained && !this.isUnchecked) this.finishDrained();
   }
 
@@ -255,10 +256,11 @@ export class SegmentDriver {
     if (this.isDrained) return this.backlog.isEmptyNow();
     // After a crash, the pin is needed until the lanes have searched for copies.
     if (this.machine.report().lanes.some(({ state }) => state !== 'open')) return false;
-    const [read, stored] = [this.reads.pending, readFromOf(this.latestRecord)];
+    const read = this.reads.pending;
+    const stored = readFromOf(this.latestRecord);
     if (read === undefined || !hasReached(stored, read.after)) return false;
     const [isEmpty] = await Promise.all([this.backlog.isEmptyNow(), this.checker.checkBoth()]);
-    const waits = isEmpty && (await this.context.source.waitsAfter?.(this.segment.segmentId, stored)) !== false;
+    const waits = isEmpty && (await this.context.source.idleness.waitsAfter(this.segment.segmentId, stored));
     return waits && this.reads.pending === read && !this.ending.signal.aborted;
   }
 
@@ -476,7 +478,7 @@ export class SegmentDriver {
     const { rateLimited } = this.reads;
     const publishedMs =
       this.machine.report().unsettledSinceMs ?? (rateLimited ? 0 : (record.lastRead?.publishedUpToMs ?? 0));
-    const emptyAtMs = source.emptyAtMs?.(this.segment.segmentId, readFromOf(record)) ?? 0;
+    const emptyAtMs = source.idleness.emptyAtMs(this.segment.segmentId, readFromOf(record)) ?? 0;
     const atMs = Math.min(timeOfDay(clock), Math.max(publishedMs, emptyAtMs, this.latestRecord.caughtUpAtMs ?? 0));
     return { ...record, caughtUpAtMs: Math.floor(atMs) };
   }
@@ -486,7 +488,7 @@ export class SegmentDriver {
     const { segmentId } = this.segment;
     if (cursors.shared === undefined || !this.machine.sharing.isAllowed || this.backlog.isResending) return false;
     cursors.shared.offer(segmentId);
-    if (!cursors.shared.isActive() || source.hasBacklogRoom?.(segmentId) !== true) return false;
+    if (!cursors.shared.isActive() || !source.idleness.hasBacklogRoom(segmentId)) return false;
     return isOnlyProgress(this.latestRecord, record);
   }
 

@@ -95,7 +95,7 @@ export class SegmentReads {
         await source.read(segmentId, after, limits),
         signal.aborted ? undefined : allowance,
       );
-      if (source.holds !== undefined) await owner.checker.checkSource();
+      if (source.history !== undefined) await owner.checker.checkSource();
       const place = { segmentId, record: owner.latestRecord(), from: after, settled: owner.settled, signal };
       const judged = gap && (await lossIn(this.context, place, gap, owner.backlog.isResent));
       const loss = judged === 'passed' ? undefined : judged;

@@ -1,6 +1,7 @@
 import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import type { Fact } from '../../core/replication/index.js';
-import type { CursorRecord, EntrySource, StoredEntry } from '../../ports/index.js';
+import type { CursorRecord, StoredEntry } from '../../ports/index.js';
+import type { Source } from '../source.js';
 import { ONE_ENTRY } from '../step-backs/lost-copies.js';
 
 /**
@@ -8,7 +9,7 @@ import { ONE_ENTRY } from '../step-backs/lost-copies.js';
  * Rejects if the source cannot be read.
  */
 export async function entryAtCursor(
-  source: EntrySource,
+  source: Source,
   segmentId: number,
   { settled, settledAtMs }: CursorRecord,
   acknowledged: SourcePosition | undefined,
@@ -16,7 +17,7 @@ export async function entryAtCursor(
 ): Promise<Fact<'entry'>> {
   if (settled === undefined || hasReached(acknowledged, settled)) return 'same';
   // Pulsar forgets its last position when all ledgers are deleted.
-  const last = (await source.lastPosition(segmentId)) ?? (await source.deletedUpTo?.(segmentId));
+  const last = (await source.lastPosition(segmentId)) ?? (await source.retention?.deletedUpTo(segmentId));
   if (!hasReached(last, settled)) return 'gone';
   const entryAfter = (position: SourcePosition | undefined) => nextEntry(source, segmentId, position, settled, signal);
   const first = await entryAfter(acknowledged);
@@ -28,7 +29,7 @@ export async function entryAtCursor(
 
 /** Returns the first entry after a position that the source still has; undefined if it has deleted all up to `until`. */
 export async function nextEntry(
-  source: EntrySource,
+  source: Source,
   segmentId: number,
   after: SourcePosition | undefined,
   until: SourcePosition,

@@ -35,23 +35,23 @@ export async function segmentStart(
 ): Promise<SegmentStart> {
   const { source, cursors } = ports;
   const entry = legacy ? await entryAtCursor(source, segmentId, record, acknowledged, signal) : 'same';
-  const isNew = continuity({ segment: legacy ? 'untimed' : 'same', entry }).answer === 'new';
+  const isNew = continuity('position', { segment: legacy ? 'untimed' : 'same', entry }).answer === 'new';
   const from = readFromOf(record);
   const event = { type: 'start', acknowledged, isRebuilt: isNew, onlyMarkers: false } as const;
   if (isNew || acknowledged === undefined || hasReached(from, acknowledged)) return { event };
-  if (await source.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) {
+  if (await source.markers.hasOnlyMarkers?.(segmentId, from, acknowledged, signal)) {
     // Before the first position, that holds only for the ledgers that are left. A read reports a loss in the deleted ones.
-    const upTo = from === undefined ? await source.deletedUpTo?.(segmentId) : undefined;
+    const upTo = from === undefined ? await source.retention?.deletedUpTo(segmentId) : undefined;
     const loss = upTo && (await lossIn(ports, { segmentId, record, from, signal }, { upTo, held: 'unknown' }, true));
     if (typeof loss === 'object') return { event: { ...event, acknowledged: undefined }, resendsUpTo: acknowledged };
     return { event: { ...event, onlyMarkers: true } };
   }
-  const deletedUpTo = source.deletedUpTo === undefined ? acknowledged : await source.deletedUpTo(segmentId);
-  if (hasReached(deletedUpTo, acknowledged)) return { event, ...(source.deletedUpTo && { skipsTo: acknowledged }) };
+  const deletedUpTo = source.retention === undefined ? acknowledged : await source.retention.deletedUpTo(segmentId);
+  if (hasReached(deletedUpTo, acknowledged)) return { event, ...(source.retention && { skipsTo: acknowledged }) };
 
   // If whole ledgers are deleted, only the first read can tell whether they had entries after the cursor.
   const lostUpTo = deletedUpTo?.entryId === LAST_ID ? undefined : deletedUpTo;
-  const { answer } = await ask({
+  const { answer } = await ask('subscription', {
     segment: async () =>
       from === undefined && (await hasLeftovers(ports, segmentId, acknowledged, signal)) ? 'replaced' : 'same',
     gap: async () => 'kept',

@@ -1,26 +1,24 @@
 import {
   type ContinuityFacts,
-  continuity,
+  decided,
   type FactName,
-  neededFact,
+  type FactsFor,
+  type Question,
   type Verdict,
+  verdictOrNeed,
 } from '../../core/replication/index.js';
 
-export type FactSources = { readonly [Name in FactName]?: () => Promise<ContinuityFacts[Name]> };
+export type FactSources<Asked extends Question> = {
+  readonly [Name in keyof FactsFor<Asked>]: () => Promise<FactsFor<Asked>[Name]>;
+};
 
-/** Gets the facts that the decision needs, one after the other. */
-export async function ask(sources: FactSources): Promise<Verdict> {
+/** Fetches the facts that the verdict depends on, one after the other. Rejects if one stays missing, or the answer is `unknown`. */
+export async function ask<Asked extends Question>(question: Asked, sources: FactSources<Asked>): Promise<Verdict> {
+  const byName: { readonly [Name in FactName]?: () => Promise<unknown> } = sources;
   let facts: ContinuityFacts = {};
-  const open = () => (Object.keys(sources) as FactName[]).filter((name) => !(name in facts));
-  for (let name = neededFact(facts, open()); name !== undefined; name = neededFact(facts, open())) {
-    facts = { ...facts, [name]: await sources[name]?.() };
+  for (;;) {
+    const next = verdictOrNeed(question, facts);
+    if (typeof next !== 'string' || next in facts) return decided(question, facts as FactsFor<Asked>);
+    facts = { ...facts, [next]: await byName[next]?.() };
   }
-  return decided(facts);
-}
-
-/** Throws if the answer is `unknown`, so that the caller tries again. */
-export function decided(facts: ContinuityFacts): Verdict {
-  const verdict = continuity(facts);
-  if (verdict.answer === 'unknown') throw new Error(verdict.reason);
-  return verdict;
 }

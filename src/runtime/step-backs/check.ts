@@ -1,33 +1,28 @@
-/**
- * Compares the evidence of one source segment with both clusters. If a cluster has gone back in time, the check returns the cursor
- * records from which replication has to start again.
- */
+/** Compares the evidence of one source segment with both clusters. It collects the facts from which `rewinds` in the core decides. */
 
 import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
-  afterRemoteWentBack,
-  afterSourceWentBack,
   type ContinuityFacts,
-  DELETED_PARENTS,
   type Evidence,
   type Fact,
-  hasCopy,
+  type FoundAncestor,
+  type FoundLastCopies,
+  type FoundSubscription,
+  isCopyLost,
   notedEntry,
   noteFact,
+  type RewindFindings,
+  type RewindNeed,
+  type Rewinds,
   readFromOf,
   recordOf,
-  replicatedUpTo,
-  stepBack,
-  withLoss,
-  withoutCheckpoints,
-  withStepBack,
+  rewinds,
+  vouchesForParents,
 } from '../../core/replication/index.js';
-import { coverTogether } from '../../core/ring/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
-import { decided } from './ask.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
@@ -39,8 +34,11 @@ export interface CheckPorts extends CopyPorts {
   readonly records: ReadonlyMap<number, CursorRecord>;
 }
 
-/** New cursor records by source segment. Empty if nothing has gone back. */
-export type Rewinds = ReadonlyMap<number, CursorRecord>;
+/** The note can also show that the entry is gone. */
+interface Noted {
+  readonly note: Fact<'note'>;
+  readonly entry?: Fact<'entry'>;
+}
 
 export class StepBackCheck {
   private hasNote = false;
@@ -56,11 +54,69 @@ export class StepBackCheck {
     private readonly onFound: (facts: ContinuityFacts, rewound: CursorRecord) => void,
   ) {}
 
+  /**
+   * Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. `isSent`: all entries of the segment are
+   * settled, although no stored cursor says so yet.
+   */
+  async run(withRemote: boolean, withSource: boolean, isSent = false): Promise<Rewinds> {
+    const { segmentId } = this.segment;
+    const storedBefore = this.record();
+    const noting = withSource ? this.note() : undefined;
+    const [noted, entry] = await Promise.all([noting, noting && this.sourceEntry(noting)]);
+    // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
+    const mayReopen = entry !== 'gone' && storedBefore.drained && !this.signal.aborted;
+    const segment = mayReopen && !(await this.hasEnded(storedBefore)) ? 'reopened' : 'same';
+    // A check of the remote alone relies on the latest check of the source.
+    const source = { segment, entry: entry ?? 'same', note: noted?.note ?? 'same' } as const;
+    const hasWindows = this.ports.remote.supports.dedup === 'window';
+    const facts = {
+      segmentId,
+      hasWindows,
+      withSource,
+      withRemote,
+      isSent,
+      source,
+      storedBefore,
+      stored: this.record(),
+    };
+    const decide = (found: RewindFindings) =>
+      rewinds({ ...facts, sourceLayout: this.ports.sourceLayout(), nowMs: this.nowMs }, found);
+
+    let found: RewindFindings = {};
+    let result = decide(found);
+    // If the decision needs a note that cannot be read, it has thrown, and the next check reads the note again.
+    this.hasNote ||= withSource;
+    while ('needs' in result) {
+      found = { ...found, ...(await this.find(result)) };
+      result = decide(found);
+    }
+    const rewound = result.cursors.get(segmentId);
+    if (result.shownBy && rewound) this.onFound(result.shownBy, rewound);
+    return result.cursors;
+  }
+
+  private async find(need: RewindNeed): Promise<RewindFindings> {
+    switch (need.needs) {
+      case 'subscription':
+        return { subscription: await this.subscription() };
+      case 'copies':
+        return { copies: await this.lastCopies() };
+      case 'complete':
+        return { complete: { upTo: await this.copiesOf(need.record).completeUpTo(need.lost) } };
+      case 'strangeWatermark':
+        return { strangeWatermark: { position: await this.strangeWatermark(need.record) } };
+      case 'ancestors':
+        return { ancestors: await this.ancestors(this.segment.segmentId, new Set()) };
+    }
+  }
+
   /** The present state of the entry that was read last. Its deletion is checked only if its note is missing. */
-  private async sourceEntry(noted: Promise<ContinuityFacts>): Promise<Fact<'entry'>> {
-    const [{ source }, { segmentId }, record] = [this.ports, this.segment, this.record()];
+  private async sourceEntry(noted: Promise<Noted>): Promise<Fact<'entry'>> {
+    const { source } = this.ports;
+    const { segmentId } = this.segment;
+    const record = this.record();
     const has = async (evidence: Evidence | undefined, emptyUpTo?: SourcePosition) =>
-      evidence === undefined || (await source.holds?.(segmentId, evidence, emptyUpTo)) !== false;
+      evidence === undefined || (await source.history?.holds(segmentId, evidence, emptyUpTo)) !== false;
     const holds = async (upTo: SourcePosition | undefined) => {
       const { lastRead } = this.evidence;
       if (upTo === undefined || hasReached(lastRead?.position, upTo)) return has(lastRead);
@@ -73,13 +129,14 @@ export class StepBackCheck {
     const position = this.evidence.lastRead?.position;
     const { note, entry } = await noted;
     if (entry !== undefined) return entry;
-    if (note !== 'same' && hasReached(await source.deletedUpTo?.(segmentId), position)) return 'deleted';
+    if (note !== 'same' && hasReached(await source.retention?.deletedUpTo(segmentId), position)) return 'deleted';
     return isSame ? 'same' : 'shifted';
   }
 
   /** A source cannot go back in time while this process has its segment, so only the first check needs the note. */
-  private async note(): Promise<ContinuityFacts> {
-    const [{ notes }, record] = [this.ports.source, this.record()];
+  private async note(): Promise<Noted> {
+    const { notes } = this.ports.source;
+    const record = this.record();
     if (this.hasNote || notes === undefined || record.noted === undefined) return { note: 'same' };
     const loaded = await orUndefined(() => notes.load());
     if (loaded === undefined) return { note: 'unknown' };
@@ -88,110 +145,20 @@ export class StepBackCheck {
     return { note: noteFact(loaded, segmentId, record), ...(entry && { entry }) };
   }
 
-  /**
-   * Rejects if a cluster does not answer. `withRemote` needs the layout of the remote. `isSent`: all entries of the segment are
-   * settled, although no stored cursor says so yet.
-   */
-  async rewinds(withRemote: boolean, withSource: boolean, isSent = false): Promise<Rewinds> {
-    const { segmentId } = this.segment;
-    const own = (rewound: CursorRecord, facts?: ContinuityFacts) => {
-      if (facts !== undefined) this.onFound(facts, rewound);
-      return new Map([[segmentId, rewound]]);
-    };
-    const stored = this.record();
-    const noting = withSource ? this.note() : undefined;
-    const [{ note = 'same' } = {}, entry = 'same'] = await Promise.all([noting, noting && this.sourceEntry(noting)]);
-    // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
-    const mayReopen = entry !== 'gone' && stored.drained && !this.signal.aborted;
-    const facts = { segment: mayReopen && !(await this.hasEnded(stored)) ? 'reopened' : 'same', entry, note } as const;
-    const { answer, when } = decided(facts);
-    this.hasNote ||= withSource;
-    if (answer === 'wentBack') {
-      if (when.entry) return own(await this.fromSubscription(this.evidence.addTo(this.record())), facts);
-      const step = stepBack('source', this.nowMs, stored.settled, stored.settled);
-      // The pin has not waited for the checkpoints of a drained segment.
-      return own(withStepBack({ ...withoutCheckpoints(stored), drained: false }, step), facts);
-    }
-    if (entry === 'shifted') {
-      const { emptyUpTo: _, ...rest } = this.record();
-      // The checkpoints may have passed the copies of deleted entries that are back.
-      return own(withoutCheckpoints(rest));
-    }
-    if (!withRemote) return new Map();
-    const record = this.evidence.addTo(this.record());
-    const copies = new Copies(this.ports, this.segment, record, this.signal);
-    const lastCopies = record.lastCopies ?? [];
-    const lost = new Map<number, ContinuityFacts>();
-    const all = copies.places.map(async (copy) => [copy, await copies.factsOf(copy)] as const);
-    const states = await Promise.all(all);
-    for (const [{ segmentId: id }, ofCopy] of states) {
-      if (isLost(ofCopy)) lost.set(id, ofCopy);
-      else if (ofCopy.segment !== 'same') this.evidence.forget(id);
-    }
-    const [ofCopy] = lost.values();
-    if (ofCopy !== undefined) {
-      const ids = new Set(lost.keys());
-      const step = stepBack('remote', this.nowMs, await copies.completeUpTo(ids), record.settled);
-      const rewound = afterRemoteWentBack(record, step, ids);
-      return own(this.withDeletedParents(rewound) ?? rewound, ofCopy);
-    }
-    // If the remote has lost only the copies since the last cursor write, the stored cursor is still right.
-    if (
-      states.some(
-        ([copy, state]) => 'position' in copy && !hasCopy(this.record(), copy) && isLost({ ...state, pin: 'keeps' }),
-      )
-    )
-      return own(this.record());
-    const stranger = withSource ? await this.strangeWatermark(copies, record) : undefined;
-    if (stranger !== undefined) {
-      const step = stepBack('source', this.nowMs, record.settled, stranger);
-      return own(afterSourceWentBack(record, step, true), { entry: 'gone' });
-    }
-    const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
-    // Before that, the evidence can be the last entry of a search and no copy, so it does not vouch for the parents.
-    if (lastCopies.length > 0 && (isResent || isSent)) return new Map();
-    // The source can delete a parent after the step back was found, and before the parent is sent again.
-    const reported = isResent && !record.losses ? undefined : this.withDeletedParents(record);
-    return reported === undefined ? this.ancestorsWithLostCopies(segmentId, new Set()) : own(reported);
-  }
-
-  /** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */
-  private withDeletedParents(record: CursorRecord): CursorRecord | undefined {
-    const { stepBack: step, losses } = record;
-    if (step?.side !== 'remote') return undefined;
-    // A copy that is kept vouches for the parents, which were sent earlier.
-    const cursor = step.from === undefined ? 'behind' : 'current';
-    if (decided({ gap: this.hasDeletedParent ? 'beginning' : 'nothing', cursor }).answer !== 'maybeLost')
-      return undefined;
-    if (losses?.some(({ cause, atMs }) => cause === DELETED_PARENTS && atMs >= step.atMs)) return undefined;
-    const loss = { certainty: 'possible', atMs: Math.max(this.nowMs, step.atMs), cause: DELETED_PARENTS } as const;
-    return { ...record, losses: withLoss(losses, loss) };
-  }
-
-  private get hasDeletedParent(): boolean {
-    const segments = this.ports.sourceLayout()?.segments;
-    const own = segments?.get(this.segment.segmentId);
-    if (own === undefined || own.createdAtEpoch === 0) return false;
-    const ranges = own.parentIds.flatMap((id) => segments?.get(id)?.range ?? []);
-    return !coverTogether(ranges, own.range);
-  }
-
   private get nowMs(): number {
     return Math.floor(timeOfDay(this.ports.clock));
   }
 
-  /** The subscription has gone back with the entries, so all entries up to its position are old ones. */
-  private async fromSubscription(record: CursorRecord): Promise<CursorRecord> {
-    const { source, remote } = this.ports;
-    const reached = this.evidence.lastRead?.position ?? readFromOf(record);
+  private async subscription(): Promise<FoundSubscription> {
+    const { source } = this.ports;
     const { segmentId } = this.segment;
+    const record = this.evidence.addTo(this.record());
+    const reached = this.evidence.lastRead?.position ?? readFromOf(record);
     const subscription = await source.acknowledged(segmentId, { isStart: true });
     const acknowledged = (await sharedPosition(source, segmentId, record, subscription)) ?? subscription;
     // A subscription that has passed the lost entry has passed new entries too.
     const hasPassedNew = hasReached(acknowledged, reached) || (await this.isNewerThanCursor(acknowledged));
-    const hasWindows = remote.supports.dedup === 'window';
-    const from = hasPassedNew ? undefined : replicatedUpTo(record, acknowledged, hasWindows);
-    return afterSourceWentBack(record, stepBack('source', this.nowMs, from, reached), hasWindows);
+    return { record, reached, acknowledged, hasPassedNew };
   }
 
   /**
@@ -202,8 +169,8 @@ export class StepBackCheck {
     const { source } = this.ports;
     const { segmentId } = this.segment;
     const knownMs = this.evidence.lastRead?.publishedUpToMs;
-    if (position === undefined || knownMs === undefined || source.deletedUpTo === undefined) return false;
-    if (hasReached(await source.deletedUpTo(segmentId), position)) return false;
+    if (position === undefined || knownMs === undefined || source.retention === undefined) return false;
+    if (hasReached(await source.retention.deletedUpTo(segmentId), position)) return false;
     return hasNewerEntry(this.ports, segmentId, position, knownMs, this.signal);
   }
 
@@ -211,7 +178,7 @@ export class StepBackCheck {
   private async hasEnded(record: CursorRecord): Promise<boolean> {
     const { source, clock, sourceLayout } = this.ports;
     const { segmentId, legacy } = this.segment;
-    if (source.holds === undefined || legacy) return true;
+    if (source.history === undefined || legacy) return true;
     const isActive = () => sourceLayout()?.segments.get(segmentId)?.state === 'active';
     const after = readFromOf(record);
     if (!isActive() && hasReached(after, await source.lastPosition(segmentId))) return true;
@@ -225,10 +192,26 @@ export class StepBackCheck {
     return ends === 'late' ? !isActive() : ends;
   }
 
-  /** Returns a watermark or floor after the cursor whose entry the source lacks. The cursors may have gone back with the source. */
-  private async strangeWatermark(copies: Copies, { settled }: CursorRecord): Promise<SourcePosition | undefined> {
-    const { source, remote } = this.ports;
-    if (remote.supports.dedup !== 'window') return undefined;
+  private copiesOf(record: CursorRecord): Copies {
+    return new Copies(this.ports, this.segment, record, this.signal);
+  }
+
+  private async lastCopies(): Promise<FoundLastCopies> {
+    const record = this.evidence.addTo(this.record());
+    const copies = this.copiesOf(record);
+    const states = await Promise.all(copies.places.map(async (copy) => ({ copy, state: await copies.factsOf(copy) })));
+    for (const { copy, state } of states) {
+      // The remote has pruned the segment, or has a new topic. No later check can learn anything from this copy.
+      if (!isCopyLost(state) && state.segment !== 'same') this.evidence.forget(copy.segmentId);
+    }
+    return { record, states, atMs: this.nowMs, stored: this.record() };
+  }
+
+  /** Returns a watermark or floor after the cursor whose entry the source lacks. The others become evidence. */
+  private async strangeWatermark(record: CursorRecord): Promise<SourcePosition | undefined> {
+    const { source } = this.ports;
+    const { settled } = record;
+    const copies = this.copiesOf(record);
     const all = copies.touched.map(async ({ segmentId }) => [segmentId, await copies.windowIn(segmentId)] as const);
     for (const [segmentId, window] of await Promise.all(all)) {
       if (window === undefined) continue;
@@ -236,7 +219,7 @@ export class StepBackCheck {
         if (watermark === undefined) continue;
         const entry: Evidence = { position: { ledgerId: watermark.ledgerId, entryId: watermark.entryId }, checksum };
         const isDoubted = !hasReached(settled, entry.position);
-        if (isDoubted && (await source.holds?.(this.segment.segmentId, entry)) === false) return entry.position;
+        if (isDoubted && (await source.history?.holds(this.segment.segmentId, entry)) === false) return entry.position;
       }
       if (window.watermark !== undefined) this.evidence.saw(segmentId, { position: window.watermark });
       else if (window.floors?.length) this.evidence.sawFloors(segmentId);
@@ -244,13 +227,10 @@ export class StepBackCheck {
     return undefined;
   }
 
-  /**
-   * Reopens the drained ancestors whose copies the remote has lost. Only the owner of a segment can read it, so the owner's own
-   * check moves the cursor back. A segment whose copies are kept vouches for its ancestors, which were sent earlier.
-   */
-  private async ancestorsWithLostCopies(childId: number, seen: Set<number>): Promise<Rewinds> {
+  /** Rejects if an ancestor is not drained, because the child must then wait for it. */
+  private async ancestors(childId: number, seen: Set<number>): Promise<readonly FoundAncestor[]> {
     const segments = this.ports.sourceLayout()?.segments;
-    const rewinds = new Map<number, CursorRecord>();
+    const found: FoundAncestor[] = [];
     for (const segmentId of segments?.get(childId)?.parentIds ?? []) {
       const parent = segments?.get(segmentId);
       if (parent === undefined || seen.has(segmentId)) continue;
@@ -259,16 +239,10 @@ export class StepBackCheck {
       const record = recordOf(parent, this.ports.records);
       if (record?.drained !== true) throw new Error(`the parent segment ${segmentId} is being replicated again`);
       const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
-      const all = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
-      if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });
-      if (all.some(isLost) || all.every(({ segment }) => segment !== 'same')) {
-        for (const one of await this.ancestorsWithLostCopies(segmentId, seen)) rewinds.set(...one);
-      }
+      const states = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
+      found.push({ segmentId, record, states });
+      if (!vouchesForParents(states)) found.push(...(await this.ancestors(segmentId, seen)));
     }
-    return rewinds;
+    return found;
   }
-}
-
-function isLost(ofCopy: ContinuityFacts): boolean {
-  return decided(ofCopy).answer === 'wentBack';
 }

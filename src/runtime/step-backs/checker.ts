@@ -1,11 +1,11 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
 import { earliest } from '../../core/entry/index.js';
-import { type ContinuityFacts, hasCopy, type LastCopy } from '../../core/replication/index.js';
+import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { after, deferred, orAborted } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
-import { type CheckPorts, type Rewinds, StepBackCheck } from './check.js';
+import { type CheckPorts, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
 
 export interface CheckerContext extends CheckPorts {
@@ -37,7 +37,7 @@ export class StepBackChecker {
 
   /** Rejects if the source has gone back in time, or does not answer. */
   async checkSource(): Promise<void> {
-    if (this.context.source.holds !== undefined) this.act(await this.check.rewinds(false, true));
+    if (this.context.source.history !== undefined) this.act(await this.check.run(false, true));
   }
 
   /** Rejects if a cluster has gone back in time, or does not answer. */
@@ -45,7 +45,7 @@ export class StepBackChecker {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
-    this.act(await this.check.rewinds(hasLayout, asksSource, isSent));
+    this.act(await this.check.run(hasLayout, asksSource, isSent));
     if (hasLayout) this.remoteAskedAtMs = askedAtMs;
   }
 

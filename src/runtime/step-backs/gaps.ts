@@ -11,11 +11,12 @@ import {
   UNREADABLE_LIMITS,
 } from '../../core/replication/index.js';
 import { orUndefined, RETRY, retry, timeOfDay } from '../../platform/index.js';
-import type { Clock, CursorRecord, EntrySource, Random } from '../../ports/index.js';
+import type { Clock, CursorRecord, Random } from '../../ports/index.js';
+import type { Source } from '../source.js';
 import { ask, type FactSources } from './ask.js';
 
 export interface GapPorts {
-  readonly source: EntrySource;
+  readonly source: Source;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -41,7 +42,7 @@ const CAUSES: Partial<Record<Fact<'cursor'>, string>> = {
 
 /** The entries after the place were published after this time. */
 function caughtUpAtMs({ source }: GapPorts, { segmentId, record, from }: GapPlace): number {
-  return Math.max(record.createdAtMs ?? 0, record.caughtUpAtMs ?? 0, source.emptyAtMs?.(segmentId, from) ?? 0);
+  return Math.max(record.createdAtMs ?? 0, record.caughtUpAtMs ?? 0, source.idleness.emptyAtMs(segmentId, from) ?? 0);
 }
 
 /** Replication of a segment that is older than its direction begins at the first entry that the source still has. */
@@ -60,7 +61,7 @@ interface Limit {
 export async function limitAt(ports: GapPorts, place: GapPlace): Promise<Limit> {
   let rules: readonly DiscardRule[];
   try {
-    const load = async () => (await ports.source.discardRules?.(place.segmentId)) ?? [];
+    const load = async () => (await ports.source.limits?.discardRules(place.segmentId)) ?? [];
     rules = await retry(load, RETRY.command, { clock: ports.clock, random: ports.random, signal: place.signal });
   } catch (error) {
     place.signal.throwIfAborted();
@@ -72,28 +73,31 @@ export async function limitAt(ports: GapPorts, place: GapPlace): Promise<Limit> 
   return causes[0] === undefined ? { fact: 'none' } : { fact: 'unreadable', cause: causes[0] };
 }
 
+type RangeSources = FactSources<'deletedRange'>;
+
 /** Returns the loss that a range stands for, or `passed` if the range is worth only a line in the log. */
 export async function judgeGap(
   ports: GapPorts,
   place: GapPlace,
-  sources: Pick<FactSources, 'gap' | 'cursor' | 'absence'>,
+  sources: Pick<RangeSources, 'gap' | 'cursor'> & Partial<Pick<RangeSources, 'absence'>>,
 ): Promise<SourceLoss | 'passed' | undefined> {
   const { source, clock } = ports;
   let limit: Limit | undefined;
-  const { answer, when } = await ask({
+  const { answer, when } = await ask('deletedRange', {
     async limit() {
+      // If a limit has deleted entries before replication began, that is no loss.
       if (isOwed(place) || place.record.stepBack !== undefined) limit = await limitAt(ports, place);
-      return limit?.fact;
+      return limit?.fact ?? 'none';
     },
     async absence() {
       // Without notes, nothing shows that the time in the cursor is from before a restore.
-      const atMs = source.notes ? caughtUpAtMs(ports, place) : source.emptyAtMs?.(place.segmentId, place.from);
+      const atMs = source.notes ? caughtUpAtMs(ports, place) : source.idleness.emptyAtMs(place.segmentId, place.from);
       return timeOfDay(clock) - (atMs ?? Number.NEGATIVE_INFINITY) < BRIEF_MS ? 'brief' : 'long';
     },
     ...sources,
   });
   // An outage may have ended while the other facts were read.
-  if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.discardRules?.(place.segmentId))))
+  if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.limits?.discardRules(place.segmentId))))
     return judgeGap(ports, place, sources);
   if (answer !== 'lost' && answer !== 'maybeLost') return answer === 'passed' ? answer : undefined;
   const cause = when.limit ? limit?.cause : CAUSES[when.cursor?.[0] ?? 'current'];

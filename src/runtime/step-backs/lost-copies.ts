@@ -3,11 +3,11 @@ import { segmentIdentity } from '../../core/dedup/index.js';
 import { earliest, hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
-  type ContinuityFacts,
   type CopyPlace,
   copyPlacesOf,
   type Decoding,
   type Fact,
+  type FactsFor,
   type FoundCopy,
   isCopyOf,
   isRemoteReplaced,
@@ -15,10 +15,11 @@ import {
   segmentFact,
 } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
-import type { Clock, CursorRecord, EntrySource, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
+import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
+import type { Source } from '../source.js';
 
 export interface CopyPorts {
-  readonly source: EntrySource;
+  readonly source: Source;
   readonly remote: RemoteTopic;
   readonly clock: Clock;
   readonly options: Decoding;
@@ -70,12 +71,12 @@ export class Copies {
   }
 
   /** The present state of the last copy in a remote segment, and of that segment. */
-  async factsOf(copy: CopyPlace): Promise<ContinuityFacts> {
+  async factsOf(copy: CopyPlace): Promise<FactsFor<'position'>> {
     const { remote, clock } = this.ports;
     for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
     const segment = this.segmentFact(copy);
-    if (segment !== 'same') return { segment };
+    if (segment !== 'same') return { segment, entry: 'none' };
     if (!('position' in copy)) return { segment, entry: 'same' };
     if (remote.stateOf !== undefined) return { segment, entry: await remote.stateOf(copy.segmentId, copy) };
     if (remote.supports.dedup === 'readBack')
@@ -129,12 +130,12 @@ export class Copies {
       const settled = found.filter(({ position, chunk }) => !chunk && hasReached(this.record.settled, position));
       copies = [...copies, ...settled].slice(-COMPARED_COPIES);
     }
-    const deletedUpTo = await source.deletedUpTo?.(this.segment.segmentId);
+    const deletedUpTo = await source.retention?.deletedUpTo(this.segment.segmentId);
     for (const copy of copies.reverse()) {
-      if (source.deletedUpTo === undefined || hasReached(deletedUpTo, copy.position)) continue;
+      if (source.retention === undefined || hasReached(deletedUpTo, copy.position)) continue;
       const before = positionBefore(copy.position);
-      const entry = source.entryAt
-        ? await source.entryAt(this.segment.segmentId, copy.position)
+      const entry = source.retention.entryAt
+        ? await source.retention.entryAt(this.segment.segmentId, copy.position)
         : (await source.read(this.segment.segmentId, before, { ...ONE_ENTRY, signal })).entries[0];
       if (entry !== undefined && isCopyOf(copy, entry, options)) return copy.rectangle ? before : copy.position;
     }

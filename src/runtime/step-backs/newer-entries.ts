@@ -46,7 +46,7 @@ async function* entriesBetween(
     const result = await within(clock, LAYOUT_WAIT_MS, read, ending);
     if (result === 'late') {
       // A read waits if only markers are left.
-      if ((await source.hasOnlyMarkers?.(segmentId, from, upTo, ending)) !== false) return;
+      if ((await source.markers.hasOnlyMarkers?.(segmentId, from, upTo, ending)) !== false) return;
       throw new Error(`the source does not deliver the acknowledged entries of segment ${segmentId}`);
     }
     yield* result.entries.filter(({ position }) => hasReached(upTo, position));

@@ -4,11 +4,12 @@
  */
 import { isAfter, type SourcePosition } from '../../core/entry/index.js';
 import { noteOf } from '../../core/replication/index.js';
-import type { CursorRecord, EntrySource } from '../../ports/index.js';
+import type { CursorRecord } from '../../ports/index.js';
+import type { Source } from '../source.js';
 
 /** Returns the position that the subscription would have without shared writes, if that is after `known`. */
 export async function sharedPosition(
-  source: EntrySource,
+  source: Source,
   segmentId: number,
   { createdAtMs }: CursorRecord,
   known: SourcePosition | undefined,
@@ -16,5 +17,5 @@ export async function sharedPosition(
   const { isShared, stored, lastRead } = noteOf(source.notes?.known?.() ?? [], segmentId, createdAtMs) ?? {};
   if (!isShared || lastRead === undefined || !isAfter(stored, known)) return undefined;
   // The backup of the state topic can be newer than that of the segment.
-  return (await source.holds?.(segmentId, lastRead)) ? stored : undefined;
+  return (await source.history?.holds(segmentId, lastRead)) ? stored : undefined;
 }

@@ -3,11 +3,11 @@ import { segmentIdentity } from '../../core/dedup/index.js';
 import { hasReached } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
 import {
-  type ContinuityFacts,
   type CopyPlace,
   type CursorRecord,
   continuity,
   copyPlacesOf,
+  type FactsFor,
   segmentFact,
 } from '../../core/replication/index.js';
 import {
@@ -70,23 +70,24 @@ async function lostCopies(
     sourceId: number,
     { renamed, createdAtMs = 0 }: CursorRecord,
     copy: CopyPlace,
-  ): Promise<ContinuityFacts> => {
+  ): Promise<FactsFor<'position'>> => {
     const segment = segmentFact(layout, copy.segmentId, copy.createdAtMs);
-    if (segment !== 'same' || !('position' in copy)) return { segment };
+    if (segment !== 'same' || !('position' in copy)) return { segment, entry: 'none' };
     const result = await to.watermark?.(
       source,
       segmentIdentity(sourceId, renamed?.atMs ?? createdAtMs),
       copy.segmentId,
     );
-    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported') return {};
+    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported')
+      return { segment, entry: 'none' };
     if (result.type !== 'known') throw new Error(`${to.cluster}, segment ${copy.segmentId}: ${result.reason}`);
-    return { entry: hasReached(result.watermark, copy.position) ? 'same' : 'gone' };
+    return { segment, entry: hasReached(result.watermark, copy.position) ? 'same' : 'gone' };
   };
   const checks = Array.from(cursors, async ([segmentId, record]) => {
     const all = await allEnded(
       copyPlacesOf(record, to.watermark !== undefined).map((copy) => factsOf(segmentId, record, copy)),
     );
-    return all.some((facts) => continuity(facts).answer === 'wentBack') ? settledBy(segmentId, record) : [];
+    return all.some((facts) => continuity('position', facts).answer === 'wentBack') ? settledBy(segmentId, record) : [];
   });
   return (await allEnded(checks)).flat();
 }

@@ -2,6 +2,7 @@
 
 import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import {
+  decided,
   type Evidence,
   entryFact,
   type Fact,
@@ -12,7 +13,7 @@ import {
 } from '../../core/replication/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
-import { ask, decided } from '../step-backs/ask.js';
+import { ask } from '../step-backs/ask.js';
 import { firstEntryOn } from './first-entry.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */
@@ -40,12 +41,13 @@ export async function staleSegment(
     const record = recordOf(segment, records);
     if (record === undefined) {
       const fact = layout && predecessorFact(layout, segment, records.get(segmentId));
-      return decided({ segment: fact ?? 'same' }).answer === 'wentBack' ? [segmentId] : [];
+      return decided('segment', { segment: fact ?? 'same' }).answer === 'wentBack' ? [segmentId] : [];
     }
-    const { answer } = await ask({
+    const { answer } = await ask('lastRead', {
       segment: async () => (record.drained && segment.state === 'active' ? 'reopened' : 'same'),
-      entry: async () => record.lastRead && entryOn(from, segmentId, record.lastRead, ends.get(segmentId), signal),
-      note: async () => notes && noteFact(notes, segmentId, record),
+      entry: async () =>
+        record.lastRead ? entryOn(from, segmentId, record.lastRead, ends.get(segmentId), signal) : 'none',
+      note: async () => (notes ? noteFact(notes, segmentId, record) : 'none'),
     });
     return answer === 'wentBack' ? [segmentId] : [];
   });

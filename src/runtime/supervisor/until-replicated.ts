@@ -3,6 +3,7 @@ import { IsthmusError, show } from '../../core/errors.js';
 import { followsPolicies } from '../../core/selection/index.js';
 import { pollUntil, withSignals } from '../../platform/index.js';
 import { untilReplicated } from '../replicator/until-replicated.js';
+import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
 import { notReplicated, selectedDirections } from './operate.js';
 import { checkCluster } from './settings.js';
@@ -60,7 +61,7 @@ async function untilDirectionReplicated(
     // Wait for the direction, because a source may create its subscription when it is first used.
     if (direction() === undefined) continue;
     // Another process replicates, or this one is about to. Until then, the subscription on the source shows the progress.
-    const source = ports.source(to);
+    const source = withCapabilities(ports.source(to));
     const isDone = await withSignals([signal], (racing) =>
       Promise.race([
         untilReplicated(source, () => [], { clock, signal: racing }).then(() => true),

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import {
@@ -6,38 +5,46 @@ import {
   type ContinuityFacts,
   continuity,
   type FactName,
+  type FactsFor,
   layoutVerdict,
   type PastLimits,
+  QUESTIONS,
+  type Question,
   withLimits,
 } from '../../../src/core/replication/index.js';
-import { ask } from '../../../src/runtime/step-backs/ask.js';
+import { ask, type FactSources } from '../../../src/runtime/step-backs/ask.js';
 
 const VALUES = {
   segment: ['same', 'pruned', 'reopened', 'undone', 'replaced', 'untimed'],
-  entry: ['same', 'shifted', 'deleted', 'gone', 'unknown'],
-  pin: ['keeps', undefined],
-  note: ['same', 'earlier', 'unknown'],
+  entry: ['same', 'shifted', 'deleted', 'gone', 'unknown', 'none'],
+  pin: ['keeps'],
+  note: ['same', 'earlier', 'unknown', 'none'],
   gap: ['nothing', 'kept', 'entries', 'unknown', 'beginning'],
   cursor: ['current', 'outdated', 'behind', 'overtaken', 'unknown'],
   limit: ['none', 'struck', 'unreadable'],
   absence: ['brief', 'long'],
 } as const satisfies { [Name in FactName]: readonly ContinuityFacts[Name][] };
 
-const ALL = Object.entries(VALUES).reduce<ContinuityFacts[]>(
-  (some, [name, values]) => some.flatMap((facts) => values.map((value) => ({ ...facts, [name]: value }))),
-  [{}],
+/** Each question with each combination of its facts. */
+const ALL = (Object.keys(QUESTIONS) as Question[]).flatMap((question) =>
+  [...QUESTIONS[question]]
+    .reduce<ContinuityFacts[]>(
+      (some, name) => some.flatMap((facts) => VALUES[name].map((value) => ({ ...facts, [name]: value }))),
+      [{}],
+    )
+    .map((facts) => ({ question, facts, verdict: continuity(question, facts as FactsFor<Question>) })),
 );
 const answersIf = (holds: (facts: ContinuityFacts) => boolean) =>
-  new Set(ALL.filter(holds).map((facts) => continuity(facts).answer));
-const isSameLog = ({ segment, entry }: ContinuityFacts) => segment === 'same' && entry === 'same';
+  new Set(ALL.filter(({ facts }) => holds(facts)).map(({ verdict }) => verdict.answer));
+const isSameLog = ({ segment = 'same' }: ContinuityFacts) => segment === 'same';
 
 it('each row decides some facts', () => {
-  expect(new Set(ALL.map(continuity)).size).toBe(CONTINUITY.length);
+  expect(new Set(ALL.map(({ verdict }) => verdict)).size).toBe(CONTINUITY.length);
 });
 
 it('a log never continues if its last entry is gone or unknown, or if that entry is deleted without its note', () => {
   const isUnproven = ({ entry, note }: ContinuityFacts) =>
-    entry === 'gone' || entry === 'unknown' || (entry === 'deleted' && note !== 'same');
+    entry === 'gone' || entry === 'unknown' || (entry === 'deleted' && (note === 'earlier' || note === 'unknown'));
   expect(answersIf(isUnproven)).toEqual(new Set(['new', 'wentBack', 'unknown']));
 });
 
@@ -55,18 +62,40 @@ it('nothing is reported without a cause, however long the absence was', () => {
 });
 
 it('asking fact by fact gives the verdict of all facts, and asks for no limit without a gap', async () => {
-  await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...ALL), async (facts) => {
-      const asked: string[] = [];
-      const source = ([name, value]: [string, unknown]) => [name, async () => asked.push(name) && value];
-      const reason = await ask(Object.fromEntries(Object.entries(facts).map(source))).then(
-        (verdict) => verdict.reason,
-        (error: Error) => error.message,
-      );
-      expect(reason).toBe(continuity(facts).reason);
-      if (facts.gap === 'nothing') expect(asked).not.toContain('limit');
-    }),
-  );
+  for (const { question, facts, verdict } of ALL) {
+    const asked: string[] = [];
+    const source = ([name, value]: [string, unknown]) => [name, async () => asked.push(name) && value];
+    const sources: FactSources<Question> = Object.fromEntries(Object.entries(facts).map(source));
+    const reason = await ask(question, sources).then(
+      (found) => found.reason,
+      (error: Error) => error.message,
+    );
+    expect(reason).toBe(verdict.reason);
+    if (facts.gap === 'nothing') expect(asked).not.toContain('limit');
+  }
+});
+
+it('a missing fact is an error, or leaves the verdict as it is', () => {
+  for (const { question, facts, verdict } of ALL) {
+    for (const name of QUESTIONS[question]) {
+      let outcome: string;
+      try {
+        outcome = continuity(question, { ...facts, [name]: undefined } as FactsFor<Question>).reason;
+      } catch (error) {
+        outcome = (error as Error).message;
+      }
+      expect([verdict.reason, `the question "${question}" needs the fact "${name}"`]).toContain(outcome);
+    }
+  }
+});
+
+it('a caller that leaves out a fact of its question neither compiles nor gets a verdict', async () => {
+  // @ts-expect-error: the note is missing.
+  expect(() => continuity('lastRead', { segment: 'same', entry: 'deleted' })).toThrow('needs the fact "note"');
+  // @ts-expect-error: nothing fetches the entry.
+  await expect(ask('position', { segment: async () => 'same' })).rejects.toThrow('needs the fact "entry"');
+  // @ts-expect-error: the request returns no fact.
+  await expect(ask('entry', { entry: async () => undefined })).rejects.toThrow('needs the fact "entry"');
 });
 
 it.each([

@@ -1,18 +1,21 @@
 /**
  * Decides whether a log continues where isthmus has stopped. The replicator, sleep, the audit, switches and cut-overs all ask this
- * one table. They differ only in the facts that they know. The manual prints the table.
+ * one table. Each names its question, which says what facts it must bring. The manual prints the table.
  */
 
-/** A fact that is left out matches no row that names it. */
+/** The facts that are fetched so far. */
 export interface ContinuityFacts {
   /** The present state of a remembered segment. `untimed`: it is a classic partition, which has no time of creation. */
   readonly segment?: 'same' | 'pruned' | 'reopened' | 'undone' | 'replaced' | 'untimed';
-  /** The present state of a remembered entry. `shifted`: it is there, but the range after it is not empty as remembered. */
-  readonly entry?: 'same' | 'shifted' | 'deleted' | 'gone' | 'unknown';
+  /**
+   * The present state of a remembered entry. `shifted`: it is there, but the range after it is not empty as remembered. `none`: there
+   * is nothing to compare, because no entry is remembered, its segment is gone, or the cluster has no request for it.
+   */
+  readonly entry?: 'same' | 'shifted' | 'deleted' | 'gone' | 'unknown' | 'none';
   /** `keeps`: the entry is a copy that no stored cursor covers, so the pin must keep it. */
   readonly pin?: 'keeps';
-  /** The note on the source, compared with the one that the cursor remembers. */
-  readonly note?: 'same' | 'earlier' | 'unknown';
+  /** The note on the source, compared with the one that the cursor remembers. `none`: there is no note to compare. */
+  readonly note?: 'same' | 'earlier' | 'unknown' | 'none';
   /**
    * The former content of a range that the source has passed without the replicator. `kept`: its entries are still stored.
    * `beginning`: it is the range before the oldest ledger, which every first read passes.
@@ -31,6 +34,29 @@ export interface ContinuityFacts {
 }
 
 export type FactName = keyof ContinuityFacts;
+
+/** The facts that each question needs. A row that names another fact does not apply to that question. */
+export const QUESTIONS = {
+  /** Is a remembered segment still the same one? */
+  segment: ['segment'],
+  /** Is a remembered entry still there? The caller checks its segment separately. */
+  entry: ['entry'],
+  /** Does a remembered position still mean the same entry of the same segment? */
+  position: ['segment', 'entry'],
+  /** Does the source continue after the entry that a cursor has read last? */
+  lastRead: ['segment', 'entry', 'note'],
+  /** Does the destination still have a copy that no stored cursor covers? */
+  pinnedCopy: ['segment', 'entry', 'pin'],
+  /** Why is the subscription after the cursor? */
+  subscription: ['segment', 'gap', 'cursor', 'limit'],
+  /** Did a deleted range have entries that the destination lacks? */
+  deletedRange: ['gap', 'cursor', 'limit', 'absence'],
+  /** Can a restored destination lack the copies of parent segments that the source has deleted? */
+  deletedParents: ['gap', 'cursor'],
+} as const satisfies Record<string, readonly FactName[]>;
+
+export type Question = keyof typeof QUESTIONS;
+export type FactsFor<Asked extends Question> = Required<Pick<ContinuityFacts, (typeof QUESTIONS)[Asked][number]>>;
 
 export interface Verdict {
   /** With `unknown`, the caller must wait and ask again. With `passed`, it continues and logs the gap. */
@@ -86,18 +112,26 @@ const ROWS = CONTINUITY.map((verdict) => ({
   conditions: Object.entries(verdict.when) as [FactName, readonly unknown[]][],
 }));
 
-/** The first row that the facts match, or can still match when those in `open` are known. */
-function firstRow(facts: ContinuityFacts, open: readonly FactName[]): (typeof ROWS)[number] | undefined {
-  return ROWS.find(({ conditions }) =>
-    conditions.every(([name, values]) => open.includes(name) || values.includes(facts[name])),
+/** Facts cost requests. Returns the verdict if the fetched ones decide it, and otherwise the name of the next one to fetch. */
+export function verdictOrNeed(question: Question, facts: ContinuityFacts): Verdict | FactName {
+  const needed: readonly FactName[] = QUESTIONS[question];
+  const isOpen = (name: FactName) => facts[name] === undefined;
+  const first = ROWS.find(({ conditions }) =>
+    conditions.every(([name, values]) => needed.includes(name) && (isOpen(name) || values.includes(facts[name]))),
   );
+  return first?.conditions.find(([name]) => isOpen(name))?.[0] ?? first?.verdict ?? CONTINUES;
 }
 
-export function continuity(facts: ContinuityFacts): Verdict {
-  return firstRow(facts, [])?.verdict ?? CONTINUES;
+/** Throws if the verdict depends on a missing fact. A caller that looks for one answer would take any other for `continues`. */
+export function continuity<Asked extends Question>(question: Asked, facts: FactsFor<Asked>): Verdict {
+  const verdict = verdictOrNeed(question, facts);
+  if (typeof verdict === 'string') throw new Error(`the question "${question}" needs the fact "${verdict}"`);
+  return verdict;
 }
 
-/** Facts cost requests. Of those in `open`, returns the one that the decision needs next; undefined if it needs none. */
-export function neededFact(facts: ContinuityFacts, open: readonly FactName[]): FactName | undefined {
-  return firstRow(facts, open)?.conditions.find(([name]) => open.includes(name))?.[0];
+/** Like `continuity`, but also throws if the answer is `unknown`, so that the caller tries again. */
+export function decided<Asked extends Question>(question: Asked, facts: FactsFor<Asked>): Verdict {
+  const verdict = continuity(question, facts);
+  if (verdict.answer === 'unknown') throw new Error(verdict.reason);
+  return verdict;
 }

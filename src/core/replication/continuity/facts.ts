@@ -17,7 +17,8 @@ export function createdAtMsOf(segment: Segment): number {
 
 /** The present state of the segment with this id and creation time. `undone` can also mean that the layout is outdated. */
 export function segmentFact({ segments }: Segments, segmentId: number, createdAtMs: number): Fact<'segment'> {
-  const [now, all] = [segments.get(segmentId), [...segments.values()]];
+  const now = segments.get(segmentId);
+  const all = [...segments.values()];
   if (now !== undefined && createdAtMsOf(now) === createdAtMs) return 'same';
   // Pruning never removes the segment with the highest id.
   if (now === undefined && all.some((one) => one.segmentId > segmentId)) return 'pruned';
@@ -31,7 +32,8 @@ export function segmentFact({ segments }: Segments, segmentId: number, createdAt
  * lets a topic give an id twice.
  */
 export function predecessorFact(layout: Segments, segment: Segment, record: CursorRecord | undefined): Fact<'segment'> {
-  const [nowMs, thenMs] = [createdAtMsOf(segment), record?.createdAtMs];
+  const nowMs = createdAtMsOf(segment);
+  const thenMs = record?.createdAtMs;
   if (!nowMs || !thenMs || nowMs === thenMs) return 'same';
   return nowMs < thenMs ? 'undone' : segmentFact(layout, segment.segmentId, thenMs);
 }
@@ -45,7 +47,7 @@ export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout,
 
 /** The verdict on a whole topic, whose layout was `before`. */
 export function layoutVerdict(layout: Segments, before: Segments | undefined): Verdict {
-  return continuity({ segment: before === undefined ? 'same' : layoutFact(layout, before) });
+  return continuity('segment', { segment: before === undefined ? 'same' : layoutFact(layout, before) });
 }
 
 function layoutFact(layout: Segments, before: Segments): Fact<'segment'> {
@@ -80,7 +82,9 @@ export function remoteSegmentsOf(
 
 /** True if a cursor record shows that the remote topic was deleted and created again since. */
 export function isRemoteReplaced(layout: Segments, record: RemoteEvidence): boolean {
-  return remoteSegmentsOf(record).some((one) => continuity({ segment: segmentFact(layout, ...one) }).answer === 'new');
+  return remoteSegmentsOf(record).some(
+    (one) => continuity('segment', { segment: segmentFact(layout, ...one) }).answer === 'new',
+  );
 }
 
 /** Compares a remembered entry with the first one that a read from its position has found. Undefined if that is a later one. */
@@ -123,7 +127,8 @@ export function noteFact(notes: SourceNotes, segmentId: number, record: CursorRe
  * that position again, and a restore of the destination has brought back a cursor from before.
  */
 export function notedEntry(notes: SourceNotes, segmentId: number, record: CursorRecord): Fact<'entry'> | undefined {
-  const [noted, own] = [noteOf(notes, segmentId, record.createdAtMs)?.lastRead, record.lastRead];
+  const noted = noteOf(notes, segmentId, record.createdAtMs)?.lastRead;
+  const own = record.lastRead;
   if (noted?.checksum === undefined || own?.checksum === undefined) return undefined;
   return isSameEntry(noted.position, own.position) && noted.checksum !== own.checksum ? 'gone' : undefined;
 }

@@ -24,7 +24,8 @@ export function prunedAfterRestore(
   return [...records].filter(([id, record]) => {
     if (record.noted === undefined || segmentFact(layout, id, record.createdAtMs ?? 0) !== 'pruned') return false;
     if (mayBeSwept && noteOf(notes, id, record.createdAtMs) === undefined) return false;
-    return continuity({ entry: 'deleted', note: noteFact(notes, id, record) }).answer === 'wentBack';
+    const note = noteFact(notes, id, record);
+    return continuity('lastRead', { segment: 'pruned', entry: 'deleted', note }).answer === 'wentBack';
   });
 }
 

@@ -95,7 +95,7 @@ export class SegmentTrace implements Wording {
   /** @internal Shows the facts of a step back, and the cursor from which the next run continues. */
   wentBack(facts: ContinuityFacts, rewound: CursorRecord): void {
     const { side, from, to } = rewound.stepBack ?? {};
-    const known = Object.entries(facts).map(([name, value]) => `${name}=${value}`);
+    const known = Object.entries(facts).flatMap(([name, value]) => (value === 'none' ? [] : `${name}=${value}`));
     this.addLine(`> check ${side} from=${positionText(from)} to=${positionText(to)} ${known.join(' ')}`);
     for (const line of verdictLines(facts, rewound)) this.addLine(line);
   }

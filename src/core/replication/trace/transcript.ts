@@ -42,8 +42,9 @@ export function recordText({ session, settled, drained, skipped, checkpoints }: 
   ].join(', ');
 }
 
+/** A transcript has only the facts that have shown a step back. */
 export function verdictLines(facts: ContinuityFacts, rewound: CursorRecord): readonly string[] {
-  const { answer, reason } = continuity(facts);
+  const { answer, reason } = continuity('lastRead', { segment: 'same', entry: 'none', note: 'none', ...facts });
   return [`${answer}: ${reason}`, `continue at ${recordText(rewound)}`];
 }
 

@@ -130,7 +130,7 @@ export class TwinEvidence {
     // If the position was read and the twin was not found, another entry is there.
     const entry = rangeAt(this.delivered, position) ? 'gone' : positionFact(source, position);
     const segment = entry === 'deleted' && publishTimeMs < source.createdAtMs ? 'replaced' : 'same';
-    const { answer } = continuity({ segment, entry });
+    const { answer } = continuity('position', { segment, entry });
     if (answer !== 'continues') return answer === 'wentBack' ? 'forgotten' : 'unproven';
     if (entry === 'deleted' && mayBeForgotten) return 'unproven';
     if (entry === 'deleted') return rangeAt(source.processed, position) ? 'processed' : 'doubted';

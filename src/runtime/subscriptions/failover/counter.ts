@@ -2,10 +2,15 @@
 
 import { countMessages, hasReached, type SourcePosition } from '../../../core/entry/index.js';
 import type { Layout } from '../../../core/layout/index.js';
-import { type Evidence, entryChecksum, layoutVerdict, type StoredEntry } from '../../../core/replication/index.js';
+import {
+  decided,
+  type Evidence,
+  entryChecksum,
+  layoutVerdict,
+  type StoredEntry,
+} from '../../../core/replication/index.js';
 import type { SegmentTallies, SegmentTally } from '../../../core/subscriptions/index.js';
 import type { SegmentReader, SubscriptionCluster } from '../../../ports/index.js';
-import { decided } from '../../step-backs/ask.js';
 import { layoutOf } from '../layout.js';
 import { entryOn } from '../stale-cursors.js';
 
@@ -111,7 +116,7 @@ export class MessageCounter {
           const { witness } = segment;
           segment.witness = segment.evidence;
           const entry = witness && (await entryOn(this.cluster, segmentId, witness, end, signal));
-          if (entry && decided({ entry }).answer !== 'continues') throw wentBack();
+          if (entry && decided('entry', { entry }).answer !== 'continues') throw wentBack();
         }
         segment.isComplete = state === 'sealed';
         if (segment.isComplete) await segment.reader.close();

@@ -100,7 +100,8 @@ async function attempt(
   { isConfirmed, hadConsumers }: Record<'isConfirmed' | 'hadConsumers', boolean>,
 ): Promise<SwitchResult> {
   const { topic, subscription, codecs, isDryRun = false, isForced = false, onWaiting, signal } = options;
-  const [source, destination] = [clusterOf(topic, options.from), clusterOf(topic, options.to)];
+  const source = clusterOf(topic, options.from);
+  const destination = clusterOf(topic, options.to);
   const before = await layoutOf(source);
   return withLock(source, subscription, (from) =>
     withLock(destination, subscription, async (to) => {

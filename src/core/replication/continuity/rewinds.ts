@@ -1,0 +1,164 @@
+/** Decides from which cursors replication starts again, if the source or the remote of a segment was restored. */
+import { hasReached } from '../../entry/index.js';
+import { coverTogether } from '../../ring/index.js';
+import type { CursorRecord } from '../cursor/cursor-record.js';
+import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';
+import {
+  afterRemoteWentBack,
+  afterSourceWentBack,
+  hasCopy,
+  replicatedUpTo,
+  stepBack,
+  withoutCheckpoints,
+  withStepBack,
+} from '../cursor/step-backs.js';
+import { type ContinuityFacts, decided, type FactsFor } from './decision.js';
+import type { FoundLastCopies, RewindFacts, RewindFindings, RewindNeed } from './rewind-facts.js';
+
+/** New cursor records by source segment. Empty if nothing has gone back. */
+export type Rewinds = ReadonlyMap<number, CursorRecord>;
+
+interface Decision {
+  readonly cursors: Rewinds;
+  /** If the cursor of the checked segment reports a new step back: the facts that have shown it. */
+  readonly shownBy?: ContinuityFacts;
+}
+
+type Result = Decision | RewindNeed;
+
+const UNCHANGED: Decision = { cursors: new Map() };
+
+/**
+ * Returns the cursors, or the finding that the caller must add before it asks again. The first situation that applies decides. Throws
+ * if a fact is `unknown`.
+ */
+export function rewinds(facts: RewindFacts, found: RewindFindings): Result {
+  const ofSource = restoredSource(facts, found);
+  if (ofSource !== undefined) return ofSource;
+  if (!facts.withRemote) return UNCHANGED;
+  const { copies } = found;
+  if (copies === undefined) return { needs: 'copies' };
+  return (
+    lostCopies(facts, copies, found) ??
+    lostPinnedCopies(facts, copies) ??
+    restoredSourceAndCursors(facts, copies, found) ??
+    lostParents(facts, copies, found)
+  );
+}
+
+export function isCopyLost(state: FactsFor<'position'>): boolean {
+  return decided('position', state).answer === 'wentBack';
+}
+
+/** Parents are sent before their children. So if the remote has kept the copies of a segment, it has those of its parents too. */
+export function vouchesForParents(states: readonly FactsFor<'position'>[]): boolean {
+  return !states.some(isCopyLost) && states.some(({ segment }) => segment === 'same');
+}
+
+function own({ segmentId }: RewindFacts, rewound: CursorRecord, shownBy?: ContinuityFacts): Decision {
+  return { cursors: new Map([[segmentId, rewound]]), ...(shownBy && { shownBy }) };
+}
+
+function restoredSource(facts: RewindFacts, found: RewindFindings): Result | undefined {
+  const { answer, when } = decided('lastRead', facts.source);
+  if (answer === 'wentBack') return when.entry ? forgottenEntries(facts, found) : forgottenSeal(facts);
+  return facts.source.entry === 'shifted' ? refilledRange(facts) : undefined;
+}
+
+/** The source lacks entries that were read. Its subscription has gone back with them, and shows where the old entries end. */
+function forgottenEntries(facts: RewindFacts, { subscription }: RewindFindings): Result {
+  if (subscription === undefined) return { needs: 'subscription' };
+  const { record, reached, acknowledged, hasPassedNew } = subscription;
+  const { nowMs, hasWindows } = facts;
+  const from = hasPassedNew ? undefined : replicatedUpTo(record, acknowledged, hasWindows);
+  return own(facts, afterSourceWentBack(record, stepBack('source', nowMs, from, reached), hasWindows), facts.source);
+}
+
+/** The backup has all entries of a drained segment, but not its seal. So the segment takes entries again. */
+function forgottenSeal(facts: RewindFacts): Decision {
+  const { storedBefore: stored, nowMs } = facts;
+  const step = stepBack('source', nowMs, stored.settled, stored.settled);
+  // While the segment was drained, the pin did not keep the entries at its checkpoints.
+  return own(facts, withStepBack({ ...withoutCheckpoints(stored), drained: false }, step), facts.source);
+}
+
+/** The cursor has passed a range as empty, and that no longer holds: a backup may have brought deleted entries back. */
+function refilledRange(facts: RewindFacts): Decision {
+  const { emptyUpTo: _, ...rest } = facts.stored;
+  // If those entries were sent before their deletion, the checkpoints may be after their copies.
+  return own(facts, withoutCheckpoints(rest));
+}
+
+/** The remote lacks a copy that it had confirmed. The entries after the last copy that it has are sent again. */
+function lostCopies(
+  facts: RewindFacts,
+  { record, states, atMs }: FoundLastCopies,
+  { complete }: RewindFindings,
+): Result | undefined {
+  const bySegment = new Map(
+    states.filter(({ state }) => isCopyLost(state)).map(({ copy, state }) => [copy.segmentId, state]),
+  );
+  const [shownBy] = bySegment.values();
+  if (shownBy === undefined) return undefined;
+  const lost = new Set(bySegment.keys());
+  if (complete === undefined) return { needs: 'complete', record, lost };
+  const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, complete.upTo, record.settled), lost);
+  return own(facts, withDeletedParents(facts, rewound) ?? rewound, shownBy);
+}
+
+/** A copy from after the last cursor write seems deleted, although the pin keeps it. The stored cursor is before it, and still right. */
+function lostPinnedCopies(facts: RewindFacts, { states, stored }: FoundLastCopies): Decision | undefined {
+  const pinned = states.filter(({ copy }) => 'position' in copy && !hasCopy(stored, copy));
+  const isLost = pinned.some(({ state }) => decided('pinnedCopy', { ...state, pin: 'keeps' }).answer === 'wentBack');
+  return isLost ? own(facts, stored) : undefined;
+}
+
+/** If the cursors were restored together with the source, the two agree. Only a dedup window still names a forgotten entry. */
+function restoredSourceAndCursors(
+  facts: RewindFacts,
+  { record }: FoundLastCopies,
+  { strangeWatermark }: RewindFindings,
+): Result | undefined {
+  if (!facts.withSource || !facts.hasWindows) return undefined;
+  if (strangeWatermark === undefined) return { needs: 'strangeWatermark', record };
+  if (strangeWatermark.position === undefined) return undefined;
+  const step = stepBack('source', facts.nowMs, record.settled, strangeWatermark.position);
+  return own(facts, afterSourceWentBack(record, step, true), { entry: 'gone' });
+}
+
+/** The segment has lost no copy. But if it has none yet, the remote may have lost those of its drained ancestors. */
+function lostParents(facts: RewindFacts, { record }: FoundLastCopies, { ancestors }: RewindFindings): Result {
+  if (ancestors !== undefined) {
+    // Only the owner of an ancestor can read it. So its cursor is only reopened here, and the owner's check moves it back.
+    const lost = ancestors.filter(({ states }) => states.some(isCopyLost));
+    return { cursors: new Map(lost.map((one) => [one.segmentId, { ...one.record, drained: false }])) };
+  }
+  const { lastCopies = [] } = record;
+  const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
+  // A read-back puts the last entry that it has seen into `lastCopies`, and any producer may have written that entry. So they prove
+  // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
+  if (lastCopies.length > 0 && (isResent || facts.isSent)) return UNCHANGED;
+  // The source can delete a parent after the step back was found, and before the parent is sent again.
+  const reported = isResent && !record.losses ? undefined : withDeletedParents(facts, record);
+  return reported === undefined ? { needs: 'ancestors' } : own(facts, reported);
+}
+
+/** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */
+function withDeletedParents(facts: RewindFacts, record: CursorRecord): CursorRecord | undefined {
+  const { stepBack: step, losses } = record;
+  if (step?.side !== 'remote') return undefined;
+  // If the remote has kept a copy of this segment, it has those of the parents, which were sent earlier.
+  const cursor = step.from === undefined ? 'behind' : 'current';
+  const gap = hasDeletedParent(facts) ? 'beginning' : 'nothing';
+  if (decided('deletedParents', { gap, cursor }).answer !== 'maybeLost') return undefined;
+  if (losses?.some(({ cause, atMs }) => cause === DELETED_PARENTS && atMs >= step.atMs)) return undefined;
+  const loss = { certainty: 'possible', atMs: Math.max(facts.nowMs, step.atMs), cause: DELETED_PARENTS } as const;
+  return { ...record, losses: withLoss(losses, loss) };
+}
+
+function hasDeletedParent({ sourceLayout, segmentId }: RewindFacts): boolean {
+  const segment = sourceLayout?.segments.get(segmentId);
+  if (segment === undefined || segment.createdAtEpoch === 0) return false;
+  const ranges = segment.parentIds.flatMap((id) => sourceLayout?.segments.get(id)?.range ?? []);
+  return !coverTogether(ranges, segment.range);
+}

@@ -1,0 +1,74 @@
+/**
+ * The source as the replicator sees it. A host may implement any of the optional members of `EntrySource`. Only this file asks which
+ * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
+ */
+import type { EntrySource } from '../ports/index.js';
+
+/** `EntrySource` describes each member. */
+type Has<Name extends keyof EntrySource> = { readonly [One in Name]-?: NonNullable<EntrySource[One]> };
+type MayHave<Name extends keyof EntrySource> = { readonly [One in Name & string]: EntrySource[One] };
+
+export interface Source
+  extends Has<'cluster' | 'identity' | 'prepare' | 'layouts' | 'release'>,
+    Has<'read' | 'lastPosition' | 'acknowledge' | 'acknowledged' | 'backlog'>,
+    MayHave<'segmentHash'> {
+  /** Several processes share the segments. Without it, this process replicates all of them. */
+  readonly claims: (Has<'claim'> & MayHave<'startAtEnd' | 'readAhead'>) | undefined;
+  /** The source can be restored, so each read and each acknowledgement is checked. Without it, its log is trusted. */
+  readonly history: Has<'holds'> | undefined;
+  /** Acknowledged entries can be read again, so a restored remote is healed. Without it, they count as deleted. */
+  readonly retention: (Has<'deletedUpTo'> & MayHave<'entryAt'>) | undefined;
+  /** Each cursor is also stored on the source, so a restore shows even after the entries are deleted. */
+  readonly notes: EntrySource['notes'];
+  /** A time to live or a quota can delete unacknowledged entries, so a cursor records when it had last caught up. */
+  readonly limits: Has<'discardRules'> | undefined;
+  /** For entries that a read never returns. A source can have either member without the other. */
+  readonly markers: MayHave<'hasOnlyMarkers' | 'watchMarkers'>;
+  /** Saves requests while a topic has little or no traffic. Without `whileIdle`, the backlog is always polled. */
+  readonly idleness: MayHave<'whileIdle'> &
+    Has<'waitsAfter' | 'emptyAtMs' | 'lastReadable' | 'hasBacklogRoom' | 'renewSubscription'>;
+}
+
+type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'>;
+
+export function withCapabilities(port: EntrySource): Source {
+  /** Looks the method up at each call, because a host may wrap it after it has created the replicator. */
+  function method<Name extends MethodName>(name: Name): EntrySource[Name] {
+    const call = (...args: unknown[]): unknown => Reflect.apply(port[name] as () => unknown, port, args);
+    return (port[name] ? call : undefined) as EntrySource[Name];
+  }
+  const claim = method('claim');
+  const holds = method('holds');
+  const deletedUpTo = method('deletedUpTo');
+  const discardRules = method('discardRules');
+  return {
+    cluster: port.cluster,
+    // A host may know the hash only when it has read a layout.
+    get segmentHash() {
+      return port.segmentHash;
+    },
+    identity: method('identity') ?? (async () => undefined),
+    prepare: method('prepare') ?? (async () => undefined),
+    layouts: method('layouts'),
+    release: method('release'),
+    read: method('read'),
+    lastPosition: method('lastPosition'),
+    acknowledge: method('acknowledge'),
+    acknowledged: method('acknowledged'),
+    backlog: method('backlog'),
+    claims: claim && { claim, startAtEnd: method('startAtEnd'), readAhead: method('readAhead') },
+    history: holds && { holds },
+    retention: deletedUpTo && { deletedUpTo, entryAt: method('entryAt') },
+    notes: port.notes,
+    limits: discardRules && { discardRules },
+    markers: { hasOnlyMarkers: method('hasOnlyMarkers'), watchMarkers: method('watchMarkers') },
+    idleness: {
+      whileIdle: method('whileIdle'),
+      waitsAfter: method('waitsAfter') ?? (async () => true),
+      emptyAtMs: method('emptyAtMs') ?? (() => undefined),
+      lastReadable: method('lastReadable') ?? (async () => undefined),
+      hasBacklogRoom: method('hasBacklogRoom') ?? (() => false),
+      renewSubscription: method('renewSubscription') ?? (async () => true),
+    },
+  };
+}

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import type { EntrySource } from '../../src/ports/index.js';
+import { withCapabilities } from '../../src/runtime/source.js';
+
+const CAPABILITIES = ['claims', 'history', 'retention', 'limits'] as const;
+
+it.each([
+  ['claim', ['claims']],
+  ['holds', ['history']],
+  ['deletedUpTo', ['retention']],
+  ['discardRules', ['limits']],
+  ['startAtEnd', []],
+])('a source whose only optional member is %s has the capabilities %j', (member, expected) => {
+  const source = withCapabilities({ [member]: async () => undefined } as unknown as EntrySource);
+  expect(CAPABILITIES.filter((name) => source[name] !== undefined)).toEqual(expected);
+});
+
+it('a source without optional members lets its topic sleep, and shares no cursor writes', async () => {
+  const { idleness } = withCapabilities({} as EntrySource);
+  expect(await idleness.waitsAfter(0, undefined)).toBe(true);
+  expect(await idleness.renewSubscription(0)).toBe(true);
+  expect(idleness.hasBacklogRoom(0)).toBe(false);
+});
+
+it('a host can implement its source as a class, and replace a method later', async () => {
+  class Port {
+    readonly #backlogs = [3, 4];
+    async backlog(segmentId: number) {
+      return this.#backlogs[segmentId];
+    }
+  }
+  const port = new Port();
+  const source = withCapabilities(port as unknown as EntrySource);
+  expect(await source.backlog(1)).toBe(4);
+  port.backlog = async () => 0;
+  expect(await source.backlog(1)).toBe(0);
+});
