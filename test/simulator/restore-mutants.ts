@@ -2,6 +2,7 @@
 import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
 const CHECK = 'runtime/step-backs/check.ts';
+const REWINDS = 'core/replication/continuity/rewinds.ts';
 const NEWER = 'runtime/step-backs/newer-entries.ts';
 const BACK_IN_TIME = 'runtime/back-in-time.test.ts';
 
@@ -34,7 +35,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: a drained segment is not read again when the source has forgotten its seal',
     file: CHECK,
-    from: 'mayReopen && !(await this.hasEnded(stored))',
+    from: 'mayReopen && !(await this.hasEnded(storedBefore))',
     to: 'false',
   }),
   withRestores('readBack', {
@@ -57,9 +58,9 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: the lost copies of a drained parent segment are not noticed',
-    file: CHECK,
-    from: 'if (all.some(isLost)) rewinds.set(segmentId, { ...record, drained: false });',
-    to: '',
+    file: REWINDS,
+    from: '({ states }) => states.some(isCopyLost)',
+    to: '() => false',
   }),
   withRestores('readBack', {
     what: 'restore: a cursor that has gone back with the remote skips to the subscription',
@@ -110,6 +111,20 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
 /** The simulator does not find these. */
 export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
+    what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
+    file: 'runtime/source.ts',
+    from: 'retention: deletedUpTo &&',
+    to: 'retention: undefined &&',
+    test: 'runtime/source.test.ts',
+  },
+  {
+    what: 'restore: a fact that was not fetched speaks for "continues"',
+    file: 'core/replication/continuity/decision.ts',
+    from: 'isOpen(name) || values',
+    to: 'values',
+    test: 'core/replication/continuity.test.ts',
+  },
+  {
     what: 'restore: a source that keeps no entry is not compared with its note',
     file: 'core/replication/continuity/facts.ts',
     from: "? 'same' : 'earlier'",
@@ -132,15 +147,15 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the lost copies of a pruned parent segment are not reported',
-    file: CHECK,
-    from: 'this.hasDeletedParent ?',
+    file: REWINDS,
+    from: 'hasDeletedParent(facts) ?',
     to: 'false ?',
     test: BACK_IN_TIME,
   },
   {
     what: 'restore: a parent segment that is pruned just after the step back is not reported',
-    file: CHECK,
-    from: 'this.withDeletedParents(record);',
+    file: REWINDS,
+    from: 'withDeletedParents(facts, record);',
     to: 'undefined;',
     test: BACK_IN_TIME,
   },

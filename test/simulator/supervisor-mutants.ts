@@ -290,7 +290,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'supervisor: sleep: a topic rests before its reader has judged the gap',
     file: 'runtime/segment/driver.ts',
-    from: 'this.context.source.waitsAfter?.(this.segment.segmentId, stored)',
+    from: 'this.context.source.idleness.waitsAfter(this.segment.segmentId, stored)',
     to: 'true',
     test: 'adapters/pulsar/ledgers.test.ts',
   },

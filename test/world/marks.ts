@@ -6,7 +6,7 @@ import type { SourceChange } from '../simulator/mutants.js';
 
 /** For each file in src, what has happened when a condition is true, and the condition. Its text is in the file exactly once. */
 const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'runtime/step-backs/check.ts': {
+  'core/replication/continuity/rewinds.ts': {
     'a source has gone back in time': 'when.entry',
   },
   'runtime/step-backs/watched-cursors.ts': {
