@@ -1,14 +1,8 @@
 import type { SourcePosition } from '../core/entry/index.js';
 import type { Layout } from '../core/layout/index.js';
-import type {
-  CursorRecord,
-  DiscardRule,
-  Evidence,
-  SourceGap,
-  SourceNotes,
-  StoredEntry,
-} from '../core/replication/index.js';
+import type { DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
 import type { SegmentHash } from '../core/ring/index.js';
+import type { NoteStore } from './private/note-store.js';
 
 /** The result of a read: entries in position order. */
 export interface EntryRead {
@@ -114,14 +108,7 @@ export interface EntrySource {
   /** @internal The last time at which a segment is known to have had no entry after a position, in milliseconds since the epoch. */
   emptyAtMs?(segmentId: number, after: SourcePosition | undefined): number | undefined;
   /** @internal The notes are stored on the source, and go back in time with it. */
-  readonly notes?:
-    | {
-        load(): Promise<SourceNotes>;
-        /** Returns the notes without a request. They are at least as new as the last `load`, or absent. */
-        known?(): SourceNotes;
-        write(segmentId: number, record: CursorRecord, before: CursorRecord, isShared?: boolean): Promise<void>;
-      }
-    | undefined;
+  readonly notes?: NoteStore | undefined;
   /** @internal True if the limits of both clusters leave room for the later acknowledgements of shared cursor writes. */
   hasBacklogRoom?(segmentId: number): boolean;
   /** @internal The last position that a reader can get now. Cheaper than `backlog`, but blind to entries after an open transaction. */

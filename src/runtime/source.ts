@@ -2,31 +2,47 @@
  * The source as the replicator sees it. A host may implement any of the optional members of `EntrySource`. Only this file asks which
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
  */
-import type { EntrySource } from '../ports/index.js';
+import type { SourcePosition } from '../core/entry/index.js';
+import type { EntrySource, NoteStore, StoredEntry } from '../ports/index.js';
 
-/** `EntrySource` describes each member. */
+// `EntrySource` describes each member. The published declarations lack its private ones, so their signatures are repeated here.
 type Has<Name extends keyof EntrySource> = { readonly [One in Name]-?: NonNullable<EntrySource[One]> };
 type MayHave<Name extends keyof EntrySource> = { readonly [One in Name & string]: EntrySource[One] };
 
 export interface Source
-  extends Has<'cluster' | 'identity' | 'prepare' | 'layouts' | 'release'>,
+  extends Has<'cluster' | 'identity' | 'layouts' | 'release'>,
     Has<'read' | 'lastPosition' | 'acknowledge' | 'acknowledged' | 'backlog'>,
     MayHave<'segmentHash'> {
   /** Several processes share the segments. Without it, this process replicates all of them. */
-  readonly claims: (Has<'claim'> & MayHave<'startAtEnd' | 'readAhead'>) | undefined;
+  readonly claims: Claims | undefined;
   /** The source can be restored, so each read and each acknowledgement is checked. Without it, its log is trusted. */
   readonly history: Has<'holds'> | undefined;
   /** Acknowledged entries can be read again, so a restored remote is healed. Without it, they count as deleted. */
-  readonly retention: (Has<'deletedUpTo'> & MayHave<'entryAt'>) | undefined;
+  readonly retention: Retention | undefined;
   /** Each cursor is also stored on the source, so a restore shows even after the entries are deleted. */
-  readonly notes: EntrySource['notes'];
+  readonly notes: NoteStore | undefined;
   /** A time to live or a quota can delete unacknowledged entries, so a cursor records when it had last caught up. */
   readonly limits: Has<'discardRules'> | undefined;
   /** For entries that a read never returns. A source can have either member without the other. */
   readonly markers: MayHave<'hasOnlyMarkers' | 'watchMarkers'>;
   /** Saves requests while a topic has little or no traffic. Without `whileIdle`, the backlog is always polled. */
-  readonly idleness: MayHave<'whileIdle'> &
-    Has<'waitsAfter' | 'emptyAtMs' | 'lastReadable' | 'hasBacklogRoom' | 'renewSubscription'>;
+  readonly idleness: Idleness;
+  prepare(): Promise<void>;
+}
+
+interface Claims extends Has<'claim'>, MayHave<'startAtEnd'> {
+  readonly readAhead: ((segmentId: number, after: SourcePosition | undefined) => void) | undefined;
+}
+
+interface Retention extends Has<'deletedUpTo'> {
+  readonly entryAt: ((segmentId: number, position: SourcePosition) => Promise<StoredEntry | undefined>) | undefined;
+}
+
+interface Idleness extends Has<'waitsAfter'>, MayHave<'whileIdle'> {
+  emptyAtMs(segmentId: number, after: SourcePosition | undefined): number | undefined;
+  lastReadable(segmentId: number): Promise<SourcePosition | undefined>;
+  hasBacklogRoom(segmentId: number): boolean;
+  renewSubscription(maxAgeMs: number): Promise<boolean>;
 }
 
 type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'>;

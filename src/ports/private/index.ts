@@ -9,5 +9,6 @@ export type * from './classic-topics.js';
 export type * from './cutover-group.js';
 export type * from './followed-topic.js';
 export type * from './move-positions.js';
+export type * from './note-store.js';
 export type * from './operations.js';
 export type * from './subscription-roles.js';
