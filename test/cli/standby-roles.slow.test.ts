@@ -386,6 +386,8 @@ story(
   async (stage) => {
     const { east, west } = stage;
     await stopWithBacklog(stage);
+    await west.look();
+    await wait(20);
     west.subscriptions[0]?.acknowledge(west.partitions[0]?.ledgers.last ?? 0, 'isthmus');
     west.connect();
     west.consume('m0');

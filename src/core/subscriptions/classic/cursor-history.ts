@@ -106,7 +106,9 @@ export class CursorHistory {
       return isComplete && entriesIn(now, now.acknowledged) <= MAX_FIRST_ENTRIES ? sinceLoad : undefined;
     }
     if (this.isReset(to)) return sinceLoad;
-    return { from: last.usage, spent: this.spent, readUpTo: last.readUpTo, isSinceLoad: false, ...end };
+    // A broker can keep the read position of a consumer that has left, but the next one gets the backlog from its start.
+    const readUpTo = last.usage.hasConsumers || !to.hasConsumers ? last.readUpTo : undefined;
+    return { from: last.usage, spent: this.spent, readUpTo, isSinceLoad: false, ...end };
   }
 
   /** A reset that goes unnoticed only makes the number of deliveries too low. */
