@@ -80,6 +80,15 @@ describe('verify', () => {
     }),
   );
 
+  it('does not take late packets for a dispatch rate that it may not read', () =>
+    onStage({ settings: { hasTokens: true } }, async (stage) => {
+      await stage.write('a', 6_000);
+      // One packet in 50 takes up to ten times as long.
+      for (const name of ['a', 'b']) stage.network.route('test', name).latencyMs = 40;
+      // At the lowest pace, the comparison needs two virtual minutes.
+      expect(await Promise.race([verified(stage), pass(45_000)])).toMatch(/equal: 6,000 messages compared/);
+    }));
+
   it('--rate holds the reads back, and must be a size', () =>
     onStage({}, async (stage) => {
       await stage.write('a', 100);

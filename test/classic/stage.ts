@@ -54,7 +54,7 @@ export class Stage {
 
   constructor(
     readonly brokers: Readonly<Record<string, Broker>>,
-    private readonly network: Network,
+    readonly network: Network,
     private readonly partitions: number,
   ) {}
 

@@ -25,6 +25,7 @@ const WINDOW_MS = 250;
 const MAX_WAIT_MS = 8_000;
 /** With an unknown limit, the rate grows with each prompt delivery, and falls if the broker holds one back. In messages a second. */
 const SEARCH = { first: 200, least: 50, most: 1e7, heldBackMs: 150, fall: 3, quickGrowth: 1.25, slowGrowth: 1.02 };
+const OVERTAKEN_MS = 50;
 
 export class ReadPace {
   private rate: Rate;
@@ -37,6 +38,11 @@ export class ReadPace {
 
   constructor(private readonly share: Rate | 'unknown') {
     this.rate = share === 'unknown' ? { messages: SEARCH.first, bytes: Number.POSITIVE_INFINITY } : share;
+  }
+
+  /** True if the limit is unknown, so that only the broker's deliveries can show it. */
+  get isSearching(): boolean {
+    return this.share === 'unknown';
   }
 
   /** How many entries the next request may ask for. */
@@ -54,11 +60,14 @@ export class ReadPace {
     this.freeAtMs = Math.min(nowMs + MAX_WAIT_MS, Math.max(this.freeAtMs, nowMs) + ms);
   }
 
-  /** Call this when a request is served, with the longest time that the broker has taken for one of its entries. */
-  served(longestMs: number): void {
-    if (this.share !== 'unknown') return;
+  /**
+   * Call this when a request is served, with the longest wait for one of its entries. `overtakenMs` is the longest time by which the
+   * broker's answer to a later question has come before an entry. A lost packet or a pause of either side delays both alike.
+   */
+  served(longestMs: number, overtakenMs: number): void {
+    if (!this.isSearching) return;
     this.promptMs = Math.min(this.promptMs, longestMs);
-    const isHeldBack = longestMs - this.promptMs >= SEARCH.heldBackMs;
+    const isHeldBack = longestMs - this.promptMs >= SEARCH.heldBackMs && overtakenMs >= OVERTAKEN_MS;
     if (isHeldBack) this.growth = SEARCH.slowGrowth;
     const wanted = this.rate.messages * (isHeldBack ? 1 / SEARCH.fall : this.growth);
     const messages = Math.min(SEARCH.most, Math.max(SEARCH.least, wanted));

@@ -56,7 +56,7 @@ export class CompactedReader {
       if (this.failure !== undefined) throw new Error(`reading the compacted view of ${topic}: ${this.failure}`);
       this.buffer.isAwaited = true;
       const permits =
-        flow && this.buffer.hasPermits ? 0 : this.buffer.grant(flow ? await flow.next(signal) : MAX_PERMITS);
+        flow && this.buffer.hasPermits ? 0 : this.buffer.grant(flow ? await flow.next(consumer, signal) : MAX_PERMITS);
       if (permits > 0) consumer.flow(permits);
       await this.changed.changedWithin(systemClock, POLL_MS, signal);
       // Let more entries arrive, because each read has its cost.

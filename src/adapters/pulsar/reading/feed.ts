@@ -227,7 +227,7 @@ export class Feed {
         continue;
       }
       if (reader.paced !== undefined && !reader.buffer.hasPermits) {
-        reader.flow(await reader.paced.next(signal));
+        reader.flow(await reader.paced.next(reader.consumer, signal));
         continue;
       }
       if (through !== undefined) {
