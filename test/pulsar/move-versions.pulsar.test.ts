@@ -139,7 +139,8 @@ it('a source with partitions on two brokers is moved, and is fenced again when o
         const owner = await ownerOf(partitions[0]);
         const other = ((await rest(from, 'GET', `brokers/${from.name}`)) as string[]).find((id) => id !== owner);
         await rest(from, 'PUT', `namespaces/${source.place.namespace}/${bundle}/unload?destinationBroker=${other}`);
-        return new Set(await Promise.all(partitions.map(ownerOf))).size === 2;
+        // A lookup fails if both brokers try to take the bundle.
+        return new Set(await Promise.all(partitions.map(ownerOf)).catch(() => [])).size === 2;
       });
       await cutOverAll(await startMoves(source, destination), 3);
       await from.brokers[0]?.stop();
