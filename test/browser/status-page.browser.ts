@@ -276,7 +276,7 @@ it.each([390, 1280])(
       'isthmus skip shop/eu/orders-777 2 --cluster eu-central --to us-west',
     );
     expect(await page.title()).toMatch(/^! entryHeld: shop\/eu\/orders-777 /);
-    expect((await rowsOf(page)).slice(0, 5)).toEqual([777, 900, 500, 300, 0].map((i) => `shop/eu/orders-${i}`));
+    expect(await rowsOf(page)).toEqual([777, 900, 500, 300].map((i) => `shop/eu/orders-${i}`));
     expect(complaints).toEqual([]);
   },
 );
@@ -287,7 +287,7 @@ it('the filter finds topics by name, state and code, and a link keeps it', async
     await page.getByRole('searchbox').fill(text);
     return (await rowsOf(page)).map((topic) => Number(topic.split('-')[1]));
   };
-  expect(await rowsOf(page)).toHaveLength(100);
+  expect(await page.locator('.rows').textContent()).toBe('4 of 1,000 topics. 996 more are up to date. Show more');
   await page.getByRole('button', { name: 'Show more' }).click();
   expect(await rowsOf(page)).toHaveLength(600);
   expect(await found('behind')).toEqual([777, 900, 500]);
@@ -301,6 +301,13 @@ it('the filter finds topics by name, state and code, and a link keeps it', async
   expect(await direction.locator('dl > div', { hasText: 'Verified' }).textContent()).toBe(
     'Verified up to07:59:3090,011 messages',
   );
+});
+
+it('many healthy topics are one line until the user asks for them', async () => {
+  const { page } = await shown(measured(Array.from({ length: 11 }, (_, i) => convergedTopic(`t${i}`))));
+  expect(await page.locator('#topics').textContent()).toBe('All 11 topics are up to date. Show more');
+  await page.getByRole('button', { name: 'Show more' }).click();
+  expect(await rowsOf(page)).toHaveLength(11);
 });
 
 it('a thousand problems of one code do not push a problem of another code off the first screen', async () => {
@@ -446,12 +453,7 @@ it('classic topics show what a failover would do, the worst first, and nothing a
     'Active',
     ...effects,
   ]);
-  expect((await page.locator('.row .state').allTextContents()).slice(0, 4)).toEqual([
-    'replicatorStalled',
-    'at risk',
-    'not checked',
-    'up to date',
-  ]);
+  expect(await page.locator('.row .state').allTextContents()).toEqual(['replicatorStalled', 'at risk', 'not checked']);
   await page.locator('[data-toggle="shop/eu/orders-7"]').click();
   const cells = page.getByRole('region', { name: 'what a failover would do' }).locator('td');
   expect(await cells.allTextContents()).toEqual(['billing', 'east → west', '~12,400', '1 min 35 s', '3', '0']);

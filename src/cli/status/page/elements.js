@@ -7,6 +7,8 @@ const MS_PER_TOPIC = 5;
 const HISTORY_MS = 15 * 60_000;
 const PROBLEMS_OF_CODE = 3;
 const ROWS = 100;
+// With more topics, the healthy ones share a line.
+const FEW_TOPICS = 10;
 
 // Creates an element. The security policy forbids style attributes, so `style` is set through the DOM.
 function el(name, attributes, ...children) {

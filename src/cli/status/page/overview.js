@@ -139,6 +139,8 @@ function trendCell({ topic }) {
   return el('div', { title: words }, picture);
 }
 
+const isNotable = ({ topic, line, problems, state }) => state !== 'upToDate' || problems.length > 0 || line?.move !== undefined || opened.get(topic);
+
 function topicTable(rows, totals) {
   const all = Math.max(rows.length, totals?.topics ?? 0);
   if (all === 0) return el('p', { class: 'card empty' }, 'No topic is replicated yet.');
@@ -147,15 +149,20 @@ function topicTable(rows, totals) {
     const text = [`topic://${topic}`, STATES[state][0], ...problems.flatMap(({ code, severity }) => [code, severity])].join(' ').toLowerCase();
     return words.every((word) => text.includes(word));
   });
-  const shown = found.slice(0, rowLimit);
+  const isShort = rows.length > FEW_TOPICS && filter.value === '' && rowLimit === ROWS;
+  const listed = isShort ? found.filter(isNotable) : found;
+  const shown = listed.slice(0, rowLimit);
+  // The sleeping topics outside of the page count too, unless the lag of one is unknown.
+  const healthy = isShort ? (totals?.unlisted.unknown ? rows.length : all) - listed.length : 0;
   const columns = COLUMNS.filter(({ applies }) => applies === undefined || rows.some(applies));
   return el('div', { class: 'card' },
-    el('table', { class: rows.some(isSynced) ? 'list many' : 'list', 'aria-label': 'topics' },
+    isShort && shown.length === 0 ? undefined : el('table', { class: rows.some(isSynced) ? 'list many' : 'list', 'aria-label': 'topics' },
       el('thead', {}, el('tr', {}, [{ name: 'Topic' }, ...columns].map(({ name, kind }) => el('th', { scope: 'col', class: kind }, name)))),
       shown.map((row) => topicBody(row, columns, opened.get(row.topic) ?? rows.length <= 4)),
     ),
     el('p', { class: 'rows' },
-      `${count(shown.length)} of ${plural(all, 'topic')}${found.length < all && !totals?.next ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
+      healthy === all ? undefined : `${count(shown.length)} of ${plural(all, 'topic')}${found.length < all && !totals?.next ? `; ${plural(found.length, 'matches', 'match')} the filter` : ''}. `,
+      healthy === 0 ? undefined : `${healthy === all ? `All ${count(all)} topics are` : plural(healthy, 'more is', 'more are')} up to date. `,
       shown.length < found.length || totals?.next ? el('button', { class: 'link', 'data-more': true }, 'Show more') : undefined,
     ),
   );
