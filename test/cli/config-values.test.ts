@@ -230,6 +230,7 @@ topics:
     ['a tab', CLEAN.replace('  west', '\twest'), /^3: the line is indented with a tab/],
     ['no-break spaces', CLEAN.replace('  t/', '\u00a0\u00a0t/'), /^5: the line is indented with a no-break space/],
     ['a no-break space after a key', CLEAN.replace('east: ', 'east:\u00a0'), /^2: a no-break space follows/],
+    ['a comment before compact JSON', '// mine\n{"clusters":{}}', /^1: a comment begins with #/],
     ['a comment of JavaScript', '// mine\n{\n"clusters": {}\n}', /^1: a comment begins with #/],
     ['a token', JWT, /^1: this is no configuration/],
     ['a client.conf', 'webServiceUrl=http://a/\nbrokerServiceUrl=pulsar://a/\n', /init --from-client-conf/],

@@ -68,7 +68,8 @@ export function readDocument(text: string, file: string): ConfigDocument {
   if (second !== undefined && faults.length === 0) {
     faults.push({ line: lineAt(second), text: 'a second document begins here; a configuration is one document' });
   }
-  const cause = pasteFault(source, faults.length > 0);
+  // YAML reads a foreign comment and the compact JSON after it as one text.
+  const cause = pasteFault(source, faults.length > 0 || isScalar(first?.contents));
   if (cause !== undefined || faults.length > 0) throw errorOf(file, cause === undefined ? faults : [cause]);
   const values = new Values(file, lineAt);
   const value = values.of(first?.contents);
