@@ -57,7 +57,9 @@ export async function runRepairStory(story: RepairStory): Promise<RepairVerdict>
     }
     await replicatedNamespace(clusters, namespace);
     for (const cluster of clusters) await rest(cluster, 'POST', `namespaces/${namespace}/deduplication`, true);
-    // A snapshot lacks the producers of copies, and hides what a load makes of the entries. So does one after 1,000 entries.
+    // Only the claim about the sequence id needs this. A broker deduplicates copies by their source position, under the name of the
+    // replicator. It learns the sequence id of their producer only at a load, from the entries after its last snapshot. So after a
+    // snapshot it answers -1, with or without a repair. It also takes one after 1,000 entries, so the story must stay below that.
     await rest(destination, 'POST', `namespaces/${namespace}/deduplicationSnapshotInterval`, 0);
     await rest(source, 'PUT', `persistent/${topic}/subscription/${subscription}`);
     // This gives the versions of the schema other numbers on the destination.

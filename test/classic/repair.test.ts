@@ -83,6 +83,16 @@ it('a dry run says what it would send and which subscriptions have processed it,
     expect([stage.topic('b').ledgers.entries, stage.broker('b').disk.schemas.size]).toEqual([[], 0]);
   }));
 
+it.each([true, false])('a dry run says whether it could read the time to live, with hidden policies: %s', (hasTokens) =>
+  onStage({ settings: { hasTokens } }, async (stage) => {
+    await stage.write('a', 1);
+    await stage.drop(2);
+    const [, text] = await said(stage, `${REPAIR} --dry-run`);
+    expect(text).toContain('would send 2 messages');
+    expect(String(text).includes('the time to live on b was not checked')).toBe(hasTokens);
+  }),
+);
+
 it('--json names each missing message with its id, key and time', () =>
   onStage({}, async (stage) => {
     const places = (await lose(stage, [batch(), stage.entry()])).map(({ position, publishedAtMs }) => ({

@@ -33,11 +33,13 @@ export function compareClassic(
 export function* repairLines(
   { operation, suggest }: Operator,
   { from, to }: { readonly from: string; readonly to: string },
-  { missing, lost = 0, repairable = 0, refused = [], acknowledged = [] }: RepairResult,
+  { missing, lost = 0, repairable = 0, refused = [], acknowledged = [], isTtlUnknown }: RepairResult,
 ): Iterable<string> {
   const { topic, last, repair } = operation;
   const place = [topic, '--cluster', from, '--to', to];
   if (repairable > 0) yield `would send ${plural(repairable, 'message')} again to ${to}`;
+  if (isTtlUnknown)
+    yield `the time to live on ${to} was not checked, because the role may not read it. If repaired messages are older, newer ones can expire with them`;
   for (const { reason, messages } of refused) yield `${plural(messages, 'message')} cannot be sent again: ${reason}`;
   for (const { subscription, messages } of acknowledged)
     yield `${subscription} has already acknowledged ${plural(messages, 'repaired message')} on ${from}. Its consumers on ${to} get them again, unless syncing or a switch acknowledges them first`;

@@ -11,7 +11,8 @@ export interface RepairFacts {
   /** The quota, the largest backlog and the time to live on the destination. A limit of 0 means none. */
   readonly quota: BacklogSize;
   readonly backlogBytes: number;
-  readonly ttlMs: number;
+  /** Undefined if the role may not read it. */
+  readonly ttlMs: number | undefined;
   /** For each subscription of an application that both clusters have: what it has acknowledged on the source. */
   readonly acknowledged: ReadonlyMap<string, PositionRanges>;
 }
@@ -41,7 +42,7 @@ export function whyNoRoom({ quota, backlogBytes }: RepairFacts, bytes: number): 
 }
 
 export function whyHarmful(entry: Entry, facts: RepairFacts, nowMs: number, codecs: Codecs): string | undefined {
-  const { isCompacted, ttlMs, quota } = facts;
+  const { isCompacted, ttlMs = 0, quota } = facts;
   const ageMs = nowMs - entry.metadata.publishTimeMs;
   // No look at the later values would be enough, because the replicator can bring one just before the old one is stored.
   if (isCompacted && mayHaveKey(entry, codecs))

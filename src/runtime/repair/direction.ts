@@ -30,6 +30,8 @@ export interface RepairResult extends VerifyResult {
   readonly lost?: number;
   /** The number of messages that a dry run would send. */
   readonly repairable?: number;
+  /** True if the role may not read the destination's time to live. */
+  readonly isTtlUnknown?: boolean;
   readonly refused?: readonly { readonly reason: string; readonly messages: number }[];
   /** The sent messages that a subscription had already acknowledged on the source. */
   readonly acknowledged?: readonly { readonly subscription: string; readonly messages: number }[];
@@ -103,6 +105,7 @@ export async function verifyAndRepair(
     lost,
     ...(ports && {
       ...(isDryRun && { repairable: counts.sent }),
+      ...([...partitions.values()].some((one) => one.isTtlUnknown) && { isTtlUnknown: true }),
       refused: Array.from(counts.refused, ([reason, messages]) => ({ reason, messages })),
       acknowledged: Array.from(counts.acknowledged, ([subscription, messages]) => ({ subscription, messages })),
     }),

@@ -56,6 +56,7 @@ export function addTo(counts: Map<string, number>, key: string, messages: number
 export class PartitionRepair {
   readonly missing = new MissingEntries();
   hasRefused = false;
+  isTtlUnknown = false;
   private readonly segment: Segment;
   private readonly readers: Readonly<Record<'source' | 'destination', TopicReader>>;
   private readonly sourceAfter: SegmentPlace;
@@ -95,6 +96,7 @@ export class PartitionRepair {
     });
     if (expected !== undefined) return expected;
     const facts = await ports.facts(this.segment);
+    this.isTtlUnknown = facts.ttlMs === undefined;
     const noRoom = whyNoRoom(facts, this.missing.bytes);
     if (noRoom !== undefined) return noRoom;
     // A partition in which everything is refused gets no barrier either.

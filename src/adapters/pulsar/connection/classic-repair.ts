@@ -39,7 +39,7 @@ export function classicRepairPorts(
   return {
     schemas: schemaTranslator({ client: from.client, topic: name }, { client: to.client, topic: anyPartition }),
     async facts(partition) {
-      const [here, there, statistics, threshold, ttlSeconds] = await Promise.all([
+      const [here, there, statistics, threshold = 0, ttlSeconds] = await Promise.all([
         read(from, partition, 'internalStats', parseCursors),
         read(to, partition, 'internalStats', parseCursors),
         read(to, partition, 'stats', (value) => value),
@@ -52,7 +52,7 @@ export function classicRepairPorts(
         isCompacted: threshold > 0 || [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION)),
         quota: await quotaOf(to.admin, name, statistics),
         backlogBytes: backlogIn(statistics).backlogSize,
-        ttlMs: ttlSeconds * 1_000,
+        ttlMs: ttlSeconds && ttlSeconds * 1_000,
         acknowledged: new Map([...here.acknowledged].filter(([cursor]) => isShared(cursor))),
       };
     },
@@ -78,15 +78,16 @@ export function classicRepairPorts(
   };
 }
 
-/** The value of the topic, the namespace or the brokers. 0 if none is set among those that the role may read. */
-async function appliedLimit(admin: PulsarAdmin, topic: string, name: string): Promise<number> {
+/** The value of the topic, the namespace or the brokers. 0 if none is set, and undefined if one may be hidden from the role. */
+async function appliedLimit(admin: PulsarAdmin, topic: string, name: string): Promise<number | undefined> {
   const policy = policyNamed(name);
   const own = await topicPolicies(admin, topic, [policy]);
   const inherited = await readNamespace(
     admin,
     namespaceOf(topic),
-    (policies, settings = {}) => policies?.[policy.key ?? name] ?? policy.ofBroker?.(settings),
+    (policies, settings) => policies?.[policy.key ?? name] ?? (settings && (policy.ofBroker?.(settings) ?? 0)),
   );
   const value = (own.type === 'unauthorized' ? undefined : resultOf(own).get(name)) ?? resultOf(inherited);
-  return Math.max(0, Number(value) || 0);
+  if (Number(value) > 0) return Number(value);
+  return value === undefined || own.type === 'unauthorized' ? undefined : 0;
 }
