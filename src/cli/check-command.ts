@@ -38,7 +38,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   // The plan of moves counts its topics itself.
   if (topics.length > 0 && (!isShort || notChecked.length > 0))
     print.log(
-      `checked ${(topics.length - notChecked.length).toLocaleString('en-US')} of ${plural(topics.length, 'topic')}`,
+      `checked ${(topics.length - notChecked.length).toLocaleString('en-US')} of ${plural(topics.length, 'topic')}${isReady && notChecked.length > 0 ? ' in full' : ''}`,
     );
   for (const text of isShort ? planLines(moves, findings) : moves.map(moveText)) print.log(text);
   const others = findings.filter((finding) => !isShort || !isInPlan(finding));

@@ -125,10 +125,22 @@ describe('check with only clusters', () => {
       expect(await checked(stage, {}, `check ${TOPIC}x`)).toMatchObject(outcome(1, /selects no classic topic/));
     }));
 
+  it('loads no local topic without a subscription, also if it may not read policies', () =>
+    onStage({ senders: [], settings: { hasTokens: true } }, async (stage) => {
+      const { name } = stage.topic('a');
+      stage.broker('b').deleteTopic(name);
+      stage.broker('a').unload(name);
+      expect((await checked(stage, {}, `check ${ALL}`)).findings.join()).toContain('Pulsar does not replicate it');
+      expect(stage.broker('a').loaded.has(name)).toBe(false);
+    }));
+
   it('says in its last line that a consumer may not read policies, and tries a reader instead', () =>
     onStage({ settings: { hasTokens: true } }, async (stage) => {
       const { code, said } = await stage.call(`check ${TOPIC}`);
       expect([code, said.at(-1)]).toEqual([0, expect.stringContaining('but policies were not checked')]);
+      expect(said[0]).toBe('checked 0 of 1 topic in full');
+      const [json = ''] = (await stage.call(`check ${TOPIC} --json`)).said;
+      expect(JSON.parse(json).notChecked).toEqual([TOPIC]);
       stage.broker('b').setRights(NAMESPACE, 'reader', ['produce']);
       expect(await checked(stage, {}, `check ${TOPIC}`)).toMatchObject(outcome(1, /not checked/, /refuse a reader/));
     }));

@@ -22,7 +22,9 @@ export interface CheckCoverage {
 export function coverageOfCheck(findings: readonly PlacedFinding[], topics: readonly string[]): CheckCoverage {
   const faults = findings.filter(isFault);
   const unread = faults.filter(({ code }) => UNREAD.includes(code));
-  const places = new Set(unread.map(({ place }) => place.topic ?? place.namespace));
+  // Hidden policies are no fault, because isthmus works without the permission to read them.
+  const incomplete = [...unread, ...findings.filter(({ code }) => code === 'notChecked')];
+  const places = new Set(incomplete.map(({ place }) => place.topic ?? place.namespace));
   const all: Coverage[] = [
     { type: 'checked', hasFault: faults.length > unread.length },
     ...unread.map(({ what: reason }) => ({ type: 'notChecked', reason }) as const),

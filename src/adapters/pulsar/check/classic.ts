@@ -88,8 +88,11 @@ async function readTopic(topic: string, clusters: readonly Sites[], settings: Cl
   if (hidden.length === 0 && !(isReplicated && isObserved(settings))) return { sites: policies, findings };
   const costs: PlacedFinding[][] = [];
   const sites = await onEach(async (one, i) => {
+    const { name: cluster, classicTopics } = one.connection;
+    const mayBeLocal = hidden.length > 0 && clusters.length === 1;
+    if (mayBeLocal && (await classicTopics.storedCursors(topic)) === 0) return { cluster };
     costs[i] = isObserved(settings) ? await costFindings(topic, one, settings) : [];
-    return { ...policies?.[i], cluster: one.connection.name, use: await one.use(topic) };
+    return { ...policies?.[i], cluster, use: await one.use(topic) };
   });
   return { sites, findings: [...findings, ...costs.flat()] };
 }
