@@ -1,14 +1,15 @@
 /** `switch` for the classic topics that Pulsar's own replicator copies. It needs neither `run` nor the state of isthmus. */
 import { storedRanges } from '../adapters/pulsar/admin/index.js';
 import { classicSettingsFor } from '../core/selection/index.js';
-import { hasConsumers } from '../core/subscriptions/index.js';
-import { RETRY, retry, sharedAbortController, systemClock } from '../platform/index.js';
+import { type ClassicSubscription, hasConsumers } from '../core/subscriptions/index.js';
+import { orUndefined, RETRY, retry, sharedAbortController, systemClock } from '../platform/index.js';
 import {
   classicNames,
   declareStandby,
   LACKS_POSITIONS,
   switchClassic as switchSubscription,
 } from '../runtime/index.js';
+import { isUnrelatedTopic } from '../runtime/operations/index.js';
 import type { Call } from './arguments.js';
 import type { Cluster } from './cluster.js';
 import { type Config, isPattern, matches, namespaceOf } from './config/index.js';
@@ -108,6 +109,11 @@ async function switchOne(
     report.add({ from: from.cluster, to: to.cluster, needsNoCommand: true });
     return 'unchanged';
   }
+  if (all === undefined || (namesPattern(call) && !hasRole(there))) {
+    // After a failure, the switch itself tries again and reports it.
+    const reason = await orUndefined(() => whyUnrelated(move, topic, subscription));
+    if (reason !== undefined) throw new NotApplicable(reason);
+  }
   if (all === undefined) return refuseAbsent(move, topic);
   const settings = await destination.admin.brokerConfiguration();
   const others = [...move.clusters.values()].filter((one) => one !== source && one !== destination);
@@ -192,12 +198,36 @@ export async function wrongNames({ source, destination }: ClassicMove): Promise<
     .map((name) => `the brokers of ${name} know only the clusters ${known.join(', ')}: give it its name in Pulsar`);
 }
 
-/** Throws for a topic that the destination lacks. It does not apply only if it belongs to other clusters of the configuration. */
-async function refuseAbsent({ source, destination, clusters }: ClassicMove, topic: string): Promise<never> {
-  const receivers = [...((await source.classicTopics.replication(topic))?.cursors.keys() ?? [])];
-  const isOther = (name: string) => clusters.has(name) && name !== source.name && name !== destination.name;
-  if (receivers.length > 0 && receivers.every(isOther))
-    throw new NotApplicable(`replicated only to ${receivers.sort().join(', ')}`);
+/** The clusters to which the source has a replicator. */
+async function receiversOf({ source }: ClassicMove, topic: string): Promise<readonly string[]> {
+  return [...((await source.classicTopics.replication(topic))?.cursors.keys() ?? [])].sort();
+}
+
+/** Says why a switch does not apply to a topic that is local, or belongs to other clusters of the configuration. */
+async function whyUnrelated(move: ClassicMove, topic: string, subscription: string): Promise<string | undefined> {
+  const { call, clusters, source, destination } = move;
+  const pair = new Map([source, destination].map(({ name, classicTopics }) => [name, classicTopics]));
+  const receivers = await receiversOf(move, topic);
+  if (receivers.some((name) => pair.has(name) || !clusters.has(name))) return undefined;
+  if (receivers.length === 0) {
+    if (!namesPattern(call) || isDeclared(move, topic, subscription)) return undefined;
+    if (hasRole((await source.followedTopic(topic).subscriptions())?.get(subscription))) return undefined;
+  }
+  const reading = { clock: systemClock, signal: sharedAbortController().signal };
+  if (!(await isUnrelatedTopic(pair, topic, reading))) return undefined;
+  return receivers.length > 0
+    ? `replicated only to ${receivers.join(', ')}`
+    : `not replicated by Pulsar, so consumers stay on ${source.name}`;
+}
+
+/** Syncing and a switch store roles only while Pulsar replicates the topic. */
+function hasRole(subscription: ClassicSubscription | undefined): boolean {
+  return [...(subscription?.values() ?? [])].some(({ role }) => role !== undefined);
+}
+
+async function refuseAbsent(move: ClassicMove, topic: string): Promise<never> {
+  const { source, destination } = move;
+  const receivers = await receiversOf(move, topic);
   const remedy = receivers.includes(destination.name) ? 'Create it there' : `${source.name} has no replicator to it`;
   throw new Error(
     `${destination.name} does not have the topic, so consumers would miss their whole backlog. ${remedy}`,

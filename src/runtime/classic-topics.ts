@@ -70,12 +70,20 @@ export async function findClassic(
   const having = new Map([...clusters].filter(([name]) => counts.has(name)));
   const policies = new Map<string, readonly string[]>();
   // A role that may only consume cannot read a policy.
+  const readPolicy = async (name: string, cluster: ClassicTopics) => {
+    const policy = await cluster.destinations(topic).catch((): readonly string[] => []);
+    if (policy.includes(name)) policies.set(name, policy);
+    return policy;
+  };
   for (const [name, cluster] of having.size === 1 ? having : []) {
-    const policy = await cluster.destinations(topic).catch(() => undefined);
-    if (policy?.includes(name)) policies.set(name, policy);
-    if (counts.get(name) === 0 && (policy ?? []).length <= 1) having.clear();
+    const policy = await readPolicy(name, cluster);
+    if (counts.get(name) === 0 && policy.length <= 1) having.clear();
   }
   const found = await replicationOf(having, topic);
+  for (const [name, cluster] of having.size > 1 ? having : []) {
+    const replicators = found.directions.filter(({ from }) => from === name).length;
+    if (found.facts.has(name) && replicators < clusters.size - 1) await readPolicy(name, cluster);
+  }
   return { ...found, policies, failures: new Map([...unread, ...found.failures]) };
 }
 
@@ -83,7 +91,7 @@ export async function findClassic(
 export function expectedOf(
   clusters: Iterable<string>,
   { facts, failures }: Pick<ReplicatedTopic, 'facts' | 'failures'>,
-  more?: (cluster: string) => Pick<TopicSigns & { type: 'present' }, 'policy' | 'origins'>,
+  more?: (cluster: string) => Pick<TopicSigns & { type: 'present' }, 'policy' | 'origins' | 'isActive'>,
 ): readonly ExpectedDirection[] {
   const names = [...clusters];
   const signsOf = (name: string): TopicSigns => {

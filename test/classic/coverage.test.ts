@@ -5,8 +5,9 @@ import type { Topic } from '../world/broker/topic.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from './stage.js';
 
 const ALL = `${NAMESPACE}/*`;
+const LOCAL = `${NAMESPACE}/local`;
 const WAY = '--from a --to b';
-const BOTH = { senders: ['a', 'b'] };
+const BOTH = { senders: ['a', 'b'], settings: { hasTopicPolicies: true } };
 
 async function expectCall(
   stage: Stage,
@@ -26,6 +27,21 @@ function create(stage: Stage, name: string, clusters = ['a', 'b']): Topic {
   return all[0] as Topic;
 }
 
+function keepLocal(stage: Stage): void {
+  for (const broker of Object.values(stage.brokers)) {
+    broker.disk.topicPolicies.set(LOCAL, { replication: [broker.name] });
+    broker.checkReplication();
+  }
+}
+
+/** Creates a topic with a message that no cluster replicates. */
+function createLocal(stage: Stage, clusters: string[]): Topic {
+  keepLocal(stage);
+  const topic = create(stage, 'local', clusters);
+  topic.append(stage.entry());
+  return topic;
+}
+
 describe('verify', () => {
   it.each([
     [['a', 'b'], ''],
@@ -42,11 +58,35 @@ describe('verify', () => {
     }),
   );
 
-  it('cannot tell if only a cluster without a replicator has messages', () =>
+  it('is green if only the destination of a one-way setup has messages, unless that is the active cluster', () =>
+    onStage({ senders: ['b'] }, async (stage) => {
+      const note = 'a has messages of its own, and no replicator to b';
+      const active = (cluster: string) => ({
+        classicTopics: { [ALL]: { subscriptions: ['billing'], active: cluster } },
+      });
+      await stage.write('a', 1);
+      await expectCall(stage, `verify ${TOPIC}`, 0, note);
+      for (const name of ['x', 'y', 'z']) create(stage, name);
+      await expectCall(stage, `verify ${ALL}`, 0, `${note}: ${TOPIC}`, active('b'));
+      await expectCall(stage, `verify ${ALL}`, 3, 'only the active cluster a has messages', active('a'));
+      await expectCall(stage, `verify ${TOPIC} --from a`, 3, 'not replicated by Pulsar from a');
+    }));
+
+  it('expects a direction that a policy lists, although it has neither a replicator nor a copy', () =>
     onStage({ senders: ['b'] }, async (stage) => {
       await stage.write('a', 1);
-      await expectCall(stage, `verify ${ALL}`, 3, 'only a has messages, and it has no replicator to b');
-      await expectCall(stage, `verify ${ALL} --from b`, 0, 'b stores no message');
+      stage.topic('a').replication.check = () => undefined;
+      stage.replicate('a', 'b');
+      await expectCall(stage, `verify ${ALL}`, 1, 'although its policy lists that cluster');
+    }));
+
+  it('leaves out a local topic of a pattern, but not one with an audit of its own', () =>
+    onStage(BOTH, async (stage) => {
+      createLocal(stage, ['a']);
+      await expectCall(stage, 'verify --all', 0, 'not replicated', { classicTopics: { [ALL]: { audit: true } } });
+      await expectCall(stage, 'verify --all', 3, 'not replicated', {
+        classicTopics: { [ALL]: {}, [LOCAL]: { audit: true } },
+      });
     }));
 
   it('is green for a one-way setup, and names the messages that stay on the destination', () =>
@@ -154,18 +194,50 @@ describe.each(['', ' --dry-run'])('switch%s', (flags) => {
     }),
   );
 
-  it('fails for a topic that the destination lacks, and for one without a replicator', () =>
-    onStage({ senders: [] }, async (stage) => {
-      create(stage, 'stopped');
-      await expectCall(
-        stage,
-        `switch ${ALL} billing ${WAY}${flags}`,
-        1,
-        'stopped: Pulsar does not replicate the topic',
-      );
+  const line = `switch ${ALL} billing ${WAY}${flags}`;
+
+  it('fails for a replicated topic that the destination lacks', () =>
+    onStage({}, async (stage) => {
+      stage.block();
       create(stage, 'refunds', ['a']);
-      await expectCall(stage, `switch ${ALL} billing ${WAY}${flags}`, 1, 'refunds: b does not have the topic');
+      await expectCall(stage, line, 1, 'refunds: b does not have the topic');
     }));
+
+  it('fails for a scalable topic that only the source has', () =>
+    onStage({ senders: [] }, async (stage) => {
+      const { controller, disk } = stage.broker('a');
+      const topic = `${NAMESPACE}/events`;
+      controller.create(topic, 1);
+      controller.subscribe(topic, disk.scalables.get(topic) ?? expect.unreachable(), 'billing', 'QUEUE');
+      const { code, said } = await stage.call(`${line} --json`, { topics: [ALL] });
+      expect([code, JSON.parse(said.at(-1) ?? '').items]).toMatchObject([1, [{ topic, outcome: 'failed' }]]);
+    }));
+
+  it.each([[['a']], [['a', 'b']]])('leaves out a local topic on %j, unless it is named or the only one', (clusters) =>
+    onStage(BOTH, async (stage) => {
+      createLocal(stage, clusters);
+      await expectCall(stage, line, 1, 'no subscription can continue on b');
+      create(stage, 'refunds');
+      await expectCall(stage, line, 0, `${LOCAL}: not replicated by Pulsar, so consumers stay on a`);
+      await expectCall(stage, line, 1, '1 failed', { classicTopics: { [LOCAL]: { subscriptions: ['billing'] } } });
+      await expectCall(stage, line.replace(ALL, LOCAL), 1, 'the topic');
+    }),
+  );
+
+  it.each<[string, (stage: Stage, topic: Topic) => unknown]>([
+    ['a copy', (stage, topic) => topic.append(stage.entry())],
+    ['an audit', (_, topic) => topic.subscribe('isthmus.audit.to-b', 'latest')],
+    ['a mirror', (stage) => stage.call(`switch ${LOCAL} billing --from b --to a`)],
+    ['a partition that cannot be read', (stage, { name }) => stage.broker('b').unreadable.add(name)],
+  ])('fails for a topic without a replicator that has %s', (_, leaveSign) =>
+    onStage(BOTH, async (stage) => {
+      create(stage, 'refunds');
+      await leaveSign(stage, create(stage, 'local'));
+      await pass();
+      keepLocal(stage);
+      await expectCall(stage, line, 1, '1 failed');
+    }),
+  );
 
   it.each(['a', 'b'])('fails while %s omits a partition from its statistics', (cluster) =>
     onStage({ partitions: 2 }, async (stage) => {
@@ -177,7 +249,8 @@ describe.each(['', ' --dry-run'])('switch%s', (flags) => {
 });
 
 it('the total of a dry run says that it lacks the figures of a failed subscription', () =>
-  onStage({ senders: [] }, async (stage) => {
+  onStage({}, async (stage) => {
+    stage.block();
     create(stage, 'refunds', ['a']);
     await expectCall(stage, `switch ${ALL} ${WAY} --dry-run`, 1, 'would miss 0 messages, and an unknown number more');
   }));

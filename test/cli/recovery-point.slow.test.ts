@@ -197,3 +197,32 @@ it('an audit of topics that Pulsar has never replicated is a problem, until it d
     await wait(30);
     expect([problemsOf(program), lagsOf(program)]).toEqual([[], ['east upToDate']]);
   }));
+
+it.for([{}, { active: 'east' }])(
+  'a local topic that both clusters have is no problem, with the settings %j',
+  (settings) =>
+    onStage({ east: { hasTopicPolicies: true }, west: { hasTopicPolicies: true } }, async ({ east, west, run }) => {
+      const outer = { producerName: 'app', sequenceId: 0, publishedAtMs: Date.now() };
+      for (const { broker } of [east, west]) {
+        broker.disk.topicPolicies.set('geo/shop/local', { replication: [broker.name] });
+        for (const topic of broker.createClassic('geo/shop/local', 0)) {
+          topic.subscribe('billing', 'earliest');
+          topic.append(readEntry(writeEntry(outer, [{ key: 'k', payload: 'local' }], false)));
+        }
+      }
+      const program = run({ audit: true, ...settings });
+      await wait(150);
+      expect([problemsOf(program), program.status().topics.map(({ topic }) => topic)]).toEqual([[], [TOPIC]]);
+    }),
+);
+
+it('a topic with a mirror does not count as local when its replicators have vanished without a copy', () =>
+  onStage({}, async ({ east, west, run }) => {
+    const earlier = run();
+    await wait(30);
+    await earlier.stop();
+    for (const site of [east, west]) replicateTo(site, [site.broker.name]);
+    const program = run();
+    await wait(120);
+    expect(problemsOf(program).join()).toMatch(/failoverAtRisk: .*does not replicate the topic/);
+  }));

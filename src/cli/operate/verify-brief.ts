@@ -24,9 +24,9 @@ export const VERIFY_BRIEF: BriefForm = {
         details: lines.filter(isDetail).map((line) => line.replace(`${job.topic}, `, '')),
       };
     }
-    if (outcome === 'unchanged') return { group: 'no messages to compare' };
+    const verdict = outcome === 'unchanged' ? 'no messages to compare' : EQUAL;
     const notes = results.flatMap(({ noReplicator }) => noReplicator ?? []);
-    return { group: notes.length > 0 ? `equal, but ${notes.join('; ')}` : EQUAL, weight: notes.length };
+    return { group: notes.length > 0 ? `${verdict}, but ${notes.join('; ')}` : verdict, weight: notes.length };
   },
   sumUp(group, results) {
     if (group !== EQUAL) return undefined;

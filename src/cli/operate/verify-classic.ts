@@ -70,11 +70,12 @@ function verifyTopic(
   isNamed: (pair: Pair) => boolean,
 ): ReturnType<Job['run']> {
   const { topic, repair, cluster, to } = operator.operation;
-  const { call, classicClusters: clusters } = operator.session;
+  const { call, config, classicClusters: clusters } = operator.session;
   const directions = found.directions.filter(isNamed).map((pair) => ({ topic, ...pair }));
   return withSpool(directions, async (spool) => {
     const verdicts = verifyClassicTopic({
       ...{ topic, clusters, found, isNamed },
+      active: classicSettingsFor(config.classicTopics ?? new Map(), topic)?.active,
       needsMessages: !namesPattern(call),
       reading: await verificationOf(operator),
       async compare(direction, senders, hasReplicator) {
@@ -92,6 +93,9 @@ function verifyTopic(
     const covered = coveredBy(all);
     if (covered.length > 0) return outcomeOf(covered);
     const way = `${cluster === undefined ? '' : ` from ${cluster}`}${to === undefined ? '' : ` to ${to}`}`;
+    const own = config.classicTopics?.get(topic);
+    if (way === '' && (own?.audit || own?.subscriptions?.length))
+      throw new Error('not replicated by Pulsar, although its entry under classicTopics needs that');
     throw new NotApplicable(`not replicated by Pulsar${way}`);
   });
 }

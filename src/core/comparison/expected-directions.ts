@@ -17,6 +17,8 @@ export type TopicSigns =
       readonly auditedFrom: readonly string[];
       /** The clusters of its replication policy, if that was read. */
       readonly policy?: readonly string[] | undefined;
+      /** True if the setting `active` names it. */
+      readonly isActive?: boolean;
       /** Where the messages that were read there have been published. */
       readonly origins?: readonly string[] | undefined;
     };
@@ -50,14 +52,17 @@ function stateOf(from: string, source: TopicSigns, to: string, destination: Topi
   if (destination === undefined) return notChecked(`the configuration has no cluster with the name ${to}`);
   if (source.cursors.includes(to)) return { type: 'replicated' };
   const there = destination.type === 'present' ? destination : undefined;
-  if (source.policy?.includes(to)) return stopped('policy', 'its policy lists that cluster');
+  // Under swapped names, the policy lists the source itself as `to`.
+  if (source.policy?.includes(to) && !source.cursors.includes(from))
+    return stopped('policy', 'its policy lists that cluster');
   if (source.auditedTo.includes(to) || there?.auditedFrom.includes(from))
     return stopped('audit', 'the audit has seen one');
   if (there?.origins?.includes(from)) return stopped('copies', `${to} has copies from it`);
   if (destination.type === 'unread') return notChecked(`${to} cannot be read: ${destination.reason}`);
-  // That is all that shows of a stopped direction once the destination has deleted its copies.
+  // That is all that shows of a stopped direction once the destination has deleted its copies. The destination of a one-way
+  // setup can look the same, so only the configuration tells them apart.
   const isOnlyWriter = source.origins?.includes(from) && !source.origins.includes(to) && there?.origins?.length === 0;
-  if (isOnlyWriter && there.cursors.includes(from))
-    return notChecked(`only ${from} has messages, and it has no replicator to ${to}`);
+  if (source.isActive && isOnlyWriter && there.cursors.includes(from))
+    return notChecked(`only the active cluster ${from} has messages, and it has no replicator to ${to}`);
   return { type: 'notApplicable', reason: `${from} does not replicate the topic to ${to}` };
 }

@@ -6,5 +6,6 @@ export { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic } 
 export { operationsOnPorts } from './on-ports.js';
 export { resetDirection } from './reset.js';
 export type * from './types.js';
+export { isUnrelatedTopic } from './unrelated-topic.js';
 export { type Verification, verifyReplicated, verifyStored } from './verify.js';
 export { coveredBy, type DirectionVerdict, verifyClassicTopic } from './verify-classic.js';

@@ -1,12 +1,11 @@
 /** Verifies a classic topic in each direction in which Pulsar replicates it, or should. */
-import { type Coverage, coverageOf, type ExpectedDirection, originOf } from '../../core/comparison/index.js';
-import { parseEntry, positionBefore } from '../../core/entry/index.js';
+import { type Coverage, coverageOf, type ExpectedDirection } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
-import type { ReplicatedTopics, StoredEntry } from '../../ports/index.js';
+import type { ReplicatedTopics } from '../../ports/index.js';
 import { type ClassicDirection, noMessageText } from '../audit/classic.js';
-import { TopicReader } from '../audit/reader.js';
 import type { VerifyResult } from '../audit/verify.js';
 import { expectedOf, type FoundClassic } from '../classic-topics.js';
+import { sampleOrigins } from './sample-origins.js';
 import { type Verification, withRate } from './verify.js';
 import { type KeyCounts, verifyCompacted } from './verify-compacted.js';
 
@@ -24,14 +23,13 @@ export interface ClassicVerification {
   readonly found: FoundClassic;
   /** True if a source that has deleted all its messages is in doubt. Otherwise it counts as empty. */
   readonly needsMessages: boolean;
+  /** The setting `active` of the topic. */
+  readonly active?: string | undefined;
   /** For the reads beside the comparisons. */
   readonly reading: Verification;
   isNamed(pair: Pair): boolean;
   compare(direction: ClassicDirection, senders: readonly string[], hasReplicator: boolean): Promise<VerifyResult>;
 }
-
-/** How many entries at each end of a partition are asked for their origin, if no comparison has read them all. */
-const SAMPLE_ENTRIES = 100;
 
 /** Leaves out a direction that does not apply, unless its source has messages that no replicator carries. Never rejects. */
 export async function* verifyClassicTopic(given: ClassicVerification): AsyncIterable<DirectionVerdict> {
@@ -39,7 +37,11 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
   const { clusters, found, isNamed, reading } = options;
   const origins = new Map<string, readonly string[]>();
   const failures = new Map(found.failures);
-  const signsOf = (name: string) => ({ policy: found.policies.get(name), origins: origins.get(name) });
+  const signsOf = (name: string) => ({
+    policy: found.policies.get(name),
+    origins: origins.get(name),
+    isActive: name === options.active,
+  });
   const names = [...clusters.keys()].sort((a, b) => a.localeCompare(b));
   const expected = () => expectedOf(names, { ...found, failures }, signsOf).filter(isNamed);
   const replicated = expected().filter(({ type }) => type === 'replicated');
@@ -54,7 +56,7 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
   );
   for (const [name, cluster] of clusters) {
     if (origins.has(name) || !unclear.some(({ from, to }) => name === from || name === to)) continue;
-    await sampleOrigins(name, cluster, options).then(
+    await sampleOrigins(name, cluster, options.topic, reading).then(
       (sampled) => origins.set(name, sampled),
       (error: unknown) => failures.set(name, messageOf(error)),
     );
@@ -149,35 +151,4 @@ function originsIn({ compared, notCompared }: VerifyResult, { from, to }: Pair):
     return reason === 'fromDestination' ? to : [];
   });
   return compared > 0 ? [from, ...others] : others;
-}
-
-async function sampleOrigins(
-  name: string,
-  cluster: ReplicatedTopics,
-  { topic, reading }: ClassicVerification,
-): Promise<readonly string[]> {
-  const facts = await cluster.replication(topic);
-  if (facts === undefined) return [];
-  const origins = new Set<string>();
-  const add = ({ bytes, position }: StoredEntry) => {
-    const origin = originOf(parseEntry(bytes), name, position);
-    if (origin !== undefined) origins.add(origin.cluster);
-  };
-  const reader = new TopicReader(cluster.audited(topic), reading);
-  await reader.each(facts.layout, async (partition) => {
-    const end = facts.ends.get(partition.segmentId);
-    if (end === undefined) return true;
-    const entryId = BigInt(Math.max(0, Number(end.entryId) + 1 - SAMPLE_ENTRIES));
-    const beforeLast = positionBefore({ ...end, entryId });
-    await reader.read(partition, beforeLast, end, add);
-    // Old ledgers can be in a slow tier, which a comparison of recent messages must not touch.
-    if (reading.sinceMs !== undefined) return true;
-    let left = SAMPLE_ENTRIES;
-    await reader.read(partition, undefined, beforeLast, (entry) => {
-      add(entry);
-      return --left > 0;
-    });
-    return true;
-  });
-  return [...origins];
 }

@@ -2,7 +2,7 @@
 import type { Condition, DirectionLag } from '../../core/health/index.js';
 import { sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
-import type { FollowedSubscription } from '../subscriptions/index.js';
+import type { ClassicFollower, FollowedSubscription } from '../subscriptions/index.js';
 import { Site, type WatchOptions } from './site.js';
 import { SourceWatch } from './source.js';
 
@@ -18,7 +18,7 @@ export class RecoveryWatch {
     clusters: Iterable<SupervisedCluster>,
     private readonly options: Omit<WatchOptions, 'signal'>,
   ) {
-    const own = { ...options, signal: this.stopping.signal };
+    const own = { ...options, follower: () => this.follower, signal: this.stopping.signal };
     const sites = [...clusters].flatMap((cluster) => {
       const topic = cluster.followedTopic?.(options.topic);
       return topic && cluster.classicTopics ? new Site(topic, cluster.classicTopics, own) : [];
@@ -58,11 +58,21 @@ export class RecoveryWatch {
 
   /** The lines of the follower, with what a failover would miss and skip. */
   lines(): readonly FollowedSubscription[] {
-    return (this.options.follower()?.lines() ?? []).map(({ isSkipping, ...line }) => {
+    return (this.follower?.lines() ?? []).map(({ isSkipping, ...line }) => {
       const effect = this.sources.get(line.from)?.effectOf(line.subscription, line.to);
       // The follower sees a skip some seconds before it is counted.
       return isSkipping && !effect?.skips && !effect?.misses ? line : { ...line, ...effect };
     });
+  }
+
+  /** A local topic has no failover, also if another cluster has one of its name. A stored role shows that it has been replicated. */
+  private get follower(): ClassicFollower | undefined {
+    const follower = this.options.follower();
+    if (follower === undefined || !this.isLocal) return follower;
+    const hasRole = ({ subscription }: FollowedSubscription) =>
+      follower.roles.views.some((view) => view.of(subscription).role !== undefined);
+    const lines = follower.lines();
+    return lines.length === 0 || lines.some(hasRole) ? follower : undefined;
   }
 
   private judge(): ReturnType<SourceWatch['judge']> {

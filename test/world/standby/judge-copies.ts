@@ -231,7 +231,6 @@ export class CopyJudge {
     const isAudited = partitionsOf(source, topic).some(({ subscriptions }) =>
       subscriptions.has(`isthmus.audit.to-${to}`),
     );
-    const looksReversed = this.world.mix.isOneWay && all.length === 0 && !hasCopy && there.length > 0;
     const isWhole = all.every(
       ({ entry, id }) => pending.has(id) || now.has(id) || entry.origin || entry.replicateTo?.includes(to) === false,
     );
@@ -239,11 +238,7 @@ export class CopyJudge {
       /** True if nothing on the clusters shows that a direction which is switched off has existed. */
       looksOneWay: this.world.isOff(from, to) && !hasCopy && !isAudited,
       /** True if the destination has one copy of each message that the source stores. */
-      isHealthy:
-        isWhole &&
-        mayLack.length + superfluous(ever).length === 0 &&
-        !looksReversed &&
-        !this.world.lacksPositions(from),
+      isHealthy: isWhole && mayLack.length + superfluous(ever).length === 0 && !this.world.lacksPositions(from),
       /** While a command runs, the destination can delete one of these copies, and then the source its original. */
       copied: all.flatMap(({ id, entry }) => (now.has(id) && !entry.origin ? id : [])),
       hasCopyOf: (id: string) => now.has(id),
