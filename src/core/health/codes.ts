@@ -44,8 +44,9 @@ export const PROBLEM_KINDS = Object.freeze({
    * The continuous audit has found messages that are missing, duplicated, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones. For a topic that
    * Pulsar replicates itself, the source keeps them until then, or until `isthmus accept-loss TOPIC` gives them up.
+   * That command also closes the report of its duplicates, which are usual after the crash of a source's broker.
    */
-  copiesDiffer: critical('compare the clusters, and send the missing messages again'),
+  copiesDiffer: critical('a repair sends missing messages, and removes no duplicate. First compare the clusters'),
   /**
    * A later version of isthmus has written a record or a status that this process cannot read. Only the direction of that record
    * stops.
