@@ -5,10 +5,13 @@
  */
 import { parseArgs } from 'node:util';
 import { ALL_MUTANTS } from '../test/simulator/mutants.js';
-import { caughtByTest, firstCaught, timesFound } from '../test/simulator/mutated.js';
+import { firstCaught, timesFound } from '../test/simulator/mutated.js';
+import { isTestOf, startTestRunner } from '../test/simulator/mutated-tests.js';
 
 const { positionals } = parseArgs({ allowPositionals: true });
 const chosen = ALL_MUTANTS.filter(({ what, file }) => positionals.every((text) => `${what} ${file}`.includes(text)));
+const runner = await startTestRunner();
+const baseline = await runner.run(chosen.filter((mutant) => 'test' in mutant));
 let caught = 0;
 
 for (const mutant of chosen) {
@@ -17,11 +20,18 @@ for (const mutant of chosen) {
     continue;
   }
   if ('test' in mutant) {
-    const title = await caughtByTest(mutant);
-    if (title === undefined) complain(mutant.what, `${mutant.test} must pass without this mutant, and fail with it`);
+    const own = baseline.filter((result) => isTestOf(mutant, result));
+    const broken = own.find(({ error }) => error !== undefined);
+    if (own.length === 0) complain(mutant.what, `no test of ${mutant.test} has run`);
+    else if (broken) complain(mutant.what, `"${broken.title}" fails without this mutant too: ${broken.error}`);
     else {
-      caught++;
-      console.log(`${'test'.padEnd(28)} ${mutant.what}\n${''.padEnd(30)} ${mutant.test}: ${title}`);
+      const failed = (await runner.run([mutant], mutant)).find(({ error }) => error !== undefined);
+      if (failed === undefined) complain(mutant.what, `no test of ${mutant.test} fails`);
+      else {
+        caught++;
+        console.log(`${'test'.padEnd(28)} ${mutant.what}\n${''.padEnd(30)} ${mutant.test}: ${failed.title}`);
+        console.log(`${''.padEnd(30)} ${failed.error}`);
+      }
     }
     continue;
   }
@@ -39,6 +49,7 @@ for (const mutant of chosen) {
     );
   }
 }
+await runner.close();
 console.log(`${caught} of ${chosen.length} mutants are caught`);
 // Overwrite the exit code, because Vitest sets it to 1 when a test catches a mutant.
 process.exitCode = caught > 0 && caught === chosen.length ? 0 : 1;

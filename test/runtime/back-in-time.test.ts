@@ -2,12 +2,13 @@
 import {
   type CursorStore,
   createLayout,
+  createLayoutController,
   createReplicator,
   defaultCodecs,
   type EntrySource,
   type Replicator,
 } from 'isthmus';
-import { MemoryTopic } from 'isthmus/adapters/memory';
+import { MemoryPeers, MemoryTopic } from 'isthmus/adapters/memory';
 import {
   encodeMessage,
   hashKey,
@@ -478,4 +479,48 @@ it('an acknowledgement that fails after a drained segment has no backlog any mor
   await pass(10_000);
   expect(calls).toBeGreaterThan(1);
   expect(replicator.status().segments.flatMap(({ failure }) => failure ?? [])).toEqual([]);
+});
+
+it('a segment waits for its grandparent, whose cursor a restore has removed', async () => {
+  const made = world('readBack', 'b');
+  made.write(0, 3);
+  made.split();
+  const parentId = made.split();
+  made.write(3, 3);
+  const parent = { session: 1, createdAtMs: made.clock.now(), drained: true, skipped: [], checkpoints: new Map() };
+  await made.cursors.write(new Map([[parentId, parent]]));
+  made.start({
+    async claim(segmentId, signal) {
+      if (segmentId === 0) await made.clock.sleep(20_000, signal);
+      return { ending: new Promise(() => undefined), release: async () => undefined };
+    },
+  });
+  await made.pass(90_000);
+  expect(made.copies()).toEqual(numbers(0, 6));
+});
+
+it('a layout controller follows a restore that its leader outlasts', async () => {
+  const { a, clock, split, pass } = world('readBack', 'b');
+  const restore = a.backUp();
+  split();
+  const controller = createLayoutController(
+    { host: a.layoutHost(), channel: new MemoryPeers().channel('a'), clock },
+    { cluster: 'a', topic: 't', members: ['a', 'b'], caps: { maxSegments: 64, maxEntryBucketsPerSegment: 64 } },
+  );
+  onTestFinished(() => void controller.stop());
+  await Promise.all([controller.start(), pass(1_000)]);
+  expect(controller.status()?.epoch).toBe(1);
+  restore();
+  await pass(1_000);
+  expect(controller.status()?.epoch).toBe(0);
+});
+
+it('a restored destination that has deleted its copies gets only what its restored cursor lacks', async () => {
+  const made = world('readBack', 'b');
+  made.start();
+  (await made.prepare(made.b))();
+  made.b.trim(0, made.b.entries(0).at(-1)?.position ?? expect.unreachable(), { force: true });
+  made.write(70, 5);
+  await made.pass(90_000);
+  expect(made.copies()).toEqual(numbers(20, 55));
 });

@@ -25,17 +25,25 @@ function keeperOf(own: readonly number[]) {
     offer: async () => void calls.push('offer'),
     release: async (isUnused: () => Promise<boolean>) => (await isUnused()) && calls.push('delete') > 0,
   };
+  const stopping = new AbortController();
+  // The remote never answers when an update of the pin asks for its ends.
+  const searches = { followEnds: () => new Promise(() => undefined) };
   void keepPin(pin as never, DELAY_MS, {
-    ...{ clock, records, signal: new AbortController().signal, pacing: new Pacing(clock, () => false) },
+    ...{ clock, records, signal: stopping.signal, pacing: new Pacing(clock, () => false) },
     ...{ cursors: { load: async () => records }, sourceLayout: () => layout, isMove: false },
-    drivers: new Map(own.map((id) => [id, { isDrained: false }])),
-  } as never);
+    drivers: new Map(own.map((id) => [id, { isDrained: false, searches }])),
+  } as never).catch((error: unknown) => expect(error).toBe(stopping.signal.reason));
   const wait = async () => {
     clock.advance(DELAY_MS);
     await new Promise(setImmediate);
     return calls.splice(0);
   };
-  return { wait, use: (id: number) => records.set(id, { ...quiet, readBack: 'checkpoints' }) };
+  const stop = async () => {
+    for (const id of own) records.set(id, quiet);
+    stopping.abort();
+    await new Promise(setImmediate);
+  };
+  return { wait, use: (id: number) => records.set(id, { ...quiet, readBack: 'checkpoints' }), stop };
 }
 
 it('a process that has all segments deletes the pin at once', async () => {
@@ -52,4 +60,12 @@ it('the pin stays if the other process stores a checkpoint in between', async ()
   expect(await wait()).toEqual(['offer']);
   use(1);
   expect(await wait()).toEqual([]);
+});
+
+it('a stop deletes the pin, although an update of the pin has no answer', async () => {
+  const { wait, use, stop } = keeperOf([0, 1]);
+  use(0);
+  expect(await wait()).toEqual([]);
+  await stop();
+  expect(await wait()).toContain('delete');
 });

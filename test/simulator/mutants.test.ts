@@ -1,14 +1,8 @@
-/** The tests that quote lines of the source. They run with all mutants, in `npm run test:long mutants`. */
+/** Tests of the mutants themselves. They run with all mutants, in `npm run test:long mutants`. */
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { ALL_MUTANTS } from './mutants.js';
-import { buildSimulator, timesFound } from './mutated.js';
-
-it('the source text that a mutant replaces occurs exactly once in its file', () => {
-  expect(new Set(ALL_MUTANTS.map(({ what }) => what)).size).toBe(ALL_MUTANTS.length);
-  const outdated = ALL_MUTANTS.filter((mutant) => timesFound(mutant) !== 1);
-  expect(outdated.map((mutant) => `${mutant.what}: ${timesFound(mutant)} times in ${mutant.file}`)).toEqual([]);
-});
+import { buildSimulator } from './mutated.js';
 
 it('every part of src/runtime has a mutant', () => {
   const names = readdirSync(new URL('../../src/runtime', import.meta.url));

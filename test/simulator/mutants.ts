@@ -8,6 +8,7 @@ import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
+import { MENDED_MUTANTS } from './mended-mutants.js';
 import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
 import { POSITION_MUTANTS } from './position-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
@@ -29,6 +30,8 @@ export interface SourceChange {
 export interface TestedMutant extends SourceChange {
   /** The test file that must fail, relative to test. */
   readonly test: string;
+  /** A part of the title of the tests to run. Default: the whole file runs. */
+  readonly title?: string;
 }
 
 export interface Mutant extends SourceChange {
@@ -849,6 +852,7 @@ export const ALL_MUTANTS = [
   ...ADAPTER_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
+  ...MENDED_MUTANTS,
   {
     what: 'cut-over: a subscription that is created meanwhile is left behind',
     file: 'runtime/cutover/cutover.ts',

@@ -1,12 +1,11 @@
-/** Runs the simulator or a test file with one change in the sources. */
+/** Runs the simulator with one change in the sources. */
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { SimulationFailure } from 'isthmus/simulator';
 import { build, type Plugin, type Rolldown } from 'vite';
-import config from '../../vitest.config.js';
-import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
+import type { Mutant, SourceChange } from './mutants.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -34,36 +33,6 @@ export async function firstCaught(
   const { simulate } = await (isInjected ? buildSimulator(mutant) : unchanged<Simulator>('src/simulator/index.ts'));
   const { failure } = await simulate({ ...mutant.options, seeds, shrinks: false });
   return failure;
-}
-
-/** The test files that were seen to pass without a mutant. */
-const passing = new Set<string>();
-
-/** Returns the title of the first test that an injected bug breaks; undefined if none fails, or if tests already fail. */
-export async function caughtByTest(mutant: TestedMutant): Promise<string | undefined> {
-  if (!passing.has(mutant.test) && (await firstFailedTest(mutant.test, [])) !== undefined) return undefined;
-  passing.add(mutant.test);
-  return firstFailedTest(mutant.test, [changing(mutant)]);
-}
-
-async function firstFailedTest(test: string, plugins: Plugin[]): Promise<string | undefined> {
-  const { startVitest } = await import('vitest/node');
-  const options = {
-    root,
-    watch: false,
-    // The projects of the configuration would not get the plugin.
-    config: false as const,
-    setupFiles: ['test/support/fixed-seed.ts'],
-    testTimeout: 120_000,
-    bail: 1,
-    maxWorkers: 1,
-    reporters: [{}],
-  };
-  const vitest = await startVitest('test', [join(root, 'test', test)], options, {
-    plugins,
-    resolve: config.resolve ?? {},
-  });
-  return vitest.state.getTestModules().flatMap(({ children }) => [...children.allTests('failed')])[0]?.name;
 }
 
 function changing({ file, from, to }: Omit<SourceChange, 'what'>): Plugin {

@@ -563,6 +563,16 @@ describe('a source with notes', () => {
     expect(await outcomeOf(story)).toEqual({ copies: 6, reports: [cause], wentBack: false });
   });
 
+  it('deleted entries are not taken for markers if a restored cursor has no position', async () => {
+    const world = new World(true);
+    world.remote = world.destination.remote('a', { dedup: 'readBack' });
+    await world.play(
+      'refuseReaders start stop backUp serveReaders start write roll marker stop restoreDestination start',
+    );
+    expect([world.copies, world.losses.map(gradeOf)]).toEqual([0, [RESTORED_REMOTE]]);
+    await world.play('stop');
+  });
+
   it('a destination that is restored to before the first copy is reported', async () => {
     const outcome = await outcomeOf('backUp write stop roll write restoreDestination');
     expect(outcome).toEqual({ copies: 3, reports: [RESTORED_REMOTE], wentBack: false });

@@ -662,3 +662,12 @@ it('the destination for a replicator cannot be created with invalid options', ()
     );
   }
 });
+
+it('a released pin is deleted again after a lost connection, because a restore can bring it back', async () => {
+  const { remote, calls, client } = stage({}, ONE_SEGMENT);
+  for (const lost of [0, 0, 1]) {
+    Object.assign(client, { lostConnections: () => lost });
+    await remote.pin.release?.(async () => true);
+  }
+  expect(calls).toEqual(['remove isthmus.pin.a', 'remove isthmus.pin.a']);
+});

@@ -9,10 +9,10 @@ import {
   type PulsarSourceOptions,
   pulsarSource,
 } from '../../../src/adapters/pulsar/source/index.js';
-import type { Members } from '../../../src/adapters/pulsar/state/index.js';
+import { type Members, StateTopic } from '../../../src/adapters/pulsar/state/index.js';
 import type { TopicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
 import { joinBuffers } from '../../../src/core/entry/index.js';
-import { Notifier } from '../../../src/platform/index.js';
+import { Notifier, systemClock } from '../../../src/platform/index.js';
 import type { Clock } from '../../../src/ports/index.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { until } from '../../support/until.js';
@@ -747,3 +747,64 @@ class FakeMembers implements Members {
     for (const listener of this.listeners) listener();
   }
 }
+
+describe('the first lock of a segment', () => {
+  it('asks whether the segment is sealed and empty, although the watch still calls it active', async () => {
+    const topic = new Topic();
+    const asked: number[] = [];
+    const source = topic.source({ clock: new HandClock() }, { isSealedEmpty: async (id) => asked.push(id) > 0 });
+    for await (const _ of source.layouts(signal)) break;
+    topic.split(0);
+    for (const segmentId of [0, 1]) await source.acknowledged(segmentId);
+    expect(asked).toEqual([0]);
+  });
+
+  it('finds that the subscription was deleted while the process hung', async () => {
+    const topic = new Topic(1);
+    topic.broker.subscribe(topic.topic(0), SUBSCRIPTION);
+    const clock = new HandClock();
+    const source = topic.source({ clock });
+    for await (const _ of source.layouts(signal)) break;
+    topic.broker.unsubscribe(topic.topic(0), SUBSCRIPTION);
+    clock.advance(10_000);
+    await source.acknowledged(0);
+    expect(await source.discardRules?.()).toMatchObject([{ cause: 'the subscription isthmus.b was deleted' }]);
+  });
+});
+
+it.each([
+  ['is a cause for a loss', 'billing', 1],
+  ['is no cause for a loss if an unfinished reset has kept the entries', `${SUBSCRIPTION}.starting`, 0],
+])('a missing subscription %s', async (_, other, causes) => {
+  const topic = new Topic(1);
+  const place = { client: topic.broker.client(), topic: 'persistent://public/isthmus/state', clock: systemClock };
+  topic.broker.create(place.topic);
+  const state = new StateTopic(place);
+  const notes = state.notes({ topic: 'x', remote: 'a>b' });
+  await notes.write({ segmentId: 0, session: 1, createdAtMs: 1, last: { ledgerId: 1n, entryId: 0n } });
+  topic.broker.subscribe(topic.topic(0), other);
+  const source = topic.source({ notes });
+  for await (const _ of source.layouts(signal)) break;
+  expect(await source.discardRules?.()).toHaveLength(causes);
+  await state.close();
+});
+
+it('the last marker of a sealed segment is acknowledged after an earlier entry was read again', async () => {
+  const topic = new Topic(1);
+  topic.append(0, 3);
+  const source = topic.source({ clock: new HandClock() });
+  for (const position of await readTo(source, 0, 3)) await source.acknowledge(0, position);
+  await source.read(0, undefined, { ...PLENTY, maxEntries: 1 });
+  topic.append(0, 1, 1_000);
+  topic.split(0);
+  for (let polls = 0; polls < 5; polls++) await source.backlog(0);
+  expect(topic.backlog(0)).toBe(0);
+});
+
+it('a start leaves the temporary subscription while a reset is connected to it', async () => {
+  const topic = new Topic(1);
+  const mark = `${SUBSCRIPTION}.starting`;
+  topic.broker.subscribe(topic.topic(0), mark);
+  for await (const _ of topic.source({}, { hasConsumers: async (name) => name === mark }).layouts(signal)) break;
+  expect(topic.deleted).toEqual([]);
+});

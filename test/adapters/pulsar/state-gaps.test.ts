@@ -74,3 +74,21 @@ it('a process can read a state topic whose log itself has gaps', () =>
     topic.stored.ledgers = topic.stored.ledgers.filter((_, index) => index !== 1 && index !== 3);
     expect(await connect('slow').loadMove(STORE, 'cutover')).toMatchObject({ stage: 'e' });
   }));
+
+it('a read succeeds although a compaction ends its session just after the opening', () =>
+  onModel(async (broker) => {
+    create(broker);
+    const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
+    const subscribe = client.subscribe.bind(client);
+    // Only the first reader gets a record after a gap, in the same turn as the mark that completes the opening.
+    client.subscribe = (options, events) => {
+      client.subscribe = subscribe;
+      const onEntry: typeof events.onEntry = (entry) => {
+        events.onEntry(entry);
+        events.onEntry({ ...entry, entryId: entry.entryId + 2n });
+      };
+      return subscribe(options, { ...events, onEntry });
+    };
+    const state = new StateTopic({ client, topic: TOPIC, clock: systemClock });
+    await expect(state.loadMove(STORE, 'cutover')).resolves.toBeUndefined();
+  }));

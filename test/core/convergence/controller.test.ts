@@ -700,3 +700,10 @@ describe('layout changes in several steps (C22 operation plans)', () => {
     expect(told).toEqual(['perform rebucket 1 to 12', 'push b 0/12 equal-width']);
   });
 });
+
+it('a reloaded layout replaces another one with the same epoch, as a restore can bring it', () => {
+  const bench = met('0/1');
+  const restored = { ...createLayout({ segments: 2, nowMs: START_MS }), epoch: bench.state.layout.epoch };
+  bench.send({ type: 'layout', layout: restored, reloaded: true });
+  expect(bench.state.layout).toBe(restored);
+});
