@@ -131,6 +131,9 @@ export class World {
         this.report(judgeStep(name, step));
         this.trigger(name, step);
       },
+      onSealing: (segment, sinceMs) => {
+        if (mix.directions.some(([from]) => from === name)) this.producer(name).finishWrites(segment, sinceMs);
+      },
       onExpired(topic, subscription) {
         record.addCause({ kind: 'drop', cluster: name, topic: partsOf(topic).topic, isExpiry: true });
         if (subscription === BILLING) expired.add(topic);

@@ -1,5 +1,6 @@
 /** The application that produces on one cluster. It writes into the broker directly, so each message is stored exactly once. */
 import type { Broker } from '../broker/broker.js';
+import { partsOf } from '../broker/disk.js';
 import { type Outer, type Outgoing, PADDING, readEntry, writeEntry } from '../broker/entries.js';
 import { registerSchema } from '../broker/schemas.js';
 import type { Topic } from '../broker/topic.js';
@@ -58,6 +59,16 @@ export class Producer {
     }
   }
 
+  /** Stores up to two entries that were sent just before a seal began. */
+  finishWrites(target: Topic, sentAtMs: number): void {
+    const { topic } = partsOf(target.name);
+    if (this.brokerOf(topic) !== target.broker || target.producers.isLocked || target.isOverQuota) return;
+    const part = this.partsOf(topic).find(({ name }) => name === target.name);
+    if (part === undefined) return;
+    const keys = this.dice.shuffled(KEYS.filter((one) => part.takes(one)));
+    for (const key of keys.slice(0, this.dice.int(0, 2))) this.store(topic, key, part, target, sentAtMs);
+  }
+
   private brokerOf(topic: string): Broker | undefined {
     return this.led.has(topic) ? this.led.get(topic) : this.home;
   }
@@ -76,7 +87,7 @@ export class Producer {
   }
 
   /** As with Pulsar's own client, a batch stays within one bucket of its segment. */
-  private store(topic: string, key: string, part: Part, target: Topic): void {
+  private store(topic: string, key: string, part: Part, target: Topic, sentAtMs = this.home.loop.nowMs): void {
     const { dice, mix, home } = this;
     const { broker } = target;
     const neighbours = KEYS.filter((one) => part.takes(one) && part.bucketOf?.(one) === part.bucketOf?.(key));
@@ -106,7 +117,7 @@ export class Producer {
       ...{
         producerName: `shop-${home.name}`,
         sequenceId: this.sent,
-        publishedAtMs,
+        publishedAtMs: sentAtMs,
         isCompressed: uses(mix, 'compression'),
       },
       schemaVersion: schema === undefined ? undefined : this.versionOf(broker, topic, schema),

@@ -18,6 +18,8 @@ export interface BrokerSettings {
   readonly workMs: number;
   /** The share of these tasks that take up to seconds instead, as on a busy disk. So one request can be overtaken by many. */
   readonly stallShare?: number;
+  /** The longest time that a seal needs to close its ledger. Without it, no request can come between the steps of a seal. */
+  readonly sealMs?: number;
   /** If false, the broker's own settings cannot be read. */
   readonly hasSuperUser: boolean;
   /** If true, each client needs a token, and its role needs rights. */
@@ -54,6 +56,8 @@ export interface Acknowledged {
 export interface Observer {
   onStep?(step: Step): void;
   onStored?(entry: Entry): void;
+  /** Called before a seal closes its ledger. Applications now store the writes that have been in flight since it began. */
+  onSealing?(topic: Topic, sinceMs: number): void;
   onAcknowledged?(acknowledged: Acknowledged): void;
   /** Called with entries that the broker has deleted, with their ledger or their topic. */
   onDeleted?(entries: readonly Entry[], topic: string): void;
@@ -144,6 +148,7 @@ export class Broker implements Server {
     const topic = this.loaded.get(name);
     if (topic === undefined) return;
     this.trace(() => `unloads ${name}`);
+    topic.finishSeal();
     topic.closeClients();
     topic.storeCursors();
     this.loaded.delete(name);

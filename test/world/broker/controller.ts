@@ -89,7 +89,7 @@ export class Controller {
     for (const segment of pruned) broker.deleteTopic(segmentName(topic, segment));
   }
 
-  /** The children get their subscriptions first, then the parents are terminated, and then the layout is stored. */
+  /** The children get their subscriptions first, then the parents are sealed, and then the layout is stored. */
   private startChange(topic: string): void {
     const { broker } = this;
     const queue = this.changes.get(topic) ?? [];
@@ -116,9 +116,7 @@ export class Controller {
         for (const name of layout.subscriptions.keys()) created.subscribe(name, 'earliest');
       }
     };
-    createChildren();
-    next(() => {
-      for (const parent of parents) broker.topic(segmentName(topic, parent))?.terminate();
+    const storeLayout = () => {
       broker.observer.onStep?.({ step: 'terminated', topic: `topic://${topic}` });
       next(() => {
         // A subscription that was registered meanwhile must reach the children too.
@@ -128,7 +126,14 @@ export class Controller {
         this.publish(topic);
         end(undefined);
       });
-    });
+    };
+    createChildren();
+    next(() =>
+      sealAll(
+        parents.flatMap((one) => broker.topic(segmentName(topic, one)) ?? []),
+        storeLayout,
+      ),
+    );
   }
 
   private replace(layout: Scalable, parents: readonly Segment[], children: readonly Segment[]): void {
@@ -146,4 +151,10 @@ export class Controller {
   private publish(topic: string): void {
     for (const watcher of [...this.watchers]) watcher(topic);
   }
+}
+
+function sealAll(topics: readonly Topic[], done: () => void): void {
+  let left = topics.length;
+  if (left === 0) done();
+  for (const topic of topics) topic.seal(() => --left === 0 && done());
 }

@@ -26,7 +26,11 @@ interface Write {
   readonly producer: Producer;
   readonly sequenceId: bigint;
   readonly content: Content;
+  /** True if it has come during a seal. It is refused, after the receipts of the writes before it. */
+  readonly isLate: boolean;
 }
+
+const TERMINATED = new Refusal(CODE.topicTerminated, 'Managed ledger was already terminated');
 
 export class Producers {
   private readonly connected = new Map<string, Producer>();
@@ -107,9 +111,12 @@ export class Producers {
 
   send(producer: Producer, sequenceId: bigint, content: Content): void {
     if (this.connected.get(producer.name) !== producer) throw new NotModelled('sends of a fenced producer');
-    const write = { producer, sequenceId, content };
-    this.writes.push(write);
-    this.topic.broker.soon(() => this.store(this.writes.indexOf(write) + 1));
+    const { topic, writes } = this;
+    if (topic.isTerminated && writes.length === 0) return producer.onSendError(sequenceId, TERMINATED);
+    const write = { producer, sequenceId, content, isLate: topic.isTerminated };
+    writes.push(write);
+    // If a seal begins meanwhile, the write ends with the close of the ledger.
+    topic.broker.soon(() => topic.isTerminated || this.store(writes.indexOf(write) + 1));
   }
 
   /** Ends all producers. Of the writes in flight, `fate` says whether all are stored with receipts, or only the first ones without. */
@@ -117,8 +124,8 @@ export class Producers {
     if (fate === 'stored') this.store(this.writes.length);
     const unanswered = this.writes.splice(0);
     const storedCount = this.topic.broker.dice.int(0, unanswered.length);
-    for (const [i, { producer, sequenceId, content }] of unanswered.entries()) {
-      if (i < storedCount) this.topic.append(content);
+    for (const [i, { producer, sequenceId, content, isLate }] of unanswered.entries()) {
+      if (i < storedCount && !isLate) this.topic.append(content);
       producer.onSendError(sequenceId, new Refusal(CODE.persistence, 'Attempted to use a fenced managed ledger'));
     }
     const all = [...this.connected.values(), ...this.waiting.splice(0)];
@@ -127,7 +134,11 @@ export class Producers {
   }
 
   private store(count: number): void {
-    for (const { producer, sequenceId, content } of this.writes.splice(0, count)) {
+    for (const { producer, sequenceId, content, isLate } of this.writes.splice(0, count)) {
+      if (isLate) {
+        producer.onSendError(sequenceId, TERMINATED);
+        continue;
+      }
       const isDuplicate = !content.isMarker && sequenceId <= this.lastSequenceId(producer.name);
       if (!content.isMarker) this.note(producer.name, sequenceId);
       producer.onReceipt(sequenceId, isDuplicate ? undefined : this.topic.append(content).position);

@@ -27,6 +27,7 @@ export class Topic {
   readonly subscriptions = new Map<string, Subscription>();
   /** The names whose cursors have failed to open. Each later request for such a name waits for ever. */
   readonly blocked = new Set<string>();
+  /** True from the first step of a seal on. The disk shows it only after the last one. */
   isTerminated: boolean;
   /** When the topic was loaded, or a check last found a subscription or a producer. */
   usedAtMs: number;
@@ -135,11 +136,32 @@ export class Topic {
     this.ledgerBegan();
   }
 
-  /** Readers learn of the end first. The writes in flight are stored after that. */
+  /** Readers learn of the end first. The writes in flight are stored later. A kill between the steps leaves the topic open. */
+  seal(done: () => void): void {
+    const { broker } = this;
+    const { sealMs } = broker.settings;
+    if (sealMs === undefined || this.isTerminated) {
+      this.terminate();
+      return done();
+    }
+    const sinceMs = broker.loop.nowMs;
+    broker.trace(() => `begins to seal ${this.name}`);
+    this.beginSeal();
+    broker.later(broker.dice.span(sealMs / 100, sealMs), () => {
+      if (this.isSealing) broker.observer.onSealing?.(this, sinceMs);
+      this.finishSeal();
+      done();
+    });
+  }
+
+  /** Takes all steps of a seal at once. */
   terminate(): void {
-    if (this.isTerminated) return;
-    this.isTerminated = true;
-    for (const subscription of this.subscriptions.values()) subscription.tellEnd();
+    if (!this.isTerminated) this.beginSeal();
+    this.finishSeal();
+  }
+
+  finishSeal(): void {
+    if (!this.isSealing) return;
     this.producers.closeAll('stored');
     this.ledgers.terminate();
   }
@@ -204,6 +226,15 @@ export class Topic {
     this.replication.close();
     this.producers.closeAll('uncertain');
     for (const subscription of [...this.subscriptions.values()]) subscription.closeConsumers();
+  }
+
+  private get isSealing(): boolean {
+    return this.isTerminated && this.stored.terminatedAt === undefined;
+  }
+
+  private beginSeal(): void {
+    this.isTerminated = true;
+    for (const subscription of this.subscriptions.values()) subscription.tellEnd();
   }
 
   /** A consumer gets a chunked message with its last chunk, if all chunks have come in their order. */

@@ -15,6 +15,8 @@ const moves = ({ move }: Mix) => move !== undefined;
 const FEATURES = {
   /** Some tasks of the brokers take seconds. */
   stalls: { share: 0.25 },
+  /** A seal takes up to seconds, and the application has writes in flight during it. */
+  slowSeals: { share: 0.6 },
   compression: { share: 0.2 },
   schemas: { share: 0.4 },
   /** The schema of `a` was once deleted, so its numbers do not begin at 0. */
@@ -83,6 +85,7 @@ export function withFeatures(seed: number, mix: Mix): Mix {
       ...mix.broker,
       ...{ hasTokens: has('tokens'), hasTopicPolicies: has('topicPolicies') },
       ...(has('stalls') && { stallShare: 0.03 }),
+      ...(has('slowSeals') && { sealMs: 3_000 }),
       // Only a super-user may list the tenants, or create one.
       ...((has('byPolicy') || has('newNamespace')) && { hasSuperUser: true }),
     },
