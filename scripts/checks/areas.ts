@@ -63,11 +63,12 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   world: {
     about: 'the simulated Pulsar agrees with a real broker, reaches its marks, and finds past faults',
-    minutes: 12,
+    minutes: 20,
     tools: ['pulsar'],
     steps: [
       { name: 'world:traits', command: 'npm run --silent world:traits' },
-      { name: 'world:marks', command: 'npm run --silent world -- --seeds 300 --marks' },
+      { name: 'world:marks', command: 'npm run --silent world -- --first 100400 --seeds 300 --marks' },
+      { name: 'world:standby-marks', command: 'npm run --silent world -- --standby --seeds 120 --marks' },
       { name: 'world:past', command: 'npm run --silent world:past' },
     ],
   },

@@ -39,7 +39,7 @@ function changing({ file, from, to }: Omit<SourceChange, 'what'>): Plugin {
   return {
     name: 'mutant',
     enforce: 'pre',
-    transform: (code, id) => (id === join(root, 'src', file) ? code.replace(from, to) : undefined),
+    transform: { filter: { id: join(root, 'src', file) }, handler: (code) => code.replace(from, to) },
   };
 }
 

@@ -1,6 +1,19 @@
 /** The shared parts of the commands in this folder. */
 import { ALL_MUTANTS, type SourceChange } from '../simulator/mutants.js';
 import { buildModule, timesFound } from '../simulator/mutated.js';
+import { PLANTED_FAULTS } from './planted-faults.js';
+import type { Outcome } from './run.js';
+import type { Result } from './search.js';
+import type { AnyPlan, Failure } from './shrink.js';
+
+/** Each kind of world has its own plans, and gets only those back. */
+export interface Worlds {
+  search(first: number, seeds: number, isStrict?: boolean): AsyncIterable<Result<AnyPlan>>;
+  drawPlan(seed: number): AnyPlan;
+  runWorld(plan: AnyPlan, onLine?: (line: string) => void): Promise<Outcome>;
+  shrink(failure: Failure<AnyPlan>): Promise<Failure<AnyPlan>>;
+  describeFailure(failure: Failure<AnyPlan>): string;
+}
 
 /** Builds the worlds and the product into one module, with changes in the sources. */
 export function buildWorlds(...changes: readonly SourceChange[]): Promise<typeof import('./search.js')> {
@@ -19,7 +32,7 @@ function build<Module>(entry: string, changes: readonly SourceChange[]): Promise
 }
 
 export function mutantNamed(part: string): SourceChange {
-  const [found, ...others] = ALL_MUTANTS.filter(({ what }) => what.includes(part));
+  const [found, ...others] = [...ALL_MUTANTS, ...PLANTED_FAULTS].filter(({ what }) => what.includes(part));
   if (found !== undefined && others.length === 0) return found;
   return refuse(`the mutant is "${part}": this text must be in the description of exactly one`);
 }

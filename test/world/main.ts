@@ -1,35 +1,41 @@
 /** `npm run world`: runs worlds, and prints each failure. The README of this folder lists the options. */
 import { parseArgs } from 'node:util';
-import { buildStandbyWorlds, buildWorlds, integer, mutantNamed } from './command-line.js';
-import { countMarks, MARK_CHANGES } from './marks.js';
-import type { Result } from './search.js';
-import type { AnyPlan, Failure } from './shrink.js';
-
-/** Each kind of world has its own plans, and gets only those back. */
-interface Worlds {
-  search(first: number, seeds: number, isStrict?: boolean): AsyncIterable<Result<AnyPlan>>;
-  drawPlan(seed: number): AnyPlan;
-  runWorld(plan: AnyPlan, onLine: (line: string) => void): Promise<unknown>;
-  shrink(failure: Failure<AnyPlan>): Promise<Failure<AnyPlan>>;
-  describeFailure(failure: Failure<AnyPlan>): string;
-}
+import { buildStandbyWorlds, buildWorlds, integer, mutantNamed, type Worlds } from './command-line.js';
+import { countMarks, MARK_CHANGES, STANDBY_MARK_CHANGES } from './marks.js';
+import { drawThresholds, FIRST_SHRINKING_SEED, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const { values } = parseArgs({
   options: {
     ...{ first: text, seeds: text, mutant: { ...text, multiple: true } },
     ...{ shrink: flag, trace: flag, all: flag, strict: flag, counts: flag, marks: flag, standby: flag },
+    'real-thresholds': flag,
   },
 });
-const [first, seeds] = [integer('first', values.first ?? '1'), integer('seeds', values.seeds ?? '100')];
-const marks = values.marks ? countMarks() : new Map<string, number>();
-const changes = [...(values.mutant ?? []).map(mutantNamed), ...(values.marks ? MARK_CHANGES : [])];
+const first = integer('first', values.first ?? String(FIRST_SHRINKING_SEED));
+const seeds = integer('seeds', values.seeds ?? '100');
+const shrinksThresholds = !values['real-thresholds'] && first + seeds > FIRST_SHRINKING_SEED;
+const markChanges = values.marks ? (values.standby ? STANDBY_MARK_CHANGES : MARK_CHANGES) : [];
+const marks = countMarks(markChanges);
+const changes = [
+  ...(values.mutant ?? []).map(mutantNamed),
+  ...markChanges,
+  ...(shrinksThresholds ? THRESHOLD_CHANGES : []),
+];
 const worlds: Worlds = await (values.standby ? buildStandbyWorlds : buildWorlds)(...changes);
+
+async function* results() {
+  for (let seed = first; seed < first + seeds; seed++) {
+    useThresholds(seed);
+    yield* worlds.search(seed, 1, values.strict);
+  }
+}
 
 const totals = new Map<string, number>();
 const start = process.cpuUsage();
-let [ran, failed] = [0, 0];
-for await (const { seed, failure, counts } of worlds.search(first, seeds, values.strict)) {
+let ran = 0;
+let failed = 0;
+for await (const { seed, failure, counts } of results()) {
   ran++;
   for (const event of counts.keys()) totals.set(event, (totals.get(event) ?? 0) + 1);
   const shown = failure && values.shrink ? await worlds.shrink(failure) : failure;
@@ -38,6 +44,8 @@ for await (const { seed, failure, counts } of worlds.search(first, seeds, values
   failed++;
   const description = worlds.describeFailure(shown);
   console.log(values.all && !values.shrink ? description.split('\n')[0] : description);
+  if (shrinksThresholds && drawThresholds(seed).size > 0)
+    console.log('  This seed shrinks thresholds. --real-thresholds runs it without that.');
   if (!values.all) break;
 }
 const { user, system } = process.cpuUsage(start);

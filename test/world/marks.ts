@@ -1,11 +1,14 @@
 /**
- * Marks on rare branches of recovery. `npm run world -- --marks` builds the sources with a counter around each condition, and fails
- * if one was never true. So a world cannot claim to test a branch that it does not reach.
+ * Marks on rare branches and on thresholds. `npm run world -- --marks` builds the sources with a counter around each condition,
+ * and fails if one was never true. So a world cannot claim to test a branch that it does not reach.
  */
 import type { SourceChange } from '../simulator/mutants.js';
+import { STANDBY_THRESHOLDS, THRESHOLDS, type Threshold } from './thresholds.js';
 
 /** For each file in src, what has happened when a condition is true, and the condition. Its text is in the file exactly once. */
-const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+type Marks = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+const MARKS: Marks = {
   'core/replication/continuity/rewinds.ts': {
     'a source has gone back in time': 'when.entry',
   },
@@ -33,15 +36,39 @@ const MARKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-export const MARK_CHANGES: readonly SourceChange[] = Object.entries(MARKS).flatMap(([file, marks]) =>
-  Object.entries(marks).map(([what, from]) => {
-    return { what, file, from, to: `globalThis.countMark(${JSON.stringify(what)}, ${from})` };
-  }),
-);
+/** The same for the worlds with Pulsar's own replicator. */
+const STANDBY_MARKS: Marks = {
+  'core/subscriptions/classic/transfer.ts': {
+    'a standby has lost ledgers': '!keepsLedgers(this.destination, destination)',
+    'a followed cursor has moved back':
+      '!keeps(source, this.source.acknowledged) || !keeps(destination, this.expected)',
+  },
+  'core/subscriptions/classic/evidence.ts': {
+    'the follower reads old originals again': 'originals !== undefined',
+    'the follower searches for old copies': 'copyMs !== undefined',
+    'the active cluster has deleted a copy': "place === 'deleted'",
+  },
+};
+
+export const MARK_CHANGES = changesOf(MARKS, THRESHOLDS);
+export const STANDBY_MARK_CHANGES = changesOf(STANDBY_MARKS, STANDBY_THRESHOLDS);
+
+function changesOf(marks: Marks, thresholds: readonly Threshold[]): readonly SourceChange[] {
+  const branches = Object.entries(marks).flatMap(([file, ofFile]) =>
+    Object.entries(ofFile).map(([what, at]) => ({ what, file, mark: { at } })),
+  );
+  return [...branches, ...thresholds].map(counting);
+}
+
+function counting({ what, file, mark }: Pick<Threshold, 'what' | 'file' | 'mark'>): SourceChange {
+  const count = `globalThis.countMark(${JSON.stringify(what)}, ${mark.when ?? mark.at})`;
+  const to = mark.when === undefined ? count : `(${count}, ${mark.at})`;
+  return { what, file: mark.file ?? file, from: mark.at, to };
+}
 
 /** Returns how often each mark has been reached, from now on. */
-export function countMarks(): ReadonlyMap<string, number> {
-  const counts = new Map(MARK_CHANGES.map(({ what }) => [what, 0]));
+export function countMarks(changes: readonly SourceChange[]): ReadonlyMap<string, number> {
+  const counts = new Map(changes.map(({ what }) => [what, 0]));
   const countMark = (what: string, condition: unknown) => {
     if (condition) counts.set(what, (counts.get(what) ?? 0) + 1);
     return condition;

@@ -2,9 +2,13 @@
 import { expect, it } from 'vitest';
 import { ALL_MUTANTS } from '../simulator/mutants.js';
 import { timesFound } from '../simulator/mutated.js';
+import { MARK_CHANGES, STANDBY_MARK_CHANGES } from './marks.js';
+import { PLANTED_FAULTS } from './planted-faults.js';
+import { THRESHOLD_CHANGES } from './thresholds.js';
 
-it('the source text that a mutant replaces occurs exactly once in its file', () => {
+it('the source text that a mutant, a mark or a threshold replaces occurs exactly once in its file', () => {
   expect(new Set(ALL_MUTANTS.map(({ what }) => what)).size).toBe(ALL_MUTANTS.length);
-  const outdated = ALL_MUTANTS.filter((mutant) => timesFound(mutant) !== 1);
+  const all = [...ALL_MUTANTS, ...PLANTED_FAULTS, ...MARK_CHANGES, ...STANDBY_MARK_CHANGES, ...THRESHOLD_CHANGES];
+  const outdated = all.filter((mutant) => timesFound(mutant) !== 1);
   expect(outdated.map((mutant) => `${mutant.what}: ${timesFound(mutant)} times in ${mutant.file}`)).toEqual([]);
 });

@@ -1,38 +1,86 @@
 /**
- * `npm run world:past -- [TEXT]`: takes the fix of each past fault out, and runs random seeds until a judge objects. The seed must
- * pass with the fix. `--first N` and `--seeds N` choose the seeds.
+ * `npm run world:past -- [TEXT]`: takes the fix of each past fault out, or plants a fault, and runs random seeds until a judge
+ * objects. The seed must pass without the fault. `--first N` and `--seeds N` choose the seeds.
  */
 import { parseArgs } from 'node:util';
-import { buildWorlds, integer, mutantNamed } from './command-line.js';
+import { buildStandbyWorlds, buildWorlds, integer, mutantNamed, type Worlds } from './command-line.js';
+import type { Violation } from './judges/violation.js';
 import { PAST_FAULTS, type PastFault } from './past-faults.js';
+import { PLANTED_CHANGES, PLANTED_FAULTS, type PlantedFault, plant } from './planted-faults.js';
+import { FIRST_SHRINKING_SEED, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { first: text, seeds: text } });
 const seeds = integer('seeds', values.seeds ?? '3000');
-const chosen = PAST_FAULTS.filter(({ what, seed }) =>
-  positionals.length === 0 ? seed !== undefined : positionals.every((part) => what.includes(part)),
-);
-const mended = await buildWorlds();
+const given = values.first === undefined ? undefined : integer('first', values.first);
+const isNamed = ({ what }: { readonly what: string }) => positionals.every((part) => what.includes(part));
+const past = PAST_FAULTS.filter((fault) => (positionals.length === 0 ? fault.seed !== undefined : isNamed(fault)));
+const planted = PLANTED_FAULTS.filter(isNamed);
 
 let found = 0;
-for (const fault of chosen) {
-  const result = await find(fault, values.first === undefined ? (fault.seed ?? 1) : integer('first', values.first));
-  if (result !== undefined) found++;
-  console.log(`${fault.what}\n  ${result ?? `NOT FOUND in ${seeds} seeds`}`);
+if (past.length > 0) {
+  const mended = await buildWorlds();
+  for (const fault of past) await findPast(fault, mended);
 }
-console.log(`${found} of ${chosen.length} past faults are found`);
-process.exitCode = found > 0 && found === chosen.length ? 0 : 1;
+for (const build of [buildWorlds, buildStandbyWorlds]) {
+  const faults = planted.filter(({ isStandby = false }) => isStandby === (build === buildStandbyWorlds));
+  if (faults.length === 0) continue;
+  const worlds = await build(...PLANTED_CHANGES, ...THRESHOLD_CHANGES);
+  for (const fault of faults) await findPlanted(fault, worlds);
+}
+const chosen = past.length + planted.length;
+console.log(`${found} of ${chosen} faults are found`);
+process.exitCode = found > 0 && found === chosen ? 0 : 1;
 
-async function find({ mutants, rules, needs }: PastFault, first: number): Promise<string | undefined> {
-  const faulty = await buildWorlds(...mutants.map(mutantNamed));
-  for (let [seed, ran] = [first, 0]; seed < first + seeds; seed++) {
-    const plan = mended.drawPlan(seed);
-    if (!needs(plan)) continue;
+async function findPast(fault: PastFault, mended: Worlds): Promise<void> {
+  const faulty = await buildWorlds(...fault.mutants.map(mutantNamed));
+  await find({
+    what: fault.what,
+    first: given ?? fault.seed ?? 1,
+    fits: (seed) => fault.needs(faulty.drawPlan(seed)),
+    async run(seed, hasFault) {
+      const { violations } = await (hasFault ? faulty : mended).runWorld(faulty.drawPlan(seed));
+      return violations.find(({ rule }) => fault.rules.includes(rule));
+    },
+  });
+}
+
+function findPlanted(fault: PlantedFault, worlds: Worlds): Promise<void> {
+  return find({
+    what: fault.what,
+    first: given ?? FIRST_SHRINKING_SEED,
+    fits: (seed) => fault.needs?.(worlds.drawPlan(seed)) ?? true,
+    async run(seed, hasFault) {
+      useThresholds(seed);
+      plant(hasFault ? fault : undefined);
+      return (await worlds.runWorld(worlds.drawPlan(seed))).violations[0];
+    },
+  });
+}
+
+interface Search {
+  readonly what: string;
+  readonly first: number;
+  fits(seed: number): boolean;
+  run(seed: number, hasFault: boolean): Promise<Violation | undefined>;
+}
+
+async function find({ what, first, fits, run }: Search): Promise<void> {
+  console.log(what);
+  let ran = 0;
+  for (let seed = first; seed < first + seeds; seed++) {
+    if (!fits(seed)) continue;
     ran++;
-    const violation = (await faulty.runWorld(plan)).violations.find(({ rule }) => rules.includes(rule));
+    const violation = await run(seed, true);
     if (violation === undefined) continue;
-    if ((await mended.runWorld(plan)).violations.some(({ rule }) => rules.includes(rule))) continue;
-    return `seed ${seed}, after ${seed - first + 1} seeds, of which ${ran} were run: ${violation.rule}: ${violation.text}`;
+    const other = await run(seed, false);
+    if (other !== undefined) {
+      console.log(`  seed ${seed} fails without the fault too: ${other.rule}: ${other.text}`);
+      continue;
+    }
+    found++;
+    const effort = `after ${seed - first + 1} seeds, of which ${ran} were run`;
+    return console.log(`  seed ${seed}, ${effort}: ${violation.rule}: ${violation.text}`);
   }
-  return undefined;
+  console.log(`  NOT FOUND in ${seeds} seeds`);
 }

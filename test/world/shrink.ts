@@ -5,7 +5,9 @@ import { describeHappening, type Plan } from './plan/plan.js';
 import { type Outcome, runWorld } from './run.js';
 
 /** The plan of any kind of world. */
-export type AnyPlan = Omit<Plan, 'mix'> & { readonly mix: object };
+export type AnyPlan = Omit<Plan, 'mix'> & {
+  readonly mix: Pick<Plan['mix'], 'broker'> & Partial<Pick<Plan['mix'], 'policies'>>;
+};
 
 export interface Failure<P extends AnyPlan = Plan> {
   readonly plan: P;
