@@ -221,12 +221,12 @@ class LogSession<Verdict> {
     // The error shows whether a compaction has ended the session. In that case, the caller tries again at once.
     if (!this.isOpen) return Promise.reject(this.ending.signal.reason);
     if (producer === undefined) return Promise.reject(new Error('the state topic is not open'));
-    const { now } = this.options.clock;
+    const { clock } = this.options;
     const sequenceId = ++this.sequenceId;
-    const outer = { producerName: this.writer, sequenceId, publishTimeMs: now(), partitionKey: key };
+    const outer = { producerName: this.writer, sequenceId, publishTimeMs: clock.now(), partitionKey: key };
     return new Promise((resolve, reject) => {
       producer.send(sequenceId, 1, encodeMessage(formatValue(value), { outer, stamp: false }));
-      this.pending.set(sequenceId, { resolve, reject, atMs: now() });
+      this.pending.set(sequenceId, { resolve, reject, atMs: clock.now() });
     });
   }
 
