@@ -240,3 +240,45 @@ story(
     expect(lineOf(program)?.failure).toContain('would skip');
   },
 );
+
+story(
+  'a processed copy does not count as deleted while the evidence is read in parts',
+  {},
+  async ({ east, west, run }) => {
+    // Each publish time needs its own block of evidence.
+    for (let i = 0; i < 3_500; i++) west.publish(`own${i}-`, 1, { publishedAtMs: Date.now() + 60_000 + 2_000 * i });
+    await wait(5);
+    east.consume();
+    run();
+    await wait(30);
+    east.publish('m', 1);
+    await wait(1);
+    west.connect();
+    west.consume();
+    await wait(30);
+    expect(east.open).toEqual([]);
+  },
+);
+
+story(
+  'a cleared backlog that a crash of the active cluster brings back is not cleared again',
+  { east: { checkMs: 3_000_000 } },
+  async ({ east, west, run }) => {
+    run();
+    east.publish('m', 2);
+    await wait(20);
+    // The broker stores only the first change of a second.
+    east.subscriptions[0]?.store();
+    east.clear();
+    await wait(7);
+    east.publish('new', 1);
+    await wait(15);
+    east.broker.end('killed');
+    west.connect();
+    west.consume();
+    await wait(20);
+    east.broker.start();
+    await wait(20);
+    expect(east.open).toEqual(['m0', 'm1']);
+  },
+);

@@ -30,6 +30,12 @@ const MAX_FIRST_ENTRIES = 20_000;
 /** A broker that crashes loses the last second in which a cursor has moved. That second can belong to two readings. */
 const RECENT_CHANGES = 2;
 
+/** New acknowledgements. If it is not known who has made them, `uncounted` has the counters of the last two readings. */
+interface Change {
+  readonly ranges: PositionRanges;
+  readonly uncounted?: { readonly earlier: Usage; readonly latest: Usage };
+}
+
 export class CursorHistory {
   /** The acknowledgements that consumers have made. */
   processed: PositionRanges = [];
@@ -42,7 +48,7 @@ export class CursorHistory {
   last: CursorReading | undefined;
   /** The last reading, with our acknowledgements since. */
   private known: PositionRanges = [];
-  private recent: readonly PositionRanges[] = [];
+  private recent: readonly Change[] = [];
   /** Accounted positions at which the reader got no entry. They are markers if it later gets an entry of their ledger. */
   private unread: PositionRanges = [];
   /** See `Accounted`. */
@@ -59,7 +65,7 @@ export class CursorHistory {
   /** Notes the acknowledgements of this process. `ranges` is empty if their request has failed. */
   wrote(ranges: PositionRanges): void {
     this.hasWritten = true;
-    this.remember(withoutRanges(ranges, this.known));
+    this.remember({ ranges: withoutRanges(ranges, this.known) });
     this.known = unionOf(this.known, ranges);
   }
 
@@ -81,11 +87,15 @@ export class CursorHistory {
     const useless = entriesIn(now, openOn(now)) > 0 ? now.usage.departed : now.usage.delivered;
     const spent = interval?.spent ?? (this.isReset(now.usage) ? 0 : this.spent);
     this.spent = Math.max(spent + (accounted?.messages ?? 0), useless);
+    this.forgetSkips(now);
     this.noteReopened(now, circumstances.isAfterOutage);
     if (this.hasAdvanced(now)) {
       this.isDisturbed = true;
       // A skip that a crash has undone must not be made again.
-      if (this.last !== undefined) this.remember(interval === undefined ? fresh : (accounted?.ranges ?? []));
+      if (this.last !== undefined) {
+        const uncounted = { earlier: this.last.usage, latest: now.usage };
+        this.remember(interval === undefined ? { ranges: fresh, uncounted } : { ranges: accounted?.ranges ?? [] });
+      }
     }
     this.known = now.acknowledged;
     this.last = now;
@@ -124,8 +134,19 @@ export class CursorHistory {
     return hasDeleted ? fresh.length > 0 : entriesIn(now, fresh) > 0;
   }
 
-  private remember(change: PositionRanges): void {
-    if (change.length > 0) this.recent = [...this.recent, change].slice(-RECENT_CHANGES);
+  private remember(change: Change): void {
+    if (change.ranges.length > 0) this.recent = [...this.recent, change].slice(-RECENT_CHANGES);
+  }
+
+  /** The first counters after an uncounted change show whether an acknowledgement has moved the mark-delete position. */
+  private forgetSkips({ usage, acknowledged, newestLedger }: CursorReading): void {
+    const isComparable = newestLedger === this.last?.newestLedger;
+    this.recent = this.recent.map((change) => {
+      const { ranges, uncounted } = change;
+      if (uncounted === undefined || uncounted.latest === usage) return change;
+      const isSkip = isComparable && usage.advancedAtMs === uncounted.earlier.advancedAtMs;
+      return { ranges: isSkip ? commonRanges(ranges, acknowledged.slice(1)) : ranges };
+    });
   }
 
   private noteReopened(now: CursorReading, isAfterOutage: boolean): void {
@@ -136,7 +157,7 @@ export class CursorHistory {
     this.processed = withoutRanges(this.processed, reopened);
     // A broker stores a limited number of ranges after the mark-delete position. A rewind to that position leaves none.
     const beyondLimit = now.acknowledged.length > 1 ? this.known.slice(1) : [];
-    const explained = unionOf(beyondLimit, isAfterOutage ? this.recent.flat() : []);
+    const explained = unionOf(beyondLimit, isAfterOutage ? this.recent.flatMap(({ ranges }) => ranges) : []);
     const isReloaded = now.newestLedger !== this.last?.newestLedger;
     if (isReloaded && entriesIn(now, withoutRanges(reopened, explained)) === 0) {
       this.unstored = unionOf(this.unstored, reopened);

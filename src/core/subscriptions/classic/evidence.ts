@@ -58,6 +58,10 @@ export class TwinEvidence {
   private wanted: { originals?: Bounds; copyMs?: number } = {};
   /** The latest publish time of a consumed copy that lacks its position. */
   private unnamedMs = Number.NEGATIVE_INFINITY;
+  /** True while a further part of the acknowledged entries is to be read. A copy that looks deleted can be among them. */
+  private hasUnread = false;
+  /** True if such a copy waits for its verdict. */
+  private isPostponed = false;
   /** True if all twins have to be judged again, for example because the source has deleted entries. */
   isOutdated = false;
 
@@ -104,6 +108,9 @@ export class TwinEvidence {
       found.set(cluster, ranges);
       return this.acknowledged.size < BLOCKS.read && this.delivered.length + ranges.length < MAX_RANGES;
     });
+    this.hasUnread = stoppedAt !== undefined;
+    this.isOutdated ||= this.isPostponed && !this.hasUnread;
+    this.isPostponed &&= this.hasUnread;
     const left = stoppedAt === undefined ? [] : withoutRanges(unread, [[undefined, stoppedAt]]);
     this.read = withoutRanges(unionOf(this.read, source.acknowledged), left);
     for (const [cluster, ranges] of found) if (ranges.length > 0) this.fresh.set(cluster, unionOf(ranges, []));
@@ -148,6 +155,9 @@ export class TwinEvidence {
     if (publishTimeMs <= this.unnamedMs) return 'unnamed';
     const place = this.deleted.placeOf(twin);
     if (place === 'ahead') return 'open';
-    return place === 'deleted' && !mayBeForgotten && !mayBeLost ? 'doubted' : 'unproven';
+    const isDeleted = place === 'deleted' && !mayBeForgotten && !mayBeLost;
+    if (!isDeleted) return 'unproven';
+    this.isPostponed ||= this.hasUnread;
+    return this.hasUnread ? 'open' : 'doubted';
   }
 }
