@@ -1,7 +1,8 @@
-/** Finds the classic topics that the clusters replicate themselves, and their directions. Changes nothing, and never rejects. */
+/** Finds the classic topics that the clusters replicate themselves, and their directions. Changes nothing. Only `isIdleOn` rejects. */
 import { type ExpectedDirection, expectedDirections, type TopicSigns } from '../core/comparison/index.js';
 import { messageOf } from '../core/errors.js';
 import { isPattern, matches, namespaceOf } from '../core/selection/index.js';
+import { getOrCreate } from '../platform/index.js';
 import type { ClassicTopics, ReplicatedTopics, Replication } from '../ports/index.js';
 import { keepersOf } from './audit/index.js';
 
@@ -9,22 +10,38 @@ type Clusters = ReadonlyMap<string, ReplicatedTopics>;
 /** By cluster: why it cannot be read. */
 type Failures = ReadonlyMap<string, string>;
 
+interface ClassicNames<Cluster> {
+  readonly topics: readonly string[];
+  /** By topic that matches a pattern: the clusters that have listed it. */
+  readonly holders: ReadonlyMap<string, readonly Cluster[]>;
+  readonly failures: Failures;
+}
+
 /** Returns the names among `patterns` as they are, and the topics of any cluster that match the others. */
-export async function classicNames(
-  clusters: Clusters,
+export async function classicNames<Cluster extends ReplicatedTopics>(
+  clusters: ReadonlyMap<string, Cluster>,
   patterns: Iterable<string>,
-): Promise<{ readonly topics: readonly string[]; readonly failures: Failures }> {
+): Promise<ClassicNames<Cluster>> {
   const given = [...patterns];
   const starred = given.filter(isPattern);
-  const topics = new Set(given.filter((name) => !isPattern(name)));
+  const holders = new Map<string, Cluster[]>();
   const failures = await onEach(clusters, async (cluster) => {
     for (const namespace of new Set(starred.map(namespaceOf))) {
       for (const topic of await cluster.names(namespace)) {
-        if (starred.some((pattern) => matches(pattern, topic))) topics.add(topic);
+        if (starred.some((pattern) => matches(pattern, topic))) getOrCreate(holders, topic, () => []).push(cluster);
       }
     }
   });
-  return { topics: [...topics].sort(), failures };
+  const topics = new Set([...given.filter((name) => !isPattern(name)), ...holders.keys()]);
+  return { topics: [...topics].sort(), holders, failures };
+}
+
+/**
+ * True if the topic has no cursor on the cluster, and no readable policy replicates it. A request for its statistics would load it,
+ * and the broker would then delete it. Rejects if the cursors cannot be read.
+ */
+export async function isIdleOn(cluster: ClassicTopics, topic: string): Promise<boolean> {
+  return (await cluster.storedCursors(topic)) === 0 && (await cluster.destinations(topic).catch(() => [])).length <= 1;
 }
 
 export interface ReplicatedTopic {
@@ -110,7 +127,10 @@ export function expectedOf(
   return expectedDirections(new Map(names.map((name) => [name, signsOf(name)])));
 }
 
-async function onEach(clusters: Clusters, read: (cluster: ReplicatedTopics, name: string) => Promise<void>) {
+async function onEach<Cluster>(
+  clusters: ReadonlyMap<string, Cluster>,
+  read: (cluster: Cluster, name: string) => Promise<void>,
+) {
   const failures = new Map<string, string>();
   const reads = Array.from(clusters, ([name, cluster]) =>
     read(cluster, name).catch((error: unknown) => void failures.set(name, messageOf(error))),

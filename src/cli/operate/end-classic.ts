@@ -25,11 +25,14 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   // Only an admin may list namespaces, so a pattern over several covers those under `classicTopics`.
   const configured = Array.from(config.classicTopics?.keys() ?? [], (pattern) => `${namespaceOf(pattern)}/*`);
   const patterns = isPattern(namespaceOf(name)) ? configured : [name];
-  const listed = namesPattern(call) ? await classicNames(classicClusters, patterns) : { topics: [name], failures: [] };
-  const failures = new Map(listed.failures);
+  const listed = namesPattern(call) ? await classicNames(classicClusters, patterns) : undefined;
+  const failures = new Map(listed?.failures);
   const jobOf = async (topic: string): Promise<Job | []> => {
     // Only a move can have a classic source.
     if (session.topics.get(topic)?.every(({ as }) => as === undefined)) return [];
+    // Without a cursor there is nothing to remove, and a broker would delete the topic after loading it.
+    const [holder, other] = listed?.holders.get(topic) ?? [];
+    if (other === undefined && (await holder?.storedCursors(topic).catch(() => undefined)) === 0) return [];
     const found = new Map<string, ClassicRemains>();
     for (const [cluster, ports] of classicClusters) {
       try {
@@ -44,7 +47,9 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
     return { topic, run: (report) => end(new Operator(session, topic, report), found) };
   };
   const turns = new ConcurrencyLimit(AT_ONCE);
-  const jobs = await Promise.all(namedAmong(call, listed.topics).map((topic) => turns.run(() => jobOf(topic))));
+  const jobs = await Promise.all(
+    namedAmong(call, listed?.topics ?? [name]).map((topic) => turns.run(() => jobOf(topic))),
+  );
   const leftOut = Array.from(failures, ([cluster, why]) => `classic topics on ${cluster} are left out: ${why}`);
   return { jobs: jobs.flat(), leftOut };
 }

@@ -3,7 +3,7 @@ import { messageOf } from '../../core/errors.js';
 import { auditConditions, type Condition, type DirectionAudit } from '../../core/health/index.js';
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
-import type { ReplicatedTopics } from '../../ports/index.js';
+import type { ClassicTopics, ReplicatedTopics } from '../../ports/index.js';
 import {
   Auditor,
   type AuditSettings,
@@ -13,6 +13,7 @@ import {
   QuotaGuard,
 } from '../audit/index.js';
 import { classicNames, expectedOf, replicationOf } from '../classic-topics.js';
+import type { IdleTopics } from './classic-idle.js';
 import type { Context } from './context.js';
 import type { DirectionPlace } from './types.js';
 
@@ -43,6 +44,7 @@ export class ClassicAudits {
   constructor(
     private readonly context: Context,
     private readonly leads: (cluster: string) => boolean,
+    private readonly idle: IdleTopics,
   ) {}
 
   stop(): void {
@@ -51,7 +53,7 @@ export class ClassicAudits {
   }
 
   /** Each process that leads a cluster watches the quotas of all, because its comparisons free both ends of a direction. */
-  guard({ classicTopics: entries = new Map() }: Selection, clusters: ReadonlyMap<string, ReplicatedTopics>): void {
+  guard({ classicTopics: entries = new Map() }: Selection, clusters: ReadonlyMap<string, ClassicTopics>): void {
     const { clock, emit } = this.context;
     this.entries = entries;
     if (this.context.stopping.aborted || !(entries.size > 0 || this.isBusy) || ![...clusters.keys()].some(this.leads)) {
@@ -61,7 +63,11 @@ export class ClassicAudits {
     for (const [cluster, ports] of clusters) {
       if (this.guards.has(cluster)) continue;
       const guard = new QuotaGuard({
-        ...{ cluster, ports, clock },
+        ...{ cluster, clock },
+        ports: {
+          auditBacklogs: async (topic) => ((await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic)),
+          giveWay: (backlog) => ports.giveWay(backlog),
+        },
         topics: async () => (await classicNames(new Map([[cluster, ports]]), this.entries.keys())).topics,
         isAudited: (topic) => classicSettingsFor(this.entries, topic)?.audit === true,
         hurry: (topic) => {
@@ -128,7 +134,7 @@ export class ClassicAudits {
   }
 
   /** Starts and ends audits, as the settings and the cursors of the replicators demand. Never rejects. */
-  async follow(selection: Selection, clusters: ReadonlyMap<string, ReplicatedTopics>): Promise<void> {
+  async follow(selection: Selection, clusters: ReadonlyMap<string, ClassicTopics>): Promise<void> {
     const { classicTopics: entries = new Map(), defaults } = selection;
     const { auditIntervalSeconds, auditBytesPerSecond: bytesPerSecond } = defaults;
     const settings = { intervalMs: auditIntervalSeconds * 1_000, bytesPerSecond, ttlMs: 0 };
@@ -136,11 +142,17 @@ export class ClassicAudits {
     const failures: Condition[] = [];
     const nowMs = this.context.clock.now();
     for (const { auditor } of this.all()) auditor.change(settings);
+    const listed = await classicNames(clusters, entries.keys());
+    const isAllListed = clusters.size - listed.failures.size === this.context.clusters.size;
     const followTopic = async (topic: string) => {
       const isAudited = classicSettingsFor(entries, topic)?.audit === true;
       if (!isAudited && !this.running.has(topic) && (this.clean.get(topic) ?? '') === led) return;
       const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
       if (isAudited && isRecent && this.running.get(topic)?.size) return;
+      if ((await this.idle.has(topic, listed.holders.get(topic))) && !this.running.has(topic)) {
+        if (!isAudited && isAllListed && this.idle.failureOf(topic) === undefined) this.clean.set(topic, led);
+        return;
+      }
       const { facts, failures: unread } = await replicationOf(clusters, topic);
       const expected = expectedOf(clusters.keys(), { facts, failures: unread });
       const isSteady =
@@ -189,10 +201,10 @@ export class ClassicAudits {
       if (isClean && this.running.delete(topic)) this.clean.set(topic, led);
     };
     const turns = new ConcurrencyLimit(AT_ONCE);
-    const listed = await classicNames(clusters, entries.keys());
     for (const [cluster, why] of [...entries.values()].some(({ audit }) => audit) ? listed.failures : [])
       failures.push({ code: 'auditStalled', place: { cluster }, cause: `its topics cannot be listed: ${why}` });
     const topics = new Set([...listed.topics, ...this.running.keys()]);
+    if (isAllListed) this.idle.keepOnly(topics);
     await Promise.all(Array.from(topics, (topic) => turns.run(() => followTopic(topic))));
     this.failures = failures;
   }

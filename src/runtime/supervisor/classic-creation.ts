@@ -6,6 +6,7 @@ import { Notifier } from '../../platform/index.js';
 import type { ClassicTopics, SupervisedCluster } from '../../ports/index.js';
 import { ClassicAudits } from './classic-audits.js';
 import { ClassicFollowing } from './classic-following.js';
+import { IdleTopics } from './classic-idle.js';
 import { classicFinding, surveyClassic } from './classic-survey.js';
 import { ClassicWatches } from './classic-watches.js';
 import type { Context } from './context.js';
@@ -31,9 +32,10 @@ export class ClassicCreation {
     private readonly context: Context,
     private readonly owner: ClassicOwner,
   ) {
-    this.audits = new ClassicAudits(context, owner.leads);
+    const idle = new IdleTopics((topic) => owner.selection().classicTopics?.has(topic) === true);
+    this.audits = new ClassicAudits(context, owner.leads, idle);
     this.following = new ClassicFollowing(context, owner.leads);
-    this.watches = new ClassicWatches(context, owner.leads, this.following);
+    this.watches = new ClassicWatches(context, owner.leads, this.following, idle);
   }
 
   /** Call this when the settings or a leadership have changed. */
@@ -77,9 +79,11 @@ export class ClassicCreation {
       this.conditions = [];
       return 0;
     }
-    const { topics, findings, creations } = await surveyClassic(entries, clusters, leads);
-    this.following.follow(selection(), topics);
-    this.watches.follow(selection(), topics);
+    const survey = await surveyClassic(entries, clusters, leads);
+    const { topics, findings, creations } = survey;
+    const used = await this.watches.findUsed(entries, survey);
+    this.following.follow(selection(), used);
+    this.watches.follow(selection(), used);
     await this.watches.findEmpty(clusters);
     // Two sources can ask for one topic. The next round compares the second one with the result.
     const asked = new Set<string>();

@@ -10,7 +10,9 @@ import {
   namespaceOf,
 } from '../../core/selection/index.js';
 import { CREATION_REASONS, type Creation, decideCreation, type TopicShape } from '../../core/topic-creation/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { ClassicTopics, PlacedFinding } from '../../ports/index.js';
+import { isIdleOn } from '../classic-topics.js';
 import type { DirectionPlace } from './types.js';
 
 type Entries = ReadonlyMap<string, ClassicTopicSettings>;
@@ -19,6 +21,10 @@ type Shapes = ReadonlyMap<string, TopicShape> | undefined;
 export interface ClassicSurvey {
   /** The names of the classic topics that the entries select, without a scheme. */
   readonly topics: Set<string>;
+  /** By topic: the clusters that have at least one of its partitions. */
+  readonly holders: Map<string, ClassicTopics[]>;
+  /** By namespace: how many clusters have listed it. */
+  readonly answers: Map<string, number>;
   readonly findings: PlacedFinding[];
   readonly creations: { readonly place: DirectionPlace; readonly creation: Creation; readonly what: string }[];
 }
@@ -36,7 +42,13 @@ export async function surveyClassic(
   clusters: ReadonlyMap<string, ClassicTopics>,
   isSource: (cluster: string) => boolean,
 ): Promise<ClassicSurvey> {
-  const survey: ClassicSurvey = { topics: new Set(), findings: [], creations: [] };
+  const survey: ClassicSurvey = {
+    topics: new Set(),
+    holders: new Map(),
+    answers: new Map(),
+    findings: [],
+    creations: [],
+  };
   const selects = (topic: string) => classicSettingsFor(entries, topic) !== undefined;
   for (const namespace of new Set([...entries.keys()].map(namespaceOf))) {
     const failed = (cluster: string) => (error: unknown) => {
@@ -48,9 +60,13 @@ export async function surveyClassic(
     const read = async (name: string, cluster: ClassicTopics) =>
       shapes.set(name, await cluster.shapes(namespace, selects));
     await Promise.all(Array.from(clusters, ([name, cluster]) => read(name, cluster).catch(failed(name))));
+    survey.answers.set(namespace, shapes.size);
     for (const [from, source] of clusters) {
       for (const [topic, local] of shapes.get(from) ?? []) {
-        if (local.type === 'scalable' || !isSource(from)) continue;
+        if (local.type === 'scalable') continue;
+        if (local.type !== 'partitioned' || local.absent.length < local.partitions)
+          getOrCreate(survey.holders, topic, () => []).push(source);
+        if (!isSource(from)) continue;
         survey.topics.add(bare(topic));
         const settings = classicSettingsFor(entries, bare(topic)) ?? {};
         await compare({ topic, from, source, local, settings }, shapes, survey).catch(failed(from));
@@ -108,7 +124,7 @@ async function positionFindings(
     let isNeeded = false;
     for (const topic of topics) {
       const { audit, subscriptions = [] } = classicSettingsFor(entries, topic) ?? {};
-      if (!isNeeded && (audit || subscriptions.length > 0))
+      if (!isNeeded && (audit || subscriptions.length > 0) && !(await isIdleOn(ports, topic).catch(() => false)))
         isNeeded = (await ports.replication(topic).catch(() => undefined))?.cursors.size !== 0;
     }
     const what = `${lacksPositionText(cluster, version)}. Its messages cannot be compared, and their acknowledgements cannot be synced`;

@@ -12,6 +12,8 @@ import type { ReplicatedTopics } from '../../ports/index.js';
 import { classicNames } from '../classic-topics.js';
 import { RecoveryWatch } from '../recovery-point/index.js';
 import type { ClassicFollowing } from './classic-following.js';
+import type { IdleTopics } from './classic-idle.js';
+import type { ClassicSurvey } from './classic-survey.js';
 import type { Context } from './context.js';
 import type { SupervisedTopicStatus } from './types.js';
 
@@ -25,11 +27,14 @@ export class ClassicWatches {
   private readonly turns = new Map<string, ConcurrencyLimit>();
   private entries: NonNullable<Selection['classicTopics']> = new Map();
   private empty: readonly string[] = [];
+  /** By idle topic without a watch: why it is not sure to be local. */
+  private leftAlone: ReadonlyMap<string, string | undefined> = new Map();
 
   constructor(
     private readonly context: Context,
     private readonly leads: (cluster: string) => boolean,
     private readonly following: ClassicFollowing,
+    private readonly idle: IdleTopics,
   ) {}
 
   statuses(): readonly SupervisedTopicStatus[] {
@@ -51,9 +56,33 @@ export class ClassicWatches {
       const remedy = 'correct the name under classicTopics, or create the topic';
       yield { code: 'patternEmpty', place: { topic }, cause: 'no cluster has such a classic topic', remedy };
     }
+    for (const [topic, doubt] of this.leftAlone) {
+      if (doubt === undefined || !isWatched(classicSettingsFor(this.entries, topic))) continue;
+      yield { code: 'lagUnknown', place: { topic }, cause: `it seems local and unused, but ${doubt}` };
+    }
     // Two clusters that other processes lead can replicate a topic between them.
     if ([...this.context.clusters.keys()].filter((name) => !this.leads(name)).length < 2) yield* this.unreplicated();
     yield* this.unsynced();
+  }
+
+  /** Returns the topics of a survey that need a watch, without the idle ones. */
+  async findUsed(
+    entries: ReadonlyMap<string, ClassicTopicSettings>,
+    { topics, holders, answers }: ClassicSurvey,
+  ): Promise<ReadonlySet<string>> {
+    const wanted = [...topics].filter((topic) => isWatched(classicSettingsFor(entries, topic)));
+    const leftAlone = new Map<string, string | undefined>();
+    const look = async (topic: string) => {
+      if (!(await this.idle.has(topic, holders.get(topic))) || this.watches.has(topic)) return;
+      const failure = this.idle.failureOf(topic);
+      const isListed = answers.get(namespaceOf(topic)) === this.context.clusters.size;
+      const unlisted = isListed ? undefined : 'not all clusters have listed their topics';
+      leftAlone.set(topic, failure === undefined ? unlisted : `its cursors cannot be read: ${failure}`);
+    };
+    const turns = new ConcurrencyLimit(AT_ONCE);
+    await Promise.all(wanted.map((topic) => turns.run(() => look(topic))));
+    this.leftAlone = leftAlone;
+    return new Set(wanted.filter((topic) => !leftAlone.has(topic)));
   }
 
   /** Adds the topics that were `found`. A watch knows which replicators there have been, so it outlives a failure of the search. */
@@ -82,7 +111,7 @@ export class ClassicWatches {
   async findEmpty(clusters: ReadonlyMap<string, ReplicatedTopics>): Promise<void> {
     const without = (topics: readonly string[]) => (name: string) => !topics.some((topic) => matches(name, topic));
     const names = [...this.entries].flatMap(([name, settings]) => (isWatched(settings) ? name : []));
-    const unseen = names.filter(without([...this.watches.keys()]));
+    const unseen = names.filter(without([...this.watches.keys(), ...this.leftAlone.keys()]));
     const { topics, failures } = await classicNames(
       clusters,
       unseen.map((name) => `${namespaceOf(name)}/*`),
@@ -92,7 +121,8 @@ export class ClassicWatches {
 
   /** A pattern may select local topics too, but not only those. */
   private *unreplicated(): Iterable<Condition> {
-    const all = [...this.watches];
+    const idle = Array.from(this.leftAlone, ([topic, doubt]) => [topic, { isLocal: doubt === undefined }] as const);
+    const all = [...this.watches, ...idle];
     const local = all.filter(([, watch]) => watch.isLocal);
     for (const topic of this.entries.keys()) {
       const isSelected = ([name]: (typeof all)[number]) => matches(topic, name);
