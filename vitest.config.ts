@@ -14,25 +14,23 @@ const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
 /** Tests that need no server, and are not in `npm test`. A new test that takes seconds gets a name that ends in `.slow.test.ts`. */
 const SLOW = [
   'test/**/*.slow.test.ts',
-  // The manual, the examples, the releases and the HTTPS sender.
-  'test/{project,examples,upgrades,https-sender}/**/*.test.ts',
-  // Our own judges, suites, generators, fakes and benchmarks.
-  'test/{bench,chaos}/**/*.test.ts',
+  // The manual, the examples, the scripts, the releases and the HTTPS sender.
+  'test/{project,upgrades,https-sender}/**/*.test.ts',
+  // Our own suites and generators.
   'test/**/{broken-*,arbitraries}.test.ts',
   // Tests with child processes, disks or real time.
-  'test/adapters/{lmdb*,http-listener,http-slow-link}.test.ts',
+  'test/adapters/{lmdb/*,http/listener,http/slow-link}.test.ts',
   'test/cli/{commands,heap,reload}.test.ts',
   // Commands on whole simulated clusters.
-  'test/cli/{health,operate,suggested,switch,verify}.test.ts',
+  'test/cli/{health,operate/operate,suggested,switch,operate/verify}.test.ts',
   // Tests with very many cases, messages or topics.
   'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
-  'test/adapters/pulsar/{ledgers,layouts}.test.ts',
-  'test/runtime/{rebuilt-source,claims,replicator-gates}.test.ts',
+  'test/adapters/pulsar/{source/ledgers,layout/layouts}.test.ts',
+  'test/runtime/replicator/{rebuilt-source,claims,replicator-gates}.test.ts',
   'test/core/replication/fingerprint.test.ts',
 ];
-const SIMULATIONS =
-  'test/{simulator/*,runtime/audit/simulation,world/worlds,world/mended,world/stories,world/standby/*}.test.ts';
-const MUTANTS = 'test/simulator/mutants.test.ts';
+const SIMULATIONS = 'test/world/{simulator/**/*,worlds,mended,stories,standby/*}.test.ts';
+const MUTANTS = 'test/mutants/mutants.test.ts';
 const COMPILED = 'test/**/*.compiled.test.ts';
 
 const IN_PROCESS: Options = {
@@ -47,29 +45,38 @@ const IN_PROCESS: Options = {
   execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc', '--no-turbo-inlining'],
 };
 
-const ON_BROKERS: Options = { globalSetup: ['test/pulsar/setup.ts'], testTimeout: 240_000, hookTimeout: 300_000 };
+const ON_BROKERS: Options = {
+  globalSetup: ['test/servers/pulsar/setup.ts'],
+  testTimeout: 240_000,
+  hookTimeout: 300_000,
+};
 
 const PROJECTS: Readonly<Record<string, Options>> = {
   quick: {
     ...IN_PROCESS,
     include: ['test/**/*.test.ts'],
-    exclude: [...SLOW, SIMULATIONS, COMPILED, 'test/**/*.pulsar.test.ts'],
+    exclude: [...SLOW, SIMULATIONS, MUTANTS, COMPILED, 'test/**/*.pulsar.test.ts'],
   },
   // Many of these mostly wait for timers or disks.
   slow: { ...IN_PROCESS, include: SLOW, exclude: [COMPILED], maxWorkers: 3 },
-  simulations: { ...IN_PROCESS, include: [SIMULATIONS], exclude: [MUTANTS] },
-  postgres: { include: ['test/postgres/**/*.postgres.ts'], maxWorkers: 2, testTimeout: 300_000, hookTimeout: 120_000 },
-  brokers: { ...ON_BROKERS, include: ['test/gate/*.pulsar.test.ts'], maxWorkers: 2 },
+  simulations: { ...IN_PROCESS, include: [SIMULATIONS] },
+  postgres: {
+    include: ['test/servers/postgres/**/*.postgres.ts'],
+    maxWorkers: 2,
+    testTimeout: 300_000,
+    hookTimeout: 120_000,
+  },
+  brokers: { ...ON_BROKERS, include: ['test/servers/pulsar/gate/*.pulsar.test.ts'], maxWorkers: 2 },
   // These tests wait more than they work; but brokers and clients share the machine with them.
-  pulsar: { ...ON_BROKERS, include: ['test/pulsar/**/*.pulsar.test.ts'], maxWorkers: 3 },
+  pulsar: { ...ON_BROKERS, include: ['test/servers/pulsar/long/*.pulsar.test.ts'], maxWorkers: 3 },
   mutants: { ...IN_PROCESS, include: [MUTANTS] },
   compiled: {
     ...IN_PROCESS,
     include: [COMPILED, 'test/core/entry/{codecs,batch}.test.ts'],
     env: { ISTHMUS_TEST_COMPILED: 'zstd-napi' },
   },
-  browser: { include: ['test/browser/**/*.browser.ts'], maxWorkers: 1, testTimeout: 60_000 },
-  deploy: { include: ['test/deploy/**/*.deploy.ts'], testTimeout: 600_000 },
+  browser: { include: ['test/servers/browser/**/*.browser.ts'], maxWorkers: 1, testTimeout: 60_000 },
+  deploy: { include: ['test/servers/deploy/**/*.deploy.ts'], testTimeout: 600_000 },
 };
 
 /** `npm run mutation` repeats these for each change of the code: the tests of one folder, with few cases of each property. */

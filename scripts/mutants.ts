@@ -4,9 +4,9 @@
  * For a bug in code that the simulator does not run, it runs a test file and prints the test that fails.
  */
 import { parseArgs } from 'node:util';
-import { ALL_MUTANTS } from '../test/simulator/mutants.js';
-import { firstCaught, timesFound } from '../test/simulator/mutated.js';
-import { isTestOf, startTestRunner } from '../test/simulator/mutated-tests.js';
+import { ALL_MUTANTS } from '../test/mutants/mutants.js';
+import { firstCaught, timesFound } from '../test/mutants/mutated.js';
+import { isTestOf, startTestRunner } from '../test/mutants/mutated-tests.js';
 
 const { positionals } = parseArgs({ allowPositionals: true });
 const chosen = ALL_MUTANTS.filter(({ what, file }) => positionals.every((text) => `${what} ${file}`.includes(text)));

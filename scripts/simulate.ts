@@ -16,8 +16,8 @@ import {
   type SimulationReport,
   simulate,
 } from '../src/simulator/index.js';
-import { simulateHealth } from '../test/simulator/health/index.js';
-import { simulateSupervisors } from '../test/simulator/supervision/index.js';
+import { simulateHealth } from '../test/world/simulator/health/index.js';
+import { simulateSupervisors } from '../test/world/simulator/supervision/index.js';
 
 const { values } = parseArgs({
   options: {

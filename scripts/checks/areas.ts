@@ -14,7 +14,7 @@ export interface Area {
   readonly steps: readonly Step[];
 }
 
-/** The areas of the files in test/pulsar, by the start of their names. Any other file belongs to `replication`. */
+/** The areas of the files in test/servers/pulsar/long, by the start of their names. Any other file belongs to `replication`. */
 const BROKER_FILES = {
   moves: /^(move|cutover)/,
   operations: /^(switch|verify|check|commands|config|health|losses|policies|topic-creation)/,
@@ -26,9 +26,12 @@ const MORE_TOOLS: Readonly<Record<string, readonly Tool[]>> = { operations: ['pr
 
 function onBrokers(area: keyof typeof BROKER_FILES | 'replication', minutes: number, about: string): Area {
   const areaOf = (file: string) => Object.entries(BROKER_FILES).find(([, start]) => start.test(file))?.[0];
-  const files = readdirSync(new URL('../../test/pulsar', import.meta.url), { recursive: true, encoding: 'utf8' })
+  const files = readdirSync(new URL('../../test/servers/pulsar/long', import.meta.url), {
+    recursive: true,
+    encoding: 'utf8',
+  })
     .filter((file) => file.endsWith('.pulsar.test.ts') && (areaOf(file) ?? 'replication') === area)
-    .map((file) => `test/pulsar/${file}`);
+    .map((file) => `test/servers/pulsar/long/${file}`);
   const command = `vitest run --project pulsar ${files.join(' ')}`;
   return {
     about: `on real brokers: ${about}`,

@@ -1,4 +1,4 @@
-/** The commands of the program, in one process. `test/pulsar` runs them on real brokers. */
+/** The commands of the program, in one process. `test/servers/pulsar` runs them on real brokers. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -3,8 +3,8 @@ import { eventLine } from '../../src/cli/event-text.js';
 import { metricsText } from '../../src/cli/status/index.js';
 import { suggester } from '../../src/cli/suggest.js';
 import type { ProblemCode } from '../../src/core/health/index.js';
-import type { Fault } from '../simulator/health/ports.js';
-import { HealthWorld } from '../simulator/health/world.js';
+import type { Fault } from '../world/simulator/health/ports.js';
+import { HealthWorld } from '../world/simulator/health/world.js';
 
 export interface Incident {
   readonly what: string;

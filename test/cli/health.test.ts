@@ -12,9 +12,9 @@ import {
 import { failsOn } from '../../src/cli/status-command.js';
 import { suggester } from '../../src/cli/suggest.js';
 import { type Condition, type DirectionLag, problemOf } from '../../src/core/health/index.js';
-import { HealthWorld } from '../simulator/health/world.js';
+import { HealthWorld } from '../world/simulator/health/world.js';
 import { INCIDENTS, play, watched } from './health-incidents.js';
-import { convergedTopic, statusView } from './status-view.js';
+import { convergedTopic, statusView } from './status/view.js';
 
 const sample = (scrape: string, name: string) => Number(new RegExp(`^${name}\\{.* (\\S+)$`, 'm').exec(scrape)?.[1]);
 

@@ -8,8 +8,18 @@ import { answerOperators, type CommandNotice } from '../../src/cli/operator-requ
 import { readStatus } from '../../src/cli/processes.js';
 import { statusDocument } from '../../src/cli/status/index.js';
 import { ModelBroker } from '../adapters/pulsar/model-broker.js';
-import { adminOf, brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './operating.js';
-import { replicator, segment, statusView } from './status-view.js';
+import {
+  adminOf,
+  brokers,
+  called,
+  clustersOf,
+  configOf,
+  connect,
+  joined,
+  topicsOf,
+  useClusters,
+} from './operate/operating.js';
+import { replicator, segment, statusView } from './status/view.js';
 
 useClusters();
 

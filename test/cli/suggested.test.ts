@@ -13,8 +13,8 @@ import { suggester } from '../../src/cli/suggest.js';
 import { commandFor, remedyForStop } from '../../src/core/health/remedies.js';
 import { STOP_REASONS, type StopReason } from '../../src/core/index.js';
 import { throughShell } from './calls.js';
-import { brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './operating.js';
-import { replicator, segment } from './status-view.js';
+import { brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './operate/operating.js';
+import { replicator, segment } from './status/view.js';
 
 useClusters();
 

@@ -21,7 +21,7 @@ import { formatStandbyPosition } from '../../src/core/subscriptions/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { invocationOf } from './calls.js';
-import { configOf } from './operating.js';
+import { configOf } from './operate/operating.js';
 
 const STATE = 'persistent://public/isthmus/state';
 const TOPIC = 'public/default/orders';

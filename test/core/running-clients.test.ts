@@ -1,4 +1,4 @@
-/** What a cut-over says about running clients. test/pulsar/move-running.pulsar.test.ts shows what they do. */
+/** What a cut-over says about running clients. test/servers/pulsar/long/move-running.pulsar.test.ts shows what they do. */
 import { expect, it } from 'vitest';
 import {
   acceptanceOf,

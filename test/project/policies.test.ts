@@ -1,6 +1,6 @@
 /** Compares the policies in the manual with the cases that run on real brokers. */
 import { expect, it } from 'vitest';
-import { POLICY_CASES } from '../pulsar/policy-cases.js';
+import { POLICY_CASES } from '../servers/pulsar/policy-cases.js';
 import { read } from './manual.js';
 
 const page = read('docs/operating/limits.md');

@@ -15,7 +15,7 @@ import {
 import { errorAnswer, simulate, startFakeTarget } from '../../src/compat/testing.js';
 import { segmentIdentity } from '../../src/core/dedup/index.js';
 import type { MetricCallback } from '../../src/platform/index.js';
-import { refusedController } from '../cli/status-view.js';
+import { refusedController } from '../cli/status/view.js';
 import {
   createOn,
   creationsOf,

@@ -12,7 +12,7 @@ import { VERSION } from '../../src/cli/version.js';
 import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { ModelBroker } from '../adapters/pulsar/model-broker.js';
-import { replicator, statusView } from '../cli/status-view.js';
+import { replicator, statusView } from '../cli/status/view.js';
 
 const UPGRADE = /has version 2, and this process reads 1\..*upgrade this process$/;
 const STATE = 'persistent://public/isthmus/state';

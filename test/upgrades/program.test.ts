@@ -16,7 +16,7 @@ import { main } from '../../src/cli/commands.js';
 import { parseConfig, settingsFor, translateCall } from '../../src/cli/config/index.js';
 import { startStatusServer, statusDocument } from '../../src/cli/status/index.js';
 import { observeReplication as observeAsInDrivers } from '../../src/compat/drivers.js';
-import { divergedTopic, everyMetric, statusView } from '../cli/status-view.js';
+import { divergedTopic, everyMetric, statusView } from '../cli/status/view.js';
 import { programOf } from '../project/typescript.js';
 
 const PLACEHOLDERS: Readonly<Record<string, string>> = { TOPIC: 'public/default/orders', SEGMENT: '1' };

@@ -1,6 +1,6 @@
 /** The shared parts of the commands in this folder. */
-import { ALL_MUTANTS, type SourceChange } from '../simulator/mutants.js';
-import { buildModule, timesFound } from '../simulator/mutated.js';
+import { ALL_MUTANTS, type SourceChange } from '../mutants/mutants.js';
+import { buildModule, timesFound } from '../mutants/mutated.js';
 import { PLANTED_FAULTS } from './planted-faults.js';
 import type { Outcome } from './run.js';
 import type { Result } from './search.js';

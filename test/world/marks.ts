@@ -2,7 +2,7 @@
  * Marks on rare branches and on thresholds. `npm run world -- --marks` builds the sources with a counter around each condition,
  * and fails if one was never true. So a world cannot claim to test a branch that it does not reach.
  */
-import type { SourceChange } from '../simulator/mutants.js';
+import type { SourceChange } from '../mutants/mutants.js';
 import { STANDBY_THRESHOLDS, THRESHOLDS, type Threshold } from './thresholds.js';
 
 /** For each file in src, what has happened when a condition is true, and the condition. Its text is in the file exactly once. */

@@ -5,7 +5,7 @@ import { has, isStory, type Plan, sendsAtEnd } from './plan/plan.js';
 
 export interface PastFault {
   readonly what: string;
-  /** The descriptions of mutants in test/simulator. They are applied together. */
+  /** The descriptions of mutants in test/mutants. They are applied together. */
   readonly mutants: readonly string[];
   /** The rules of which the fault violates one. */
   readonly rules: readonly Rule[];

@@ -1,5 +1,5 @@
 /** Errors of one line that no release has had. They measure the reach of the worlds: random seeds must find each. */
-import type { SourceChange } from '../simulator/mutants.js';
+import type { SourceChange } from '../mutants/mutants.js';
 import type { AnyPlan } from './shrink.js';
 
 /** `from` and `to` are expressions. */

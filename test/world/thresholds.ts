@@ -2,7 +2,7 @@
  * The sizes and counts at which the product changes its method. A world has too few messages for most of them, so some seeds
  * shrink them. The product has no option for that: the commands of this folder build it with variables in place of these numbers.
  */
-import type { SourceChange } from '../simulator/mutants.js';
+import type { SourceChange } from '../mutants/mutants.js';
 import { Dice } from './machine/dice.js';
 
 export interface Threshold {

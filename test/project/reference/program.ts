@@ -2,7 +2,7 @@
 import { COMMANDS, EXIT_CODES, formOf, isCommand, OPTIONS, type Option } from '../../../src/cli/command-table.js';
 import { referenceTables } from '../../../src/cli/config/index.js';
 import { flagText } from '../../../src/cli/help.js';
-import { everyMetric } from '../../cli/status-view.js';
+import { everyMetric } from '../../cli/status/view.js';
 import { code, table } from './markdown.js';
 
 const prose = (text: string) => text.replace(/--[\w-]+|\b[A-Z_]{4,}\b(?<!JSON)|%2A/g, code);

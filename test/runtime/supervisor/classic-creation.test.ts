@@ -1,4 +1,4 @@
-/** The setting `classicTopics`. test/pulsar/topic-creation-classic.pulsar.test.ts has the whole table on real brokers. */
+/** The setting `classicTopics`. test/servers/pulsar/long/topic-creation-classic.pulsar.test.ts has the whole table on real brokers. */
 import type { SupervisorOptions } from 'isthmus';
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../src/cli/config/index.js';

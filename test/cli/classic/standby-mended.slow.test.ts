@@ -1,0 +1,284 @@
+/** Rare orders of events on classic topics. The random worlds of `test/world/standby` have found each of them. */
+import { expect, it } from 'vitest';
+import type { Supervisor } from '../../../src/index.js';
+import { SOURCE_POSITION } from '../../world/broker/entries.js';
+import { routeBetween } from '../../world/broker/replication.js';
+import { onStage, type Stage, type StageOptions, TOPIC, wait } from './standby-stage.js';
+
+const lineOf = (supervisor: Supervisor) => supervisor.status().topics[0]?.subscriptions[0];
+const TO_WEST = `${TOPIC} billing --from east --to west`;
+
+function story(title: string, options: StageOptions, script: (stage: Stage) => Promise<void>) {
+  it(title, () => onStage({ partitions: 0, ...options }, script), 60_000);
+}
+
+const OLD = { east: { olderVersion: '3.0.7' } } as const;
+const OF_DELETED_LEDGER = { properties: { [SOURCE_POSITION]: '0:0' } };
+
+story(
+  'a retry stays on the mirror if an old broker passes its old stamp on',
+  OLD,
+  async ({ east, west, run, command }) => {
+    east.publish('retry', 1, OF_DELETED_LEDGER);
+    run();
+    await wait(20);
+    expect(west.open).toEqual(['retry0']);
+    await command(`${TO_WEST} --force --yes`);
+    expect(west.open).toEqual(['retry0']);
+  },
+);
+
+story(
+  'a retry with an old stamp stays on the mirror after the upgrade of its broker',
+  OLD,
+  async ({ east, west, run }) => {
+    east.publish('m', 1);
+    east.publish('retry', 1, OF_DELETED_LEDGER);
+    await wait(1);
+    Object.assign(east.broker.settings, { olderVersion: '4.0.8' });
+    run();
+    await wait(20);
+    expect(west.open).toEqual(['m0', 'retry0']);
+  },
+);
+
+story('a line has a failure until it has a number', { west: { workMs: 100 } }, async ({ run }) => {
+  const program = run();
+  while (lineOf(program) === undefined) await wait(0.05);
+  expect(lineOf(program)).toMatchObject({ repeats: undefined, failure: expect.any(String) });
+});
+
+story(
+  'a mirror loses a deleted copy although only older, late copies are left',
+  { hasNorth: true, retains: false },
+  async ({ east, west, north, run, network }) => {
+    west.subscribe();
+    await wait(1);
+    const unblock = routeBetween(network, 'west', 'east').block();
+    west.publish('late', 1);
+    await wait(20);
+    north.publish('deleted', 1);
+    await wait(1);
+    east.consume();
+    for (const partition of east.partitions) partition.roll();
+    unblock();
+    await wait(5);
+    run({ active: 'east' });
+    await wait(20);
+    expect(west.open).toEqual(['late0']);
+  },
+);
+
+story(
+  'consumers that move are followed within two rounds, at whatever moment they move',
+  {},
+  async ({ east, west, run }) => {
+    const program = run();
+    await wait(20);
+    for (let i = 0; i < 10; i++) {
+      const [from, to] = i % 2 === 0 ? [west, east] : [east, west];
+      from.disconnect();
+      to.publish(`m${i}-`, 1);
+      to.connect();
+      to.consume();
+      await wait(6.5);
+      expect([i, lineOf(program)?.from, from.open]).toEqual([i, to.broker.name, []]);
+      await wait(10);
+    }
+  },
+);
+
+story(
+  'a follower with older statistics keeps the mirror that a switch has made',
+  { hasNorth: true },
+  async ({ east, west, run, command }) => {
+    run();
+    await wait(20);
+    for (let i = 0; i < 4; i++) {
+      const [from, to] = i % 2 === 0 ? [east, west] : [west, east];
+      from.connect();
+      await wait(15.4);
+      from.publish(`old${i}-`, 1);
+      from.consume();
+      from.disconnect();
+      await command(`${TOPIC} billing --from ${from.broker.name} --to ${to.broker.name}`);
+      to.connect();
+      to.publish(`new${i}-`, 1);
+      to.consume();
+      await wait(20);
+      to.disconnect();
+      to.publish(`cleared${i}-`, 1);
+      to.clear();
+      await wait(10);
+      expect(from.open).toEqual([]);
+    }
+  },
+);
+
+story(
+  'the setting active does not undo a switch from before the first start',
+  {},
+  async ({ east, west, run, command }) => {
+    await command(TO_WEST, 'east');
+    east.publish('m', 2);
+    east.clear();
+    const program = run({ active: 'east' });
+    await wait(20);
+    expect([lineOf(program)?.from, west.open]).toEqual(['west', ['m0', 'm1']]);
+  },
+);
+
+story('deliveries are counted in the round in which a mirror ends', {}, async ({ east, west, run, command }) => {
+  run();
+  for (let i = 0; i < 3; i++) {
+    await wait(20.5);
+    east.disconnect();
+    east.publish(`first${i}-`, 1);
+    west.connect();
+    await wait(20);
+    west.consume();
+    west.disconnect();
+    east.publish(`second${i}-`, 1);
+    east.connect();
+    east.consume();
+    await wait(15);
+    expect(west.open).toEqual([]);
+    await command(`${TOPIC} billing --from west --to east --yes`);
+  }
+});
+
+story('a used mirror has ended although its broker dies before that is stored', {}, async ({ east, west, run }) => {
+  const { broker } = west;
+  run();
+  east.publish('old', 2);
+  await wait(20);
+  broker.observer.onStep = ({ step }) => step === 'rest' && broker.loop.after(0, () => broker.end('killed'));
+  west.connect();
+  west.consume('old1');
+  while (broker.isUp) await wait(1);
+  broker.observer.onStep = () => undefined;
+  east.connect();
+  east.consume();
+  await wait(20);
+  broker.start();
+  await wait(40);
+  east.publish('m', 2);
+  east.clear();
+  await wait(20);
+  expect(west.open).toEqual(expect.arrayContaining(['m0', 'm1']));
+});
+
+story('a switch that is interrupted and then refused says that it has begun', {}, async ({ east, west, command }) => {
+  const { broker } = east;
+  east.publish('m', 2);
+  east.consume('m1');
+  await wait(10);
+  broker.observer.onStep = ({ step }) =>
+    step === 'rest' && west.subscriptions.length > 0 && broker.loop.after(0, () => broker.end('killed'));
+  const switched = command(TO_WEST);
+  while (broker.isUp) await wait(0.1);
+  broker.observer.onStep = () => undefined;
+  west.clear();
+  await wait(20);
+  broker.start();
+  const { code, said } = await switched;
+  expect([code, said.at(-1)]).toEqual([1, expect.stringContaining('had begun to acknowledge on west')]);
+});
+
+story(
+  'the deleted subscription of a stopped application does not come back as a mirror',
+  {},
+  async ({ east, west, run }) => {
+    run();
+    east.publish('m', 3);
+    await wait(20);
+    for (const partition of east.partitions) partition.unsubscribe('billing');
+    west.connect();
+    west.consume('m1', 'm2');
+    await wait(20);
+    west.clear();
+    await wait(20);
+    expect([east.subscriptions.length, east.open]).toEqual([1, ['m1', 'm2']]);
+  },
+);
+
+story(
+  'deliveries without an acknowledgement do not hide a skip from a restarted follower',
+  {},
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.publish('old', 1);
+    east.consume();
+    const program = run();
+    await wait(20);
+    await program.stop();
+    east.publish('skipped', 1);
+    east.clear();
+    east.publish('m', 2);
+    east.connect();
+    east.consume('m1');
+    run();
+    await wait(30);
+    expect(west.open).toContain('skipped0');
+  },
+);
+
+story(
+  'a skipped message is reported although many later entries of another origin hide it',
+  { partitions: 0 },
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.connect();
+    east.publish('skipped', 1);
+    await wait(5);
+    west.publish('local', 150);
+    await wait(5);
+    east.consume('skipped0');
+    west.clear();
+    const program = run();
+    await wait(30);
+    expect(lineOf(program)?.failure).toContain('would skip');
+  },
+);
+
+story(
+  'a processed copy does not count as deleted while the evidence is read in parts',
+  {},
+  async ({ east, west, run }) => {
+    // Each publish time needs its own block of evidence.
+    for (let i = 0; i < 3_500; i++) west.publish(`own${i}-`, 1, { publishedAtMs: Date.now() + 60_000 + 2_000 * i });
+    await wait(5);
+    east.consume();
+    run();
+    await wait(30);
+    east.publish('m', 1);
+    await wait(1);
+    west.connect();
+    west.consume();
+    await wait(30);
+    expect(east.open).toEqual([]);
+  },
+);
+
+story(
+  'a cleared backlog that a crash of the active cluster brings back is not cleared again',
+  { east: { checkMs: 3_000_000 } },
+  async ({ east, west, run }) => {
+    run();
+    east.publish('m', 2);
+    await wait(20);
+    // The broker stores only the first change of a second.
+    east.subscriptions[0]?.store();
+    east.clear();
+    await wait(7);
+    east.publish('new', 1);
+    await wait(15);
+    east.broker.end('killed');
+    west.connect();
+    west.consume();
+    await wait(20);
+    east.broker.start();
+    await wait(20);
+    expect(east.open).toEqual(['m0', 'm1']);
+  },
+);

@@ -1,0 +1,131 @@
+/** Deliberate errors in the comparison of two clusters. `npm run mutants -- audit:` runs them. */
+import type { TestedMutant } from './mutants.js';
+
+const MARKS = 'core/comparison/copy-marks.ts';
+
+const CHANGES = [
+  {
+    what: 'the destination is read before the cursors have passed the entries',
+    file: 'runtime/audit/compare.ts',
+    from: 'hasReached(cursorOf(segment), last)',
+    to: 'true',
+  },
+  {
+    what: 'a copy that the destination has deleted counts as missing',
+    file: 'core/comparison/absences.ts',
+    from: 'places.some(mayHaveDeleted)',
+    to: 'false',
+  },
+  {
+    what: 'a copy that is stored ahead of the comparison is not read again',
+    file: MARKS,
+    from: '(isNew || isCut)',
+    to: 'isCut',
+  },
+  {
+    what: 'a copy that is read again counts as a duplicate',
+    file: MARKS,
+    from: 'isNew && !copy.isSentAgain',
+    to: '!copy.isSentAgain',
+  },
+  {
+    what: 'a copy that is deleted ahead of the comparison counts as missing',
+    file: 'runtime/audit/round.ts',
+    from: '.get(id)?.copiesAfter',
+    to: '.get(id)?.resume',
+  },
+  {
+    what: 'a late duplicate is not counted',
+    file: 'runtime/audit/round.ts',
+    from: 'counts.extra + marks.lateMessages',
+    to: 'counts.extra',
+    test: 'runtime/audit/auditor.test.ts',
+  },
+  {
+    what: 'a comparison that was cut short counts as complete',
+    file: 'runtime/audit/round.ts',
+    from: 'isCut ? before.upToMs :',
+    to: 'false ? 0 :',
+  },
+  {
+    what: 'entries that the source has deleted count as verified',
+    file: 'runtime/audit/round.ts',
+    from: 'hasGap || ',
+    to: '',
+  },
+  {
+    what: 'a process overwrites the progress of its successor',
+    file: 'runtime/audit/auditor.ts',
+    from: ' || placesOf(stored) !== placesOf(before)',
+    to: '',
+  },
+  {
+    what: 'a repair does not look for copies that came after its comparison',
+    file: 'runtime/repair/partition.ts',
+    from: 'counts.arrived += this.settle(found)',
+    to: 'counts.arrived += 0',
+    test: 'cli/classic/repair.test.ts',
+  },
+  {
+    what: 'a repair sends what the replicator still holds',
+    file: 'core/repair/refusals.ts',
+    from: ' && queue.oldestMs < waitedMs',
+    to: '',
+    test: 'cli/classic/repair.test.ts',
+  },
+  {
+    what: 'a repair does not note its start with the audit',
+    file: 'runtime/repair/partition.ts',
+    from: 'await audit?.begin(segmentId, positionBefore(barrier));',
+    to: '',
+    test: 'cli/classic/repair-audit.slow.test.ts',
+  },
+  {
+    what: 'a repair closes a gap that it has not compared',
+    file: 'runtime/repair/direction.ts',
+    from: "reason !== 'pending'",
+    to: 'true',
+    test: 'cli/classic/repair-audit.slow.test.ts',
+  },
+  {
+    what: 'a repaired copy keeps the name of its producer',
+    file: 'core/entry/repaired.ts',
+    from: '@repaired',
+    to: '',
+    test: 'cli/classic/repair.test.ts',
+  },
+  {
+    what: 'a repaired copy proves that no later copy was deleted',
+    file: 'core/comparison/comparison.ts',
+    from: '&& !isSentAgain ',
+    to: '',
+    test: 'cli/classic/repair.test.ts',
+  },
+  {
+    what: 'the follower takes an unprocessed repaired copy for a deleted one',
+    file: 'core/subscriptions/classic/deleted-copies.ts',
+    from: "this.repaired.has(twin) === 'no'",
+    to: 'true',
+    test: 'runtime/subscriptions/repaired-twins.test.ts',
+  },
+  {
+    what: 'a repaired copy vouches for the entries before it',
+    file: 'core/subscriptions/classic/twins.ts',
+    from: 'withRepaired || !isRepaired(entry)',
+    to: 'true',
+    test: 'runtime/subscriptions/repaired-twins.test.ts',
+  },
+  {
+    what: 'the follower does not search a standby for repaired copies',
+    file: 'core/subscriptions/classic/transfer.ts',
+    from: 'yield* this.followRepairs();',
+    to: '',
+    test: 'runtime/subscriptions/repaired-twins.test.ts',
+  },
+];
+
+export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({
+  test: 'world/simulator/audit/simulation.test.ts',
+  ...change,
+  what: `audit: ${change.what}`,
+}));

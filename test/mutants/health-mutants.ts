@@ -1,0 +1,59 @@
+/** Mutants that make the status lie. `npm run mutants -- health:` runs them. */
+import type { TestedMutant } from './mutants.js';
+
+const CHANGES: readonly (readonly [what: string, file: string, from: string, to: string, test?: string])[] = [
+  [
+    'entries count as replicated although the source has reported more',
+    'core/health/backlog-age.ts',
+    'const target = replicated + backlog;',
+    'const target = replicated + Math.min(1, backlog);',
+  ],
+  [
+    'every answer of the source counts as proof that all entries are replicated',
+    'core/health/backlog-age.ts',
+    'first !== undefined && first.target <= replicated',
+    'first !== undefined',
+  ],
+  [
+    'old figures still count while the source does not answer',
+    'runtime/replicator/backlog-polls.ts',
+    'nowMs - this.begunAtMs > OVERDUE_MS',
+    'false',
+    'cli/health.test.ts',
+  ],
+  [
+    'a backlog without a known cause is no problem',
+    'core/health/direction-conditions.ts',
+    'yield* lateness(direction, isMoving);',
+    '',
+  ],
+  [
+    'a problem that has begun after a delay never ends',
+    'core/health/problems.ts',
+    'nowMs - known.lastSeenMs < LINGER_MS',
+    'true',
+  ],
+  [
+    'entries that expire while a read waits are taken for markers',
+    'runtime/segment/backlog.ts',
+    ' && segment.skipsMarkers',
+    '',
+  ],
+  ['a loss is not reported', 'core/health/direction-conditions.ts', 'yield* lossConditions(direction, nowMs);', ''],
+  [
+    'a loss is reported that did not happen',
+    'core/health/loss-conditions.ts',
+    'to, losses, stepBacks',
+    "to, losses = [{ segmentId: 0, certainty: 'certain', atMs: Infinity }], stepBacks",
+  ],
+];
+
+export const HEALTH_MUTANTS: readonly TestedMutant[] = CHANGES.map(
+  ([what, file, from, to, test = 'world/simulator/health.test.ts']) => ({
+    what: `health: ${what}`,
+    file,
+    from,
+    to,
+    test,
+  }),
+);

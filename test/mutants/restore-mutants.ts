@@ -1,0 +1,232 @@
+/** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
+import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
+
+const CHECK = 'runtime/step-backs/check.ts';
+const REWINDS = 'core/replication/continuity/rewinds.ts';
+const NEWER = 'runtime/step-backs/newer-entries.ts';
+const BACK_IN_TIME = 'runtime/step-backs/back-in-time.test.ts';
+
+const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
+  ...change,
+  breaks: ['loss', 'order', 'duplicates', 'reports', 'progress'],
+  seeds: 2_850,
+  options: { scenario: 'restore', remotes, steps: 60 },
+});
+
+export const RESTORE_MUTANTS: readonly Mutant[] = [
+  withRestores('readBack', {
+    what: 'restore: nobody asks whether the source still has the entry that was read last',
+    file: CHECK,
+    from: 'noting && this.sourceEntry(noting)',
+    to: 'undefined',
+  }),
+  withRestores('readBack', {
+    what: 'restore: the evidence of the source is only a position, which a grown log has again',
+    file: 'runtime/step-backs/evidence.ts',
+    from: 'checksum: entryChecksum(last.bytes), publishedUpToMs',
+    to: 'publishedUpToMs',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a subscription that has passed new entries is believed after the cursors were restored too',
+    file: NEWER,
+    from: 'publishTimeOf(bytes) > knownMs',
+    to: 'false',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a drained segment is not read again when the source has forgotten its seal',
+    file: CHECK,
+    from: 'mayReopen && !(await this.hasEnded(storedBefore))',
+    to: 'false',
+  }),
+  withRestores('readBack', {
+    what: 'restore: nobody asks whether a remote that is read back still has its last copy',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: '(await remote.holds?.(copy.segmentId, copy)) === false',
+    to: 'false',
+  }),
+  withRestores('window', {
+    what: 'restore: a watermark before the last confirmed copy is not noticed',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: 'hasReached(window.watermark, copy.position)',
+    to: 'true',
+  }),
+  withRestores('window', {
+    what: 'restore: a watermark of an entry that the source has forgotten is believed',
+    file: CHECK,
+    from: 'const isDoubted = !hasReached(settled, entry.position);',
+    to: 'const isDoubted = false;',
+  }),
+  withRestores('readBack', {
+    what: 'restore: the lost copies of a drained parent segment are not noticed',
+    file: REWINDS,
+    from: '({ states }) => states.some(isCopyLost)',
+    to: '() => false',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a cursor that has gone back with the remote skips to the subscription',
+    file: 'runtime/segment/start.ts',
+    from: 'if (hasReached(deletedUpTo, acknowledged))',
+    to: 'if (true)',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
+    file: 'runtime/step-backs/stale-checkpoints.ts',
+    from: 'if (changes.size > 0)',
+    to: 'if (false)',
+  }),
+  withRestores('readBack', {
+    what: 'restore: an earlier layout of the source is taken for a later one',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
+    to: '',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a gap at the start of the entries that are sent again is no loss',
+    file: 'runtime/step-backs/gaps.ts',
+    from: 'isResent || isOwed(place)',
+    to: 'isOwed(place)',
+  }),
+  withRestores('readBack', {
+    what: 'restore: a shared segment starts before its drained parent is checked for new entries',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: ' || this.ownership.isDoubted?.(segmentId)',
+    to: '',
+  }),
+  withRestores('readBack', {
+    what: 'restore: an empty backlog proves a drained cursor, which may be from before the restores of both clusters',
+    file: 'runtime/replicator/shared-ownership.ts',
+    from: 'if (this.isDoubted(segment.segmentId)) return false;',
+    to: 'this.doubts.delete(segment.segmentId);',
+  }),
+  ...(['readBack', 'window'] as const).map((remotes) =>
+    withRestores(remotes, {
+      what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
+      file: 'runtime/replicator/deleted-segments.ts',
+      from: ' && !restorable?.has(id)',
+      to: '',
+    }),
+  ),
+];
+
+/** The simulator does not find these. */
+export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
+    file: 'runtime/source.ts',
+    from: 'retention: deletedUpTo &&',
+    to: 'retention: undefined &&',
+    test: 'runtime/source.test.ts',
+  },
+  {
+    what: 'restore: a fact that was not fetched speaks for "continues"',
+    file: 'core/replication/continuity/decision.ts',
+    from: 'isOpen(name) || values',
+    to: 'values',
+    test: 'core/replication/continuity.test.ts',
+  },
+  {
+    what: 'restore: a source that keeps no entry is not compared with its note',
+    file: 'core/replication/continuity/facts.ts',
+    from: "? 'same' : 'earlier'",
+    to: "? 'same' : 'same'",
+    test: 'adapters/pulsar/source/ledgers.test.ts',
+  },
+  {
+    what: 'restore: a subscription that is created again after a rollover counts as a restore',
+    file: CHECK,
+    from: 'isAfter(record.emptyUpTo, record.settled) &&',
+    to: 'false &&',
+    test: 'adapters/pulsar/source/ledgers.test.ts',
+  },
+  {
+    what: 'restore: an entry at a position that was deleted is not noticed',
+    file: 'core/replication/cursor/evidence.ts',
+    from: '{ position, checksum: 0 }',
+    to: '{ position }',
+    test: 'runtime/subscriptions/deleted-evidence.test.ts',
+  },
+  {
+    what: 'restore: the lost copies of a pruned parent segment are not reported',
+    file: REWINDS,
+    from: 'hasDeletedParent(facts) ?',
+    to: 'false ?',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a parent segment that is pruned just after the step back is not reported',
+    file: REWINDS,
+    from: 'withDeletedParents(facts, record);',
+    to: 'undefined;',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: an earlier layout of the remote is taken for a later one',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;',
+    to: '',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a layout that brings back a pruned segment is taken for a new topic',
+    file: 'core/replication/continuity/facts.ts',
+    from: 'oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)',
+    to: 'false',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: old copies before the subscription prove that it has passed no new entry',
+    file: NEWER,
+    from: 'if (hasOriginal) break;',
+    to: 'break;',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a process does not notice that the cursors of other processes have gone back',
+    file: 'runtime/step-backs/watched-cursors.ts',
+    from: ' || [...loaded].some(hasLostSession)',
+    to: '',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: an owner stores its session in a drained cursor before it has asked the source',
+    file: 'runtime/replicator/claims.ts',
+    from: 'record.drained && !isUnproven',
+    to: 'record.drained',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: the status calls a segment drained before its owner has asked the source',
+    file: 'runtime/replicator/status.ts',
+    from: '!driver.isUnchecked',
+    to: 'true',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
+    file: 'runtime/segment/start.ts',
+    from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
+    to: 'true',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: a dedup window is not asked about the producer name from before a restore of the source',
+    file: 'runtime/recovery/segment-searches.ts',
+    from: '...(watermark && { watermark: capped(watermark) }),',
+    to: '',
+    test: BACK_IN_TIME,
+  },
+  {
+    what: 'restore: floors are not compared with the source',
+    file: CHECK,
+    from: '[window, ...(window.floors ?? [])]',
+    to: '[window]',
+    test: 'runtime/replicator/floors.test.ts',
+  },
+  {
+    what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
+    file: 'runtime/step-backs/witnessed-producers.ts',
+    from: '? LOST : answer',
+    to: '? answer : answer',
+    test: 'runtime/step-backs/witnessed-producers.test.ts',
+  },
+];

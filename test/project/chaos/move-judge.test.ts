@@ -1,0 +1,47 @@
+import { describe, expect, it } from 'vitest';
+import { judgeMove } from '../../../scripts/chaos/move-judge.js';
+import { judge } from '../../../scripts/real-brokers/move-story.js';
+
+const messages = (...numbers: number[]) =>
+  numbers.map((number) => ({ number, key: `k${number % 2}`, partition: 0, consumer: 0 }));
+
+describe('the judge of a fault run with moves', () => {
+  const kindsOf = (source: number[], copy: number[]) =>
+    judgeMove('t', messages(...source), messages(...copy)).map(({ kind }) => kind);
+
+  it('accepts another order between keys, and a message that the producer has stored twice', () => {
+    expect(kindsOf([0, 1, 2, 2, 3], [1, 3, 0, 2, 2])).toEqual([]);
+  });
+
+  it('finds a lost, a doubled and a reordered message', () => {
+    expect(kindsOf([0, 2, 2], [0, 2])).toEqual(['lost']);
+    expect(kindsOf([0, 2], [0, 1, 2])).toEqual(['doubled']);
+    expect(kindsOf([0, 2], [2, 0])).toEqual(['outOfOrder']);
+  });
+});
+
+describe('the judge of a cut-over', () => {
+  const before = { stored: [0, 1, 2, 3, 4, 5], firstLater: 4, onSource: messages(0, 1), left: messages(1, 2, 3) };
+  const verdictOf = (arrived: ReturnType<typeof messages>) => judge({ type: 'Key_Shared' }, { ...before, arrived });
+
+  it('accepts the repeats that the source has too', () => {
+    expect(verdictOf(messages(1, 2, 3, 4, 5))).toMatchObject({
+      lost: 0,
+      doubled: 0,
+      outOfOrder: 0,
+      misplacedKeys: 0,
+      splitKeys: 0,
+    });
+  });
+
+  it('counts each kind of fault', () => {
+    const elsewhere = { number: 5, key: 'k1', partition: 1, consumer: 1 };
+    expect(verdictOf([...messages(1, 4, 0, 3, 3), elsewhere])).toMatchObject({
+      lost: 1,
+      doubled: 2,
+      outOfOrder: 1,
+      misplacedKeys: 1,
+      splitKeys: 1,
+    });
+  });
+});

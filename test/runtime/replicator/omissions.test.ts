@@ -1,0 +1,119 @@
+/** Tests that cursors record the entries that replication has left out, so that a switch does not acknowledge them. */
+import { expect, it } from 'vitest';
+import { MemoryTopic } from '../../../src/adapters/memory/index.js';
+import { writeEntry } from '../../../src/core/entry/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
+import { Cursor } from '../../../src/core/replication/cursor/cursor.js';
+import { formatCursor, parseCursor } from '../../../src/core/replication/index.js';
+import { omissionsOf } from '../../../src/core/subscriptions/index.js';
+import { createReplicator, planTransfer, type ReplicatorOptions } from '../../../src/runtime/index.js';
+import { codecs } from '../../support/codecs.js';
+import { until } from '../../support/until.js';
+
+const at = (entryId: number) => ({ ledgerId: 0n, entryId: BigInt(entryId) });
+
+function clusters(): readonly [MemoryTopic, MemoryTopic] {
+  const topicOf = (cluster: string) => new MemoryTopic({ cluster, layout: createLayout({ segments: 1, nowMs: 0 }) });
+  return [topicOf('a'), topicOf('b')];
+}
+
+function write(topic: MemoryTopic, publishTimeMs = Date.now()): void {
+  topic.append(0, writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'app', publishTimeMs }));
+}
+
+/** Replicates until the cursor of segment 0 is stored after one more entry, and returns that cursor. */
+async function replicateOneMore(from: MemoryTopic, to: MemoryTopic, options: Partial<ReplicatorOptions> = {}) {
+  const cursors = from.cursors(to.cluster);
+  const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster), cursors };
+  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1, ...options });
+  replicator.start();
+  await until(() => replicator.status().segments.length > 0);
+  write(from);
+  await until(() => from.backlog(0, to.cluster) === 0);
+  await replicator.stop();
+  return (await cursors.load()).get(0);
+}
+
+it('a switch keeps the messages that were published before replication began, even after startAt was changed to earliest', async () => {
+  const [a, b] = clusters();
+  for (const topic of [a, b]) topic.subscribe('app');
+  write(b);
+  write(b);
+  await replicateOneMore(b, a, { startAt: 'latest' });
+  const record = await replicateOneMore(b, a, { startAt: 'earliest' });
+  expect(record?.incompleteUpTo).toEqual(at(1));
+  expect(record && parseCursor(JSON.parse(JSON.stringify(formatCursor(record)))).incompleteUpTo).toEqual(at(1));
+  a.consume('app', 0);
+  const omissions = record === undefined ? [] : omissionsOf(0, record);
+  const arrived = async (cluster: string) => new Map(cluster === 'a' ? [['b', omissions]] : [['a', []]]);
+  const plan = await planTransfer({ from: a.lockSubscription('app'), to: b.lockSubscription('app'), arrived, codecs });
+  expect(plan).toMatchObject({ acknowledged: 2, remaining: 2, unproven: 2, notDelivered: 0 });
+});
+
+it('a cursor records entries that have expired, and nothing if all entries were replicated', async () => {
+  const [a, b] = clusters();
+  expect(await replicateOneMore(a, b)).not.toHaveProperty('incompleteUpTo');
+  write(a, 0);
+  expect((await replicateOneMore(a, b, { ttlMs: 3_600_000 }))?.incompleteUpTo).toEqual(at(1));
+});
+
+it('a cursor records entries that the source has deleted before they were replicated', async () => {
+  const [a, b] = clusters();
+  await replicateOneMore(a, b);
+  write(a);
+  a.trim(0, at(1), { force: true });
+  expect((await replicateOneMore(a, b))?.incompleteUpTo).toEqual(at(1));
+});
+
+it.each([
+  [0, undefined],
+  [7, at(0)],
+])(
+  'if a checkpoint names the creation time %i for a remote topic of time 0, the cursor omits up to %o',
+  async (createdAtMs, omitted) => {
+    const [a, b] = clusters();
+    const record = (await replicateOneMore(a, b)) ?? expect.unreachable();
+    const checkpoint = { checkpoints: new Map([[0, at(0)]]), remoteCreatedAtMs: { 0: createdAtMs } };
+    await a.cursors('b').write(new Map([[0, { ...record, ...checkpoint }]]));
+    expect((await replicateOneMore(a, b))?.incompleteUpTo).toEqual(omitted);
+  },
+);
+
+it('a cursor that forgets old skips records the newest of them', () => {
+  const skipped = Array.from({ length: 103 }, (_, entryId) => at(entryId));
+  const record = { session: 1, settled: at(200), drained: false, skipped, checkpoints: new Map() };
+  const cursor = new Cursor(record, { cursorEntries: 1, cursorDelayMs: 1 });
+  cursor.writeSoon();
+  const written = cursor.due(0, { current: () => ({ checkpoints: new Map() }) });
+  expect(written).toMatchObject({ incompleteUpTo: at(2), skipped: skipped.slice(3) });
+});
+
+it('if the source cannot show a restore, the cursor of a pruned segment is kept only if it lists omissions', async () => {
+  const [a, b] = clusters();
+  write(a);
+  a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));
+  a.change((layout) => splitSegment(layout, 1, { nowMs: 2 }));
+  const cursors = a.cursors('b');
+  const { holds: _, ...source } = a.source('b');
+  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs, startAt: 'latest' });
+  replicator.start();
+  await until(() => [0, 1].every((segmentId) => replicator.hasDrained(segmentId)));
+  a.change((layout) => pruneSegment(pruneSegment(layout, 0), 1));
+  await until(async () => !(await cursors.load()).has(1));
+  expect((await cursors.load()).get(0)?.incompleteUpTo).toEqual(at(0));
+  await replicator.stop();
+});
+
+it('the cursor of segment 0 stays when that segment is pruned, because it has the creation time of the topic', async () => {
+  const [a, b] = clusters();
+  a.change((layout) => splitSegment(splitSegment(layout, 0, { nowMs: 1 }), 1, { nowMs: 2 }));
+  const cursors = a.cursors('b');
+  const { holds: _, ...source } = a.source('b');
+  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs });
+  replicator.start();
+  await until(async () => [0, 1].every((id) => replicator.hasDrained(id)) && (await cursors.load()).has(2));
+  a.change((layout) => pruneSegment(pruneSegment(layout, 0), 1));
+  await until(async () => !(await cursors.load()).has(1));
+  await replicator.stop();
+  expect((await cursors.load()).get(0)).toMatchObject({ createdAtMs: 0, drained: true });
+});

@@ -1,0 +1,86 @@
+/** People look at the standby of a scalable topic, clear it and swap the clusters, with Pulsar's own consumers. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
+import { rest } from '../../../../scripts/real-brokers/rest.js';
+import { backlogsOf, waitFor, write } from '../scenario.js';
+import { expectOk, type Side, Stage } from '../stage.js';
+
+let stage: Stage;
+beforeAll(async () => {
+  stage = await Stage.open({ quickTakeOver: true, shortChecks: true });
+});
+afterAll(() => stage?.close());
+
+const APP = 'app';
+const REFUSED = { code: 1, output: expect.stringMatching(/100 messages .* without evidence .* add --yes/) };
+const FOLLOWED = { subscriptions: [APP], active: 'a' };
+
+/** Both clusters have a backlog of 100 messages. */
+async function filled(name: string, defaults: object, namespace?: string) {
+  const topic = await stage.topic(name, 1, namespace);
+  for (const { admin } of stage.sides) expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
+  const replicator = await stage.replicate(topic, { defaults });
+  await write(stage.a, topic, { count: 100, seed: 1, ratePerSecond: 200 });
+  const move = (...flags: string[]) => replicator.call('switch', topic, APP, ...flags);
+  // A dry run waits for replication.
+  expect(await move('--from', 'a', '--to', 'b', '--dry-run')).toMatchObject({ code: 0 });
+  const clear = ({ broker }: Side) => rest(broker, 'POST', `scalable/${topic}/subscriptions/${APP}/skip-all`);
+  const consumer = ({ java }: Side) => java.streamConsumer(`topic://${topic}`, APP);
+  return { topic, replicator, move, clear, consumer };
+}
+
+const untilFailure = (replicator: ReplicatorProcess, text: string) =>
+  replicator.until(
+    `the status says "${text}"`,
+    ({ topics }) => topics.some(({ subscriptions }) => subscriptions.some(({ failure }) => failure?.includes(text))),
+    120_000,
+  );
+
+it.concurrent('a switch with swapped clusters is refused each time, and the right one needs no flag', async () => {
+  const { move, clear, consumer } = await filled('swapped', {});
+  await clear(stage.b);
+  for (const _ of [1, 2]) expect(await move('--from', 'b', '--to', 'a')).toEqual(REFUSED);
+  const application = await consumer(stage.a);
+  expect((await application.read({ count: 100 })).messages).toHaveLength(100);
+  await application.close();
+  expect(await move('--from', 'a', '--to', 'b')).toMatchObject({ code: 0 });
+}, 400_000);
+
+it.concurrent('a consumer and a clear on the standby take nothing from the primary, and a switch makes it a mirror again', async () => {
+  const { a, b } = stage;
+  const { topic, replicator, move, clear, consumer } = await filled('cleared', FOLLOWED);
+  const visitor = await consumer(b);
+  await visitor.read({ count: 5 });
+  await untilFailure(replicator, 'the backlog on a grows');
+  await clear(b);
+  await waitFor(
+    'a failover from b is prepared',
+    async () => (await move('--lost', 'b', '--to', 'a', '--dry-run')).output.includes('would ask first: 100'),
+    120_000,
+  );
+  await visitor.close();
+  expect(await move('--lost', 'b', '--to', 'a')).toEqual(REFUSED);
+  await write(a, topic, { count: 10, seed: 2 });
+  expect((await (await consumer(a)).read({ count: 110 })).messages).toHaveLength(110);
+  await untilFailure(replicator, '--from b --to a');
+  expect(await move('--from', 'b', '--to', 'a', '--yes')).toEqual({
+    code: 0,
+    output: expect.stringContaining('now a mirror'),
+  });
+  await waitFor('b follows', async () => ((await backlogsOf(b, topic, APP)).get(0) ?? 1) === 0, 120_000);
+  expect(replicator.log).toContain('the active cluster of the subscription app is now b');
+}, 400_000);
+
+it.concurrent("an expiry of subscriptions spares the standby's", async () => {
+  const { b } = stage;
+  for (const { broker } of stage.sides) await rest(broker, 'PUT', 'namespaces/public/expiring');
+  const { topic } = await filled('kept', FOLLOWED, 'public/expiring');
+  expectOk(await b.admin.putSubscription(topic, 'unlisted', 'STREAM'));
+  await rest(b.broker, 'POST', 'namespaces/public/expiring/subscriptionExpirationTime', 1);
+  await waitFor(
+    'a younger subscription expires',
+    async () => (await backlogsOf(b, topic, 'unlisted')).size === 0,
+    300_000,
+  );
+  expect((await backlogsOf(b, topic, APP)).get(0)).toBeGreaterThan(0);
+}, 400_000);
