@@ -143,7 +143,8 @@ export class Comparison {
   readonly leftOut = new LeftOut();
   /** @internal */
   readonly absences: Absences;
-  private readonly retention: Retention;
+  /** @internal */
+  readonly retention: Retention;
   private readonly ledgers = new Map<bigint, Ledger>();
   private newestLedger = -1n;
   /** By source segment. */

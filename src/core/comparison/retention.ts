@@ -42,6 +42,10 @@ export function isPartition(segment: Segment): boolean {
 export class Retention {
   /** By destination segment id, then by source segment id. */
   private readonly copies = new Map<number, Map<number, Copies>>();
+  /** Likewise: the position of a copy whose original is in an earlier slice. */
+  private readonly earlier = new Map<number, Map<number, SourcePosition>>();
+  /** By destination segment id: the source segments of the copies whose originals are in a later slice. */
+  private readonly later = new Map<number, Set<number>>();
   /** The segments of the destination, by ascending id. */
   private kept: KeptSegment[] = [];
   private readonly lineages = new Map<number, ReadonlySet<number>>();
@@ -60,6 +64,21 @@ export class Retention {
     const known = bySource.get(original.segment.segmentId);
     if (known === undefined) bySource.set(original.segment.segmentId, { firstAt: at, first: order, last: order });
     else known.last = Math.max(known.last, order);
+  }
+
+  /** Takes over the copies of the slices before this one, which are not read again. */
+  continueAfter(before: Retention): void {
+    for (const [segmentId, bySource] of before.earlier) this.earlier.set(segmentId, new Map(bySource));
+    for (const [segmentId, bySource] of before.copies) {
+      const known = this.earlier.get(segmentId) ?? new Map<number, SourcePosition>();
+      for (const [sourceId, { firstAt }] of bySource) known.set(sourceId, firstAt);
+      this.earlier.set(segmentId, known);
+    }
+  }
+
+  /** Records that a segment has a copy whose original is in a later slice of the source segment `sourceId`. */
+  addLater({ segmentId }: Segment, sourceId: number): void {
+    this.later.set(segmentId, (this.later.get(segmentId) ?? new Set<number>()).add(sourceId));
   }
 
   /** Without this call, only segments with copies are known, and each may have deleted everything before its first copy. */
@@ -83,7 +102,8 @@ export class Retention {
       const { segment, deletedUpTo, copiesAfter } = kept;
       if (!hasReached(copiesAfter, deletedUpTo) && !this.hasOlderCopy(kept, original)) return true;
       const last = this.copies.get(segment.segmentId)?.get(original.segment.segmentId)?.last ?? 0;
-      if (last > original.order || segment.state === 'active') {
+      const hasLater = this.later.get(segment.segmentId)?.has(original.segment.segmentId);
+      if (hasLater || last > original.order || segment.state === 'active') {
         // The copy cannot be in a later segment.
         return false;
       }
@@ -121,6 +141,9 @@ export class Retention {
     const lineage = this.lineageOf(original.segment);
     for (const [sourceId, { first, firstAt }] of this.copies.get(segment.segmentId) ?? []) {
       if (first < original.order && lineage.has(sourceId) && !hasReached(deletedUpTo, firstAt)) return true;
+    }
+    for (const [sourceId, at] of this.earlier.get(segment.segmentId) ?? []) {
+      if (lineage.has(sourceId) && !hasReached(deletedUpTo, at)) return true;
     }
     return false;
   }

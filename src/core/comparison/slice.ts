@@ -73,9 +73,12 @@ export class Slice {
     const { source } = copy;
     const hasIt = (span?: SourceSpan) =>
       span !== undefined && span.first.entryId <= source.entryId && source.entryId <= span.last.entryId;
-    if (hasIt(this.spans.get(source.ledgerId))) return comparison.addCopy(segment, stored);
+    const own = this.spans.get(source.ledgerId);
+    if (hasIt(own)) return comparison.addCopy(segment, stored);
     const earlier = this.earlierSpans.get(source.ledgerId)?.find(hasIt);
     if (earlier !== undefined) return this.addEarlier(segment, copy, earlier.segmentId, earlier.seen);
+    if (own !== undefined && source.entryId > own.last.entryId && !copy.isSentAgain && !comparison.isForgotten(copy))
+      comparison.retention.addLater(segment, own.segmentId);
     if (held.has(segment.segmentId)) return;
     if (hasReached(this.restAfter, source)) comparison.addCopy(segment, stored);
     else held.set(segment.segmentId, before);

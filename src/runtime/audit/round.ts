@@ -124,7 +124,7 @@ export async function auditRound(
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
   };
-  const example = exampleOf(first ?? comparison.moved[0], marks.firstLate, from);
+  const example = exampleOf(first ?? comparison.moved[0], marks.firstLate, ports);
   return {
     progress,
     isCut,
@@ -261,7 +261,13 @@ async function hasDeletedUnread(
   return false;
 }
 
-function exampleOf(entry: Difference | MovedCopy | undefined, late: LateCopy | undefined, from: string): string {
-  if (entry !== undefined) return `entry ${entryKey(entry.position)} in segment ${entry.segmentId} of ${from}`;
+function exampleOf(
+  entry: Difference | MovedCopy | undefined,
+  late: LateCopy | undefined,
+  ports: ComparedPorts,
+): string {
+  const from = ports.source.cluster;
+  const part = ports.brokerCopies ? 'partition' : 'segment';
+  if (entry !== undefined) return `entry ${entryKey(entry.position)} in ${part} ${entry.segmentId} of ${from}`;
   return late === undefined ? `an entry that ${from} has deleted` : `entry ${entryKey(late.position)} of ${from}`;
 }

@@ -197,6 +197,7 @@ async function compareSlice(
   const { comparison, readers } = compare;
   const stepBackMs = lastStepBackMs(compare.cursors);
   checkStepBack(start, compare.cursors);
+  if (before !== undefined) comparison.retention.continueAfter(before.compare.comparison.retention);
   const slice = new Slice(comparison, start?.slices ?? []);
   const source = await compare.readSource((id) => start?.marks.source.get(id), sliceEntries, slice);
   const endMs = clock.now() + patienceMs;

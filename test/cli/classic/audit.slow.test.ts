@@ -73,6 +73,13 @@ it('the audit finds messages that are dropped after both clusters have deleted a
     ]);
   }));
 
+it('the audit names the partition of a message that is stored twice', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    for (const entry of await stage.write('a', 1)) stage.topic('b').append(copyOf(entry, 'a', entry.position));
+    expect((await started(stage)).status().audits[0]?.difference).toMatch(/too many.* in partition 0 of a$/);
+  }));
+
 it('the audit finds a copy that is stored again later', () =>
   onStage(DELETING, async (stage) => {
     const supervisor = await started(stage);

@@ -12,8 +12,13 @@ import { counted, jsonStore, Stage, type Stored } from './stage.js';
 
 const { signal } = sharedAbortController();
 
-async function copied(count: number, segments: readonly [number, number] = [1, 1], splitsAt = -1): Promise<Stage> {
-  const stage = new Stage({ segments });
+async function copied(
+  count: number,
+  segments: readonly [number, number] = [1, 1],
+  splitsAt = -1,
+  isVague = false,
+): Promise<Stage> {
+  const stage = new Stage({ segments, isVague });
   stage.start();
   for (let i = 0; i < count; i++) {
     const { active } = stage.a.layout;
@@ -57,6 +62,26 @@ describe('a comparison in slices', () => {
       });
     });
     await fc.assert(property, { numRuns: cases(300) });
+  });
+
+  it.each([
+    ['crosses the end of a slice', 8, 12],
+    ['begins with a slice', 10, 12],
+    ['is longer than a slice', 8, 22],
+  ])('finds and repairs a gap that %s, on a cluster that does not say what it has deleted', async (_, from, to) => {
+    for (const splitsAt of [-1, 25]) {
+      const stage = await copied(30, [1, 1], splitsAt, true);
+      for (const copy of stage.copies().slice(from, to)) stage.remove(copy);
+      const found = await stage.verify({ repair: stage.repair }, { sliceEntries: 10 });
+      expect(found).toMatchObject({ missing: to - from, repaired: to - from, notCompared: [] });
+    }
+  });
+
+  it('does not send copies again that were deleted together with those of the slice before', async () => {
+    const stage = await copied(30);
+    const source = counted(stage.ports().source, (count) => count === 15 && stage.trim(stage.b, 0, 13));
+    const found = await stage.verify({ source, repair: stage.repair }, { sliceEntries: 10 });
+    expect(found).toMatchObject({ missing: 0, repaired: 0, notCompared: [{ reason: 'deleted', messages: 3 }] });
   });
 
   it('reads the destination about once', async () => {
