@@ -282,3 +282,19 @@ story(
     expect(east.open).toEqual(['m0', 'm1']);
   },
 );
+
+story('the deleted subscription of an application does not come back as a mirror', {}, async ({ east, west, run }) => {
+  east.publish('m', 2);
+  await east.look();
+  west.subscribe('latest');
+  run();
+  await wait(10);
+  // A visitor makes the standby the first active cluster that isthmus sees.
+  east.publish('new', 1);
+  await wait(1);
+  west.consume();
+  await wait(20);
+  for (const partition of east.partitions) partition.unsubscribe('billing');
+  await wait(20);
+  expect([east.subscriptions.length, east.open]).toEqual([1, ['m0', 'm1']]);
+});

@@ -27,6 +27,7 @@ function summaryOf(shown: ClassicSubscription) {
   return {
     shown,
     hasConsumers: hasConsumers(shown),
+    hasServed: partitions.some(({ usage }) => usage.hasConsumers || usage.delivered > 0),
     isVisited: partitions.some(({ role, usage }) => usage.delivered !== role?.mirror?.departed),
     isAcknowledging: partitions.some(({ usage }) => usage.acknowledgedAtMs > 0),
     role: roles.find((role) => role?.term === latest?.term && role?.mirror === undefined) ?? latest,
@@ -37,8 +38,8 @@ export class WatchedSubscription {
   readonly histories = new Map<number, CursorHistory>();
   /** See `Candidate`. */
   usedAtMs: number | undefined;
-  /** True if this has been the active cluster, and no mirror since. An application may only be stopped here. */
-  wasActive = false;
+  /** True if this has been the active cluster or has had consumers, and is no mirror since. An application may only be stopped here. */
+  hadApplication = false;
   /** The term of a mirror on which a consumer has acknowledged. Its broker can lose the counters before the end is stored. */
   private usedInTerm: number | undefined;
   private summary = summaryOf(new Map());
@@ -97,6 +98,7 @@ export class WatchedSubscription {
   show(shown: ClassicSubscription | undefined, atMs: number): void {
     this.shown = shown ?? new Map();
     if (this.isAcknowledging) this.usedAtMs = atMs;
+    this.hadApplication ||= this.role?.mirror === undefined && this.summary.hasServed;
     if (this.role?.mirror === undefined) this.usedInTerm = undefined;
     else if (this.isAcknowledging) this.usedInTerm = this.role.term;
   }
@@ -135,7 +137,7 @@ export class WatchedSubscription {
 
   /** Notes that no consumer has acknowledged up to the last readings. */
   confirmMirror(): void {
-    this.wasActive = false;
+    this.hadApplication = false;
     for (const history of this.histories.values()) history.isDisturbed = false;
   }
 

@@ -17,7 +17,7 @@ import { runReadings } from './reads.js';
 
 /**
  * Creates a subscription in the partitions of the destination that lack it. It is a mirror, unless its other partitions are none,
- * or its cluster has been the active one. With `searched`, a mirror begins after the messages that are only retained.
+ * or it replaces that of an application. With `searched`, a mirror begins after the messages that are only retained.
  * Returns false if no partition has lacked it.
  */
 export async function createMissing(
@@ -30,7 +30,7 @@ export async function createMissing(
   const { from, to, options } = direction;
   const { sources, earlier } = snapshot;
   const standby = to.of(name);
-  const isMirror = standby.exists ? standby.role?.mirror !== undefined : !standby.wasActive;
+  const isMirror = standby.exists ? standby.role?.mirror !== undefined : !standby.hadApplication;
   const isCreated = standby.exists ? standby.role?.isCreated : isMirror;
   const lacking = [...(earlier.get(to.cluster) ?? [])].filter(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),

@@ -67,10 +67,10 @@ export class Roles {
     return (name) => {
       const active = this.activeOf(view, name) ?? view;
       const needsEvidence = (other: ClusterView) => {
-        const { exists, mirror, hasConsumers, isVisited, wasActive } = other.of(name);
+        const { exists, mirror, hasConsumers, isVisited, hadApplication } = other.of(name);
         return (
           other !== view &&
-          (other.hasTopic === undefined || (exists ? mirror !== 'mirror' || hasConsumers || isVisited : wasActive))
+          (other.hasTopic === undefined || (exists ? mirror !== 'mirror' || hasConsumers || isVisited : hadApplication))
         );
       };
       return {
@@ -101,7 +101,7 @@ export class Roles {
     const now = chosen && group.length === 1 ? { ...chosen, term: 0 } : chosen;
     for (const one of group) {
       this.known.set(keyOf(one, name), now);
-      if (now?.term && now.active === one.cluster) one.of(name).wasActive = true;
+      if (now?.term && now.active === one.cluster) one.of(name).hadApplication = true;
     }
     const isChanged = !before?.term || before.active !== now?.active;
     if (now?.term && isChanged && leads(now.active)) onActive(name, now.active);
