@@ -2,7 +2,8 @@
 import { parseArgs } from 'node:util';
 import { buildStandbyWorlds, buildWorlds, integer, mutantNamed, type Worlds } from './command-line.js';
 import { countMarks, MARK_CHANGES, STANDBY_MARK_CHANGES } from './marks.js';
-import { drawThresholds, FIRST_SHRINKING_SEED, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
+import { FIRST_SHRINKING_SEED } from './plan/shrinking.js';
+import { drawThresholds, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const { values } = parseArgs({

@@ -6,8 +6,9 @@ import { parseArgs } from 'node:util';
 import { buildStandbyWorlds, buildWorlds, integer, mutantNamed, type Worlds } from './command-line.js';
 import type { Violation } from './judges/violation.js';
 import { PAST_FAULTS, type PastFault } from './past-faults.js';
+import { FIRST_SHRINKING_SEED } from './plan/shrinking.js';
 import { PLANTED_CHANGES, PLANTED_FAULTS, type PlantedFault, plant } from './planted-faults.js';
-import { FIRST_SHRINKING_SEED, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
+import { THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { first: text, seeds: text } });

@@ -4,6 +4,7 @@
  */
 import type { SourceChange } from '../mutants/mutants.js';
 import { Dice } from './machine/dice.js';
+import { isShrinking } from './plan/shrinking.js';
 
 export interface Threshold {
   /** What happens when it is reached. */
@@ -226,9 +227,6 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
 
 const ALL = [...THRESHOLDS, ...STANDBY_THRESHOLDS];
 
-/** The gate runs its seeds on the unchanged sources. They are below this one, so a command repeats them exactly. */
-export const FIRST_SHRINKING_SEED = 100_000;
-
 export const THRESHOLD_CHANGES: readonly SourceChange[] = ALL.map((one) => ({
   what: one.what,
   file: one.file,
@@ -249,9 +247,9 @@ function asVariable({ what, text }: Threshold): string {
 const thresholds = { small: new Map<string, number>(), updates: [] as (() => void)[] };
 Object.assign(globalThis, { thresholds });
 
-/** Half of the seeds shrink thresholds, and each of them leaves some as they are. The values are listed by `what`. */
+/** A seed that shrinks thresholds leaves some as they are. The values are listed by `what`. */
 export function drawThresholds(seed: number): Map<string, number> {
-  if (seed < FIRST_SHRINKING_SEED || !new Dice(seed, 'thresholds').chance(0.5)) return new Map();
+  if (!isShrinking(seed)) return new Map();
   return new Map(
     ALL.flatMap(({ what, small }) => {
       const dice = new Dice(seed, `threshold ${what}`);

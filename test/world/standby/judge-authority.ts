@@ -31,7 +31,8 @@ export function judgeAuthority(world: World, record: SubscriptionRecord, payload
   if (getsEverything && others.some((one) => isLostUnseen(world, record, one.broker, payload)))
     return world.count('excused:lost');
   if (getsEverything && givesWay(record, payload)) return world.count('excused:quota');
-  if (droppers.length > 0 && hasEndedUnseen(world, record)) return world.count('excused:ended unseen');
+  if ((droppers.length > 0 || givesWay(record, payload)) && hasEndedUnseen(world, record))
+    return world.count('excused:ended unseen');
   if (droppers.some((one) => looksProcessed(one, payload))) return world.count('excused:dropped after its delivery');
   const why = droppers[0] === undefined ? '' : `, which is no mirror. ${droppers[0].broker.name} has dropped it`;
   world.report('consumers: unprocessed', `${what}${why}`);

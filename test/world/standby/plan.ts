@@ -5,6 +5,7 @@ import type { SubscriptionType } from '../broker/subscription.js';
 import { Dice } from '../machine/dice.js';
 import type { Happening } from '../plan/happening.js';
 import { NAMESPACE } from '../plan/mix.js';
+import { isShrinking } from '../plan/shrinking.js';
 import { KINDS, SETBACKS } from './kinds.js';
 import { drawLimit } from './policies.js';
 
@@ -59,6 +60,8 @@ export function drawPlan(seed: number): Plan {
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {
+    // With shrunk thresholds, a lag needs as many passes as millions of entries, for which the judges' times do not hold.
+    if (kind === 'lag' && isShrinking(seed)) return [];
     const dice = new Dice(seed, `standby ${kind}`);
     if (!dice.chance(disturbs ? share * unrest : share) || fits?.(mix) === false) return [];
     return Array.from({ length: dice.int(Math.ceil(most / 3), most) }, () => ({
