@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type EndOfTurn, MoveStarts } from '../../../src/runtime/supervisor/move-starts.js';
 import { HandClock } from '../../support/hand-clock.js';
 
-it('a move gets its turn when an earlier one has opened, has failed, or has hung for ten seconds', async () => {
+it('a move gets its turn when an earlier one has opened or failed, or when none has opened for ten seconds', async () => {
   const clock = new HandClock(0);
   const starts = new MoveStarts(clock, undefined);
   const turns: EndOfTurn[] = [];
@@ -16,5 +16,10 @@ it('a move gets its turn when an earlier one has opened, has failed, or has hung
   turns[0]?.(true);
   turns[1]?.(false);
   expect(await turnsAfter(0)).toBe(34);
-  expect(await turnsAfter(10_000)).toBe(66);
+  turns[2]?.(true);
+  turns[3]?.(true);
+  // Of the 32 turns, only the last two have seen no move open.
+  expect(await turnsAfter(0)).toBe(36);
+  expect(await turnsAfter(10_000)).toBe(38);
+  expect(await turnsAfter(10_000)).toBe(70);
 });
