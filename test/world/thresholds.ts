@@ -179,14 +179,16 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
     what: 'the evidence has too many blocks for one pass',
     file: 'core/subscriptions/classic/evidence.ts',
     text: 'read: 1_000',
-    small: [10, 16],
+    // Eight blocks stay from the pass before.
+    small: [24, 40],
     mark: { at: 'this.acknowledged.size < BLOCKS.read', when: 'this.acknowledged.size >= BLOCKS.read' },
   },
   {
     what: 'the evidence has too many ranges for one pass',
     file: 'core/subscriptions/classic/evidence.ts',
     text: 'const MAX_RANGES = 20_000',
-    small: [3, 6],
+    // Markers split a topic into hundreds of ranges, and all passes must fit into the time that the judges give a round.
+    small: [30, 60],
     mark: {
       at: 'this.delivered.length + ranges.length < MAX_RANGES',
       when: 'this.delivered.length + ranges.length >= MAX_RANGES',
