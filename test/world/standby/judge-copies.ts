@@ -144,12 +144,22 @@ export class CopyJudge {
     }
   }
 
-  /** The first message that the audit keeps of a partition, unless it is reported and can be missing. */
+  /** The first message that the audit keeps of a partition, unless it is in a reported gap. */
   private keptWithoutGap(direction: Direction, isReported: boolean) {
     const { topic, from, to } = direction;
-    const open = messagesOn(this.world.broker(from), topic, `isthmus.audit.to-${to}`).filter(({ isOpen }) => isOpen);
+    const all = messagesOn(this.world.broker(from), topic, `isthmus.audit.to-${to}`);
+    const open = all.filter(({ isOpen }) => isOpen);
     const missing = new Set(isReported ? this.truthOf(direction).mayLack.map(idOf) : []);
-    return open.find(({ id, partition }, i) => partition !== open[i - 1]?.partition && !missing.has(id));
+    // A gap includes the copies from other clusters that lie between two of its messages.
+    const isInGap = ({ partition, entry: { position } }: (typeof all)[number]) => {
+      const own = all.filter((one) => one.partition === partition && !one.entry.origin);
+      const around = [
+        own.findLast(({ entry }) => entry.position <= position),
+        own.find(({ entry }) => entry.position >= position),
+      ];
+      return around.every((one) => one !== undefined && missing.has(one.id));
+    };
+    return open.find((one, i) => one.partition !== open[i - 1]?.partition && !missing.has(one.id) && !isInGap(one));
   }
 
   /** An audit that was running does not end in silence when its replicator vanishes. */
