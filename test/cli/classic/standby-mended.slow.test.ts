@@ -298,3 +298,55 @@ story('the deleted subscription of an application does not come back as a mirror
   await wait(20);
   expect([east.subscriptions.length, east.open]).toEqual([1, ['m0', 'm1']]);
 });
+
+for (const seconds of [20, 24, 28]) {
+  story(
+    `an uncounted acknowledgement after ${seconds} s does not vouch for a later skip`,
+    {},
+    async ({ east, west, run }) => {
+      east.connect();
+      run();
+      await wait(seconds);
+      east.publish('old', 1);
+      east.consume();
+      await wait(3.5);
+      east.publish('m', 2);
+      await wait(0.1);
+      east.disconnect();
+      east.clear();
+      // The mirror ends, so the next round counts the deliveries of the active cluster again.
+      west.connect();
+      west.consume('m1');
+      await wait(10);
+      west.disconnect();
+      east.publish('new', 1);
+      east.connect();
+      east.consume();
+      await wait(20);
+      expect(west.open).toEqual(['m1']);
+    },
+  );
+}
+
+story(
+  'a message whose first copy was skipped is synced when its second copy is processed',
+  {},
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.publish('old', 1);
+    east.connect();
+    east.consume();
+    run();
+    await wait(20);
+    west.publish('m', 1);
+    await wait(1);
+    for (const partition of east.partitions)
+      for (const copy of partition.ledgers.entries.slice(-1)) partition.append(copy);
+    east.subscriptions[0]?.skip(1);
+    await wait(10);
+    expect(west.open).toEqual(['m0']);
+    east.consume();
+    await wait(10);
+    expect(west.open).toEqual([]);
+  },
+);

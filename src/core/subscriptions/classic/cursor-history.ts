@@ -55,6 +55,8 @@ export class CursorHistory {
   private provisional: PositionRanges = [];
   private spent = 0;
   private hasWritten = false;
+  /** True if the cursor has advanced since the last counters. Newer ones then show acknowledgements from before the interval. */
+  private hasOldCounters = false;
 
   /** True if others than this process have moved the cursor since the last reading. */
   hasMoved(now: ClassicSide): boolean {
@@ -97,6 +99,7 @@ export class CursorHistory {
         this.remember(interval === undefined ? { ranges: fresh, uncounted } : { ranges: accounted?.ranges ?? [] });
       }
     }
+    this.hasOldCounters = now.usage === this.last?.usage && (this.hasOldCounters || this.hasAdvanced(now));
     this.known = now.acknowledged;
     this.last = now;
     this.hasWritten = false;
@@ -107,7 +110,7 @@ export class CursorHistory {
     const { counted: to, isStandby, hasOtherWriter, isAfterOutage } = circumstances;
     if (to === undefined) return undefined;
     const { last } = this;
-    const needsWitness = this.hasWritten || hasOtherWriter || isAfterOutage;
+    const needsWitness = this.hasWritten || this.hasOldCounters || hasOtherWriter || isAfterOutage;
     const end = { to, readUpToNow: now.readUpTo, needsWitness, isStandby };
     const sinceLoad = { from: UNUSED, spent: 0, readUpTo: undefined, isSinceLoad: true, ...end };
     if (last === undefined) {

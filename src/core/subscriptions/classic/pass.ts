@@ -71,22 +71,25 @@ export class StandbyPass {
   *run(standby: ClassicSide, evidence: TwinEvidence, judge: Judge): Reading<void> {
     const { seen, index, latest } = this;
     const open = withoutRanges(openOn(standby), this.decided);
-    index.keepOnly(open);
+    index.keepOnly(unionOf(open, this.doubted.ranges));
     const unseen = withoutRanges(open, seen ? [[undefined, seen]] : []);
     const changed = commonRanges(open, index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
+    // The source can store a message twice. Its consumers may process the second copy after the first one has expired.
+    const doubted = commonRanges(this.doubted.ranges, index.rangesWith(evidence.fresh));
     const visited: Range[] = [];
     let openInARow = 0;
     let isAhead = false;
-    const stoppedAt = yield* readRanges(standby, unionOf(changed, unseen), (twin, entry, at) => {
+    const stoppedAt = yield* readRanges(standby, unionOf(changed, [...doubted, ...unseen]), (twin, entry, at) => {
       const isNew = isAfter(at, seen);
       const state = judge(twin, entry, at, isNew);
+      if (state !== 'processed' && rangeAt(doubted, at) !== undefined) return true;
       const isDecided = state === 'processed' || state === 'doubted';
       if (state !== 'open' && state !== 'passed') this[isDecided ? state : 'unproven'].add(at, entry);
       if (!isNew) return true;
       appendRange(visited, rangeOfEntry(at));
       if (twin !== undefined) {
         latest.set(twin.cluster, later(latest.get(twin.cluster) ?? twin.position, twin.position));
-        if (!isDecided) index.add(at, twin);
+        if (state !== 'processed') index.add(at, twin);
       }
       openInARow = state === 'open' ? openInARow + 1 : 0;
       isAhead =
@@ -100,7 +103,7 @@ export class StandbyPass {
     this.hidden = unionOf(this.hidden, withoutRanges(covered, visited));
     yield* this.judgeRepaired(standby, withoutRanges(unseen, covered), evidence, judge);
     this.processed.settle();
-    this.doubted.settle();
+    this.doubted.settle(this.processed.ranges);
     this.unproven.settle(this.decided);
   }
 
