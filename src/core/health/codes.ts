@@ -311,7 +311,9 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * The audit of a classic topic has cleared its own backlog, because a backlog quota was nearly full. It still compares those messages
    * unless a cluster deletes them first; `verifiedSinceMs` then moves past them. The problem lasts for an hour, or until a restart.
-   * Do: Nothing, if isthmus, a cluster or the replicator was down. Otherwise raise the quota or `auditBytesPerSecond`.
+   * With a direction, it means that the audit has passed messages whose copies may be deleted or lost.
+   * Do: Nothing, if isthmus, a cluster or the replicator was down. Otherwise raise the quota or `auditBytesPerSecond`. With a
+   * direction, give the destination a retention.
    */
   auditGaveWay: warning('if this happens without an outage, raise the quota or the rate limit of the audit'),
 });

@@ -246,3 +246,16 @@ it('the audit of an idle topic opens no reader, and its verified time goes on', 
     expect([subscribed.flatMap(({ mock }) => mock.calls).length, backlogs(stage)]).toEqual([0, [0, 0]]);
     expect(supervisor.status().audits[0]?.verifiedUpToMs).toBeGreaterThan(idleAtMs);
   }));
+
+it('the audit warns of lost messages that look deleted, because the destination has replaced an empty ledger', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    stage.broker('b').end('killed');
+    stage.broker('b').start();
+    await pass(60_000);
+    await stage.drop(2);
+    await stage.write('a', 1);
+    expect((await started(stage)).status().problems).toMatchObject([
+      { code: 'auditGaveWay', place: { from: 'a', to: 'b' }, cause: expect.stringContaining('2 in all') },
+    ]);
+  }));

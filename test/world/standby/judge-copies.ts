@@ -136,9 +136,12 @@ export class CopyJudge {
       if (kept !== undefined) yield ['progress: problem stays', `the audit of ${keyOf(direction)} keeps ${kept.id}`];
       // A setback takes the subscriptions of the audit.
       if ([from, to].some((name) => this.unaudited.has(name) || this.wasSetBack(name))) continue;
-      const { lost, doubled } = this.truthOf(direction);
+      const { lost, doubled, rulesDeletionOut } = this.truthOf(direction);
       const sinceMs = this.keptSinceMs.get(keyOf(direction)) ?? Number.POSITIVE_INFINITY;
-      const unseen = [...lost, ...doubled].find(({ publishedAtMs }) => publishedAtMs > sinceMs);
+      // As for `verify`, a loss that a deletion could explain need only be named as a doubt.
+      const isNamed = (entry: Entry) =>
+        lost.includes(entry) && !rulesDeletionOut(entry) && this.problemOf(statuses, direction, 'auditGaveWay');
+      const unseen = [...lost, ...doubled].find((entry) => entry.publishedAtMs > sinceMs && !isNamed(entry));
       if (unseen !== undefined && !this.reported.has(keyOf(direction)))
         yield ['truth: silent loss', `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`];
     }
