@@ -350,3 +350,25 @@ story(
     expect(west.open).toEqual([]);
   },
 );
+
+story('a switch asks before it creates the subscription of the active cluster again', {}, async (stage) => {
+  const { east, west, run, command } = stage;
+  run();
+  east.publish('m', 2);
+  await wait(20);
+  for (const partition of east.partitions) partition.unsubscribe('billing');
+  west.clear();
+  const { said } = await command(`${TOPIC} billing --from west --to east`);
+  expect([said, east.open]).toEqual([[expect.stringContaining('without evidence')], ['m0', 'm1']]);
+});
+
+story('a cluster that has lost its lock topic gets a leader again', {}, async ({ east, west, run }) => {
+  run();
+  await wait(20);
+  east.broker.deleteTopic('persistent://public/isthmus/lock');
+  await wait(60);
+  east.publish('m', 2);
+  east.consume();
+  await wait(30);
+  expect(west.open).toEqual([]);
+});

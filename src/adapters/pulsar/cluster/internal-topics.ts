@@ -49,7 +49,7 @@ async function createState({ name, admin, stateTopic }: PulsarConnection, notify
   return [];
 }
 
-async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {
+export async function createLock(connection: PulsarConnection, signal: AbortSignal): Promise<readonly Finding[]> {
   const { name, admin, lockTopic, stateNamespace } = connection;
   const lock = await admin.createPersistent(lockTopic);
   const isThere = lock.type === 'ok' || lock.type === 'conflict' || lock.type === 'unauthorized';

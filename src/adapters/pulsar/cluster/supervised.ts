@@ -15,11 +15,11 @@ import {
   stateConditions,
 } from '../connection/index.js';
 import { listTopics, openMove } from '../move/index.js';
-import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
+import { reasonOf, SERVER_ERROR, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
 import { IdleWatches } from './idle-watch.js';
-import { prepareCluster } from './internal-topics.js';
+import { createLock, prepareCluster } from './internal-topics.js';
 import { leaderships } from './leader.js';
 import { allOperations } from './operations.js';
 import { PulsarTopic } from './topic.js';
@@ -112,10 +112,16 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
 }
 
 async function lead(
-  { client, lockTopic, state }: PulsarConnection,
+  connection: PulsarConnection,
   signal: AbortSignal,
-  onFailure: (reason: string) => void,
+  report: (reason: string) => void,
 ): Promise<ClusterLease> {
+  const { client, lockTopic, state } = connection;
+  const onFailure = (reason: string) => {
+    report(reason);
+    // An operator or a restore has removed the lock topic. If it cannot be created, the next attempt reports that it is missing.
+    if (reason.endsWith(`(error ${SERVER_ERROR.topicNotFound})`)) createLock(connection, signal).catch(() => undefined);
+  };
   const terms = leaderships({ client, topic: lockTopic, name: state.process, onFailure }, signal)[
     Symbol.asyncIterator
   ]();

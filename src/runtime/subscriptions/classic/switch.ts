@@ -178,7 +178,8 @@ class Attempt {
     const { exists, mirror } = to.of(this.name);
     return grantOf({
       isMirror: !exists || mirror === 'mirror',
-      isFromActive: !exists || this.latest?.active === from.cluster,
+      // If the active cluster lacks the subscription, the new one replaces that of the application.
+      isFromActive: exists ? this.latest?.active === from.cluster : this.latest?.active !== to.cluster,
       isConfirmed,
     });
   }
