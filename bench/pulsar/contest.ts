@@ -150,11 +150,10 @@ export class Contest {
     if (load.roundTripMs > 0 && carried < written.bytes) {
       throw new Error(`${way.name} has bypassed the link: it carried ${carried} of ${written.bytes} bytes`);
     }
-    const { entriesPerSecond, bytesPerSecond, seconds, aheadBytes } = drained;
-    const ahead = aheadBytes === undefined ? '' : `; ${(aheadBytes / 1e6).toFixed(0)} MB were read ahead at the start`;
+    const { entriesPerSecond, bytesPerSecond, seconds } = drained;
     const rate = `${entriesPerSecond.toFixed(0)} entries/s, ${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
     const title = round === 0 ? 'warm-up' : `round ${round}`;
-    this.options.say(`  ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s${ahead}`);
+    this.options.say(`  ${title}, ${way.name}: ${rate}, for ${seconds.toFixed(1)} s`);
     return drained;
   }
 }

@@ -1,9 +1,6 @@
 /**
  * Measures how fast one backlog is replicated. It regularly reads the number of stored bytes and the CPU times. Only the time
  * between the first and the last stored entry counts, so that starting and connecting are not included.
- *
- * A replicator reads ahead while its producers open, which can be much of a backlog of several topics. The clock then stops as many
- * bytes before the end, so that the measured time has the reading of as many bytes as are stored in it.
  */
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,8 +14,6 @@ export interface Drain {
   readonly entries: number;
   readonly bytes: number;
   readonly seconds: number;
-  /** The bytes that were read and not stored when the clock started. Measured only for isthmus with several topics. */
-  readonly aheadBytes: number | undefined;
   readonly entriesPerSecond: number;
   readonly bytesPerSecond: number;
   /** The CPU time of each process for the whole backlog, in seconds; undefined if it is unknown. */
@@ -63,14 +58,11 @@ export async function drain({ topics, written, processes }: DrainOptions): Promi
   const lookMs = topics.names.length === 1 ? LOOK_MS.one : LOOK_MS.several;
   const pids = Object.values(processes);
   const samples: Sample[] = [];
-  let aheadBytes: number | undefined;
   let grownAtMs = performance.now();
   for (;;) {
     const sample = await look(topics, pids);
     if (sample.bytes !== samples.at(-1)?.bytes) grownAtMs = sample.atMs;
     samples.push(sample);
-    if (topics.names.length > 1 && topics.delivered !== undefined && hasBegun(sample, written))
-      aheadBytes ??= Math.max(0, (await topics.delivered()) - sample.bytes);
     const quietMs = sample.atMs - grownAtMs;
     if (quietMs >= QUIET_MS && sample.entries >= written.entries && (await topics.backlog()) === 0) break;
     if (quietMs >= STUCK_MS) {
@@ -80,7 +72,7 @@ export async function drain({ topics, written, processes }: DrainOptions): Promi
     }
     await sleep(Math.max(0, lookMs - (performance.now() - sample.atMs)));
   }
-  return outcome(samples, written, processes, aheadBytes);
+  return outcome(samples, written, processes);
 }
 
 async function look(topics: Topics, pids: readonly (number | undefined)[]): Promise<Sample> {
@@ -89,20 +81,11 @@ async function look(topics: Topics, pids: readonly (number | undefined)[]): Prom
   return { ...stored, atMs: (begunMs + performance.now()) / 2, cpu, machine: machineTime() };
 }
 
-/** True once the destination has stored one average entry's worth of bytes, so that a lone marker is ignored. */
-function hasBegun({ bytes }: Stored, written: Stored): boolean {
-  return bytes >= written.bytes / written.entries;
-}
-
-function outcome(
-  samples: readonly Sample[],
-  written: Stored,
-  processes: Processes,
-  aheadBytes: number | undefined,
-): Drain {
-  const endBytes = (samples.at(-1)?.bytes ?? 0) - Math.min(aheadBytes || 0, written.bytes / 2);
-  const from = samples.find((sample) => hasBegun(sample, written));
-  const to = samples.find(({ bytes }) => bytes >= endBytes);
+function outcome(samples: readonly Sample[], written: Stored, processes: Processes): Drain {
+  const last = samples.at(-1);
+  // Start measuring once the destination has stored one average entry's worth of bytes, so that a lone marker is ignored.
+  const from = samples.find(({ bytes }) => bytes >= written.bytes / written.entries);
+  const to = samples.find(({ bytes }) => bytes === last?.bytes);
   if (from === undefined || to === undefined || to.atMs <= from.atMs) {
     throw new Error('the backlog was replicated too fast to measure: use a larger --mib');
   }
@@ -118,7 +101,6 @@ function outcome(
     entries: written.entries,
     bytes: written.bytes,
     seconds,
-    aheadBytes,
     entriesPerSecond: entries / seconds,
     bytesPerSecond: bytes / seconds,
     cpu: Object.fromEntries(cpu),

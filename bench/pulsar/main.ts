@@ -16,8 +16,7 @@ import { measureThin } from './thin.js';
 
 const EXPLANATION = `All figures are medians of the rounds. The replicators copied equal backlogs, one after the other, in an order that changes
 with the round. A rate is measured from the first to the last entry stored at the destination. CPU seconds, user and system, are
-for one backlog. A ratio is the rate over that of Pulsar's own replicator. With several topics, the clock stops early by the bytes
-that isthmus had read ahead at its start.`;
+for one backlog. A ratio is the rate over that of Pulsar's own replicator.`;
 
 const say = (text: string) => console.log(text);
 

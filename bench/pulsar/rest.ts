@@ -9,7 +9,6 @@ export async function rest(cluster: Cluster, method: 'GET' | 'PUT' | 'POST' | 'D
 
 interface Answer {
   readonly storageSize?: number;
-  readonly bytesOutCounter?: number;
   readonly subscriptions?: Readonly<Record<string, { readonly msgBacklog: number }>>;
   readonly replication?: Readonly<Record<string, { readonly replicationBacklog: number }>>;
 }

@@ -22,8 +22,6 @@ export interface Topics {
   /** Creates the topics on the destination cluster, which starts the replication. */
   begin(): Promise<void>;
   stored(): Promise<Stored>;
-  /** Returns the bytes that the source has delivered to isthmus. */
-  delivered?(): Promise<number>;
   /** Returns the number of entries on the source cluster that the replicator has not acknowledged; NaN if that is unknown. */
   backlog(): Promise<number>;
 }
@@ -49,7 +47,6 @@ export function scalableTopics(namespace: string, { from, to, name, count }: Top
     written: () => scalableSize(from, topics),
     begin: () => create(to),
     stored: () => scalableSize(to, topics),
-    delivered: () => sumOf(topics, async (topic) => (await rest(from.broker, 'GET', statsPath(topic))).bytesOutCounter),
     backlog: () =>
       sumOf(topics, async (topic) => {
         return expectOk(await from.admin.subscriptions(topic))
@@ -95,11 +92,10 @@ export function firstSegment(topic: string): string {
 
 /** Returns the size of the first segments of scalable topics. */
 export function scalableSize(site: Site, topics: readonly string[]): Promise<Stored> {
-  return sizeOf(site, topics.map(statsPath));
-}
-
-function statsPath(topic: string): string {
-  return `scalable/${topic}/segments/0/stats`;
+  return sizeOf(
+    site,
+    topics.map((topic) => `scalable/${topic}/segments/0/stats`),
+  );
 }
 
 async function createClassic(site: Site, topic: string): Promise<void> {
