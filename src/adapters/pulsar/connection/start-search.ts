@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { ReadPace } from '../../../core/comparison/index.js';
 import { hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
-import { withTimeLimit } from '../../../platform/index.js';
+import { within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { type PulsarAdmin, persistentPath, reader, resultOf } from '../admin/index.js';
 import { deletedUpTo, entryAt, lastEntryOf, lastOfLedger, readBack } from '../reading/index.js';
@@ -28,7 +28,11 @@ export async function closedBefore(
 const SAMPLE_ENTRIES = 8;
 /** The search ends at a range of this many entries, which cost less to read than to search. */
 const NEAR_ENTRIES = 100n;
-const SAMPLE_MS = 120_000;
+/**
+ * If a look gets no entry in this time, as during an open transaction, the search ends. The broker's last position cannot show that
+ * sooner: with transactions enabled, it can be far too low.
+ */
+const SAMPLE_MS = 20_000;
 
 /** Bisects the ledgers of a segment, whose times brokers do not report, and then the entries of one ledger. */
 export async function lastOldEntry(
@@ -40,16 +44,18 @@ export async function lastOldEntry(
   const deleted = await deletedUpTo(place);
   if (through === undefined || hasReached(deleted, through)) return undefined;
   const pace = place.pace ?? new ReadPace({ messages: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY });
+  let isStalled = false;
   /** Returns the first entry from a position on, if it is old. */
-  const oldFrom = (ledgerId: bigint, entryId: bigint) => {
+  const oldFrom = async (ledgerId: bigint, entryId: bigint) => {
+    if (isStalled) return undefined;
+    const sample: StoredEntry[] = [];
     const look = async (reading: AbortSignal) => {
-      const sample: StoredEntry[] = [];
-      const range = { after: positionBefore({ ledgerId, entryId }), through, onHeldBack: () => undefined };
+      const range = { after: positionBefore({ ledgerId, entryId }), through };
       for await (const page of readBack({ ...place, pace, maxPermits: SAMPLE_ENTRIES }, range, reading))
         if (sample.push(...page) >= SAMPLE_ENTRIES) break;
-      return isOld(sample) ? sample[0]?.position : undefined;
     };
-    return withTimeLimit(place.clock, SAMPLE_MS, look, signal);
+    isStalled = (await within(place.clock, SAMPLE_MS, look, signal)) === 'late' && sample.length === 0;
+    return isOld(sample) ? sample[0]?.position : undefined;
   };
   let old = await oldFrom(0n, 0n);
   if (old === undefined) return undefined;
