@@ -95,7 +95,7 @@ const FOLDERS = {
 const DECIDING = [...Object.keys(CORE), 'https-sender/machine'];
 
 /** Small files that every folder may import. */
-const BASICS = '^src/core/(errors|backoff)\\.ts$';
+const BASICS = '^src/core/(errors|backoff|poll-quota)\\.ts$';
 /** The files that other folders may import. Where index.ts is an entry point, internal.ts has what is not published. */
 const INDEX = '/(index|internal)\\.ts$';
 
@@ -117,7 +117,7 @@ module.exports = {
     ...layers,
     {
       name: 'errors-below-all',
-      comment: 'Every folder may import the errors and the backoff, so they import nothing.',
+      comment: 'Every folder may import the errors, the backoff and the poll quota, so they import nothing.',
       severity: 'error',
       from: { path: BASICS },
       to: {},

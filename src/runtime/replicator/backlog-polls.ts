@@ -2,10 +2,12 @@
  * Asks the source for the backlog of all segments of a replicator, and knows whether the answers are current. It also asks for the
  * segments of other processes, because a segment that no process replicates would otherwise lag unseen.
  */
+
 import { isSameEntry } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
+import type { PollQuota } from '../../core/poll-quota.js';
 import { getOrCreate, timeOfDay } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
 import type { BacklogStatus } from '../segment/backlog.js';
@@ -69,6 +71,8 @@ export class BacklogPolls {
     private readonly host: Pick<OwnershipHost, 'source' | 'clock' | 'drivers' | 'records' | 'pacing'>,
     /** The segments that this process does not replicate, and that can have entries. */
     private readonly unclaimed: () => readonly number[],
+    /** Shared by the replicators of a process, for the polls that they make while they lag. */
+    private readonly quota?: PollQuota,
   ) {}
 
   /** True if no segment of another process had a backlog at the last poll. */
@@ -97,7 +101,18 @@ export class BacklogPolls {
       if (isLate && !(isRepeated && pacing.isIdle())) continue;
       this.begunAtMs = undefined;
       await pacing.interval(intervalMs, signal, watch);
+      const waitMs = this.quota !== undefined && this.isLagging ? this.quota.reserve(intervalMs, clock.now()) : 0;
+      // A topic that has caught up stops waiting, because a command may need its next poll.
+      for (const dueAtMs = clock.now() + waitMs; clock.now() < dueAtMs && this.isLagging; )
+        await clock.sleep(Math.min(intervalMs, Math.ceil(dueAtMs - clock.now())), signal);
     }
+  }
+
+  /** True if the status shows a backlog that has waited, so that the next poll cannot make it much worse. */
+  private get isLagging(): boolean {
+    return [...this.host.drivers.values()].some(
+      (driver) => (driver.backlog.entries ?? 0) > 0 && (driver.status().lagMs ?? 0) > BEHIND_MS,
+    );
   }
 
   private async askOther(segmentId: number): Promise<void> {

@@ -117,9 +117,8 @@ export class TopicReplicator implements Run {
       source.claims === undefined
         ? new SoleOwnership(this.host, cursors)
         : new SharedOwnership(this.host, cursors, options.drainDelayMs ?? 1_000);
-    this.backlogs = new BacklogPolls(this.host, () =>
-      [...this.ownership.unclaimed].filter((id) => !this.hasDrained(id)),
-    );
+    const unclaimed = () => [...this.ownership.unclaimed].filter((id) => !this.hasDrained(id));
+    this.backlogs = new BacklogPolls(this.host, unclaimed, ports.laggingPolls);
     this.deleted = new DeletedSegments(this.host, this.ownership, ports.cursors, {
       dontStart: (segmentId) => this.waiting.delete(segmentId),
       written: (segmentId, record) => this.context.written(segmentId, record),

@@ -1,7 +1,9 @@
 /** The interface of a replicator. */
+
 import type { SegmentIdentity } from '../../core/dedup/index.js';
 import type { SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
+import type { PollQuota } from '../../core/poll-quota.js';
 import type {
   MemoryBudget,
   ReplicatorCounters,
@@ -41,6 +43,8 @@ export interface ReplicatorPorts {
   readonly memory?: MemoryBudget | undefined;
   /** @internal */
   readonly link?: Link | undefined;
+  /** @internal */
+  readonly laggingPolls?: PollQuota | undefined;
   /** The clock for timers and timestamps; default: the system clock. */
   readonly clock?: Clock;
   /** The source of random numbers; default: `Math.random`. */

@@ -1,4 +1,5 @@
 import type { Codecs } from '../../core/entry/index.js';
+import type { PollQuota } from '../../core/poll-quota.js';
 import type { MemoryBudget } from '../../core/replication/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
@@ -21,6 +22,8 @@ export interface Context {
   /** The link to each destination cluster. */
   readonly links: ReadonlyMap<string, Link>;
   readonly memory: MemoryBudget;
+  /** Limits how often the topics that lag ask for their backlogs. */
+  readonly laggingPolls: PollQuota;
   readonly clusters: ReadonlyMap<string, SupervisedCluster>;
   /** The clusters whose topics start in turns, by name. */
   readonly admissions: ReadonlyMap<string, Admission>;

@@ -12,6 +12,8 @@ const AT_ONCE = 32;
  * are only slow go on, because further moves would make each of them slower still.
  */
 const STILL_MS = 10_000;
+/** For how long an opened move keeps the link's queue short. Moves open in waves, and the time must reach to the next one. */
+const SHORT_QUEUE_MS = { beforeMore: 20_000, beforeLast: 5_000 };
 
 export type EndOfTurn = (hasOpened: boolean) => void;
 
@@ -37,8 +39,10 @@ export class MoveStarts {
       if (hasOpened) this.opened++;
       cancel();
       release();
+      if (!hasOpened || this.turns.size === 0) return;
       // The copies of this move now share the link with the requests of the later ones.
-      if (hasOpened && this.turns.size > 0) this.link?.turns.shortenQueue(this.clock.now());
+      const forMs = this.turns.size > 1 ? SHORT_QUEUE_MS.beforeMore : SHORT_QUEUE_MS.beforeLast;
+      this.link?.turns.shortenQueue(this.clock.now() + forMs);
     };
   }
 }

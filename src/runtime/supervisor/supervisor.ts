@@ -2,8 +2,10 @@
  * Prepares each cluster, and then leads it, follows its policies and finds its topics. Each cluster proceeds on its own, so that
  * one that does not answer does not delay the others.
  */
+
 import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf } from '../../core/errors.js';
+import { PollQuota } from '../../core/poll-quota.js';
 import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index.js';
 import { followsPolicies } from '../../core/selection/index.js';
 import {
@@ -108,6 +110,7 @@ class RunningSupervisor implements Supervisor {
       rates: this.rates,
       links: new Map(clusters.map(({ name }) => [name, new Link(clock)])),
       memory,
+      laggingPolls: new PollQuota(),
       admissions: admissionsOf(clusters, clock),
       topicCount: () => this.topics.byName.size,
       codecs: () => (codecs ??= defaultCodecs()),

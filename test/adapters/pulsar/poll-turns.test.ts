@@ -6,7 +6,7 @@ import { withSimulatedNode } from '../../world/machine/replace-node.js';
 
 it('only four polls run while a cluster is busy, and polls that hang hold up no others once it is calm', async () => {
   const loop = new Loop(1);
-  const polls = new PollTurns();
+  const polls = new PollTurns(20_000);
   const clusters = [{ isBusy: false }, { isBusy: true }] as const;
   const ends: (() => void)[] = [];
   const poll = () => new Promise<void>((end) => ends.push(end));
@@ -21,5 +21,21 @@ it('only four polls run while a cluster is busy, and polls that hang hold up no 
     expect(await begunAfter(askAll)).toBe(4);
     expect(await begunAfter(() => ends[0]?.())).toBe(5);
     expect(await begunAfter(() => Object.assign(clusters[1], { isBusy: false }))).toBe(20);
+  });
+});
+
+it('of a thousand polls, 200 begin at once, and 200 more in each interval', async () => {
+  const loop = new Loop(1);
+  const polls = new PollTurns(20_000);
+  const clusters = [{ isBusy: false }] as const;
+  let begun = 0;
+  await withSimulatedNode(new Network(loop, 1), async () => {
+    new Process(loop, 'p1').after(0, () => {
+      for (let i = 0; i < 1_000; i++) void polls.run(clusters, async () => begun++, new AbortController().signal);
+    });
+    await loop.run(50);
+    expect(begun).toBe(200);
+    await loop.run(40_000);
+    expect(begun).toBe(600);
   });
 });

@@ -137,7 +137,7 @@ it('a shortened queue keeps the link full, and lets other traffic pass sooner', 
   const path = new Path(100, 1);
   const thin = path.steady(200, 200);
   path.backlogs(100, 100_000, 2);
-  path.every(1_000, () => path.clock.nowMs < 40_000 && path.turns.shortenQueue(path.clock.nowMs));
+  path.every(1_000, () => path.clock.nowMs < 40_000 && path.turns.shortenQueue(path.clock.nowMs + 5_000));
   expect(path.measure()).toBeGreaterThan(0.95);
   expect(longest(thin)).toBeLessThan(75);
   path.measure();

@@ -9,9 +9,9 @@ const ENTRY_BYTES = ENTRY.head.length + ENTRY.payload.length;
 const NAMES = Array.from({ length: 200 }, (_, i) => `public/default/t${i}`);
 
 /** `a` has the backlogs. `b` answers only when the test lets it, and `c` at once. */
-function host(entries: number) {
+function host(entries: number, names = NAMES) {
   const [a, b, c] = [new TestCluster('a'), new TestCluster('b'), new TestCluster('c')];
-  const counts = { held: 0, most: 0 };
+  const counts = { held: 0, most: 0, polls: 0 };
   const results: (() => void)[] = [];
   const fill = (name: string, count: number) => {
     for (let i = 0; i < count; i++) a.topic(name).append(0, ENTRY);
@@ -26,7 +26,11 @@ function host(entries: number) {
         counts.most = Math.max(counts.most, counts.held);
         return result;
       };
-      return to === 'b' ? { ...source, read } : source;
+      const backlog = (segmentId: number) => {
+        counts.polls++;
+        return source.backlog(segmentId);
+      };
+      return to === 'b' ? { ...source, read, backlog } : source;
     },
   });
   const slow = (name: string): SupervisedTopic => ({
@@ -38,10 +42,10 @@ function host(entries: number) {
       };
     },
   });
-  for (const name of NAMES) fill(name, entries);
+  for (const name of names) fill(name, entries);
   const toward = (to: string) => ({ directions: [['a', to]] as const, convergeLayouts: false });
   const topics = {
-    ...Object.fromEntries(NAMES.map((name) => [name, toward('b')])),
+    ...Object.fromEntries(names.map((name) => [name, toward('b')])),
     'public/default/other': toward('c'),
   };
   const clusters = [a.ports({ openTopic: counted }), b.ports({ openTopic: slow }), c.ports()];
@@ -77,6 +81,17 @@ it('a dead destination with 200 backlogs stays within the budget, and does not h
   await advance(100);
   expect(c.copies('public/default/other')).toBe(500);
   expect((counts.most - NAMES.length) * ENTRY_BYTES).toBeLessThanOrEqual(MEMORY_BYTES);
+  await Promise.all([supervisor.stop(), advance(11_000)]);
+});
+
+it('400 topics that lag ask for their backlogs no more often than 200, and each backlog stays known', async () => {
+  const { supervisor, advance, counts } = host(2, [...NAMES, ...NAMES.map((name) => `${name}-more`)]);
+  await advance(20_000);
+  const before = counts.polls;
+  await advance(10_000);
+  expect(counts.polls - before).toBe(400);
+  const backlogs = Array.from(supervisor.replicators(), ({ replicator }) => replicator.status().segments[0]?.backlog);
+  expect(backlogs.filter((backlog) => backlog === 2)).toHaveLength(400);
   await Promise.all([supervisor.stop(), advance(11_000)]);
 });
 

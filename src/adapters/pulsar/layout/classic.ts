@@ -6,7 +6,7 @@ import { PollTurns, type PulsarAdmin } from '../admin/index.js';
 
 /** Pulsar's own clients look for new partitions once a minute. */
 const POLL_MS = 20_000;
-const POLLS = new PollTurns();
+const POLLS = new PollTurns(POLL_MS);
 
 /** The layout never changes. If the topic gets another one, or is deleted, `onChanged` is called, and all calls reject. */
 export class ClassicLayouts implements LayoutReader {

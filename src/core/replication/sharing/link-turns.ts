@@ -9,7 +9,7 @@ const FIRST_WINDOW_BYTES = 1024 * 1024;
 /** The window of a producer has more slack, so it limits only a producer whose topic or connection is slower than the link. */
 const SLACK_MS = { link: 150, producer: 400 };
 /** The slack of the link after `shortenQueue`. A pause of the process or the broker then leaves the link idle sooner. */
-const SHORT_QUEUE = { slackMs: 25, forMs: 5_000 };
+const SHORT_SLACK_MS = 25;
 const TURN_BYTES = 64 * 1024;
 /** While both kinds wait, the producers that are up to date get this many times the bytes of those that lag. */
 const PREFERENCE = 15;
@@ -68,9 +68,9 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
     return this.upToDate.size + this.resuming.size + this.lagging.size > 0 ? this.probeAtMs : undefined;
   }
 
-  /** Keeps less in flight for some seconds. Call this while many requests in a row have to cross the link. */
-  shortenQueue(nowMs: number): void {
-    this.shortUntilMs = nowMs + SHORT_QUEUE.forMs;
+  /** Keeps less in flight until a time. Call this while many requests in a row have to cross the link. */
+  shortenQueue(untilMs: number): void {
+    this.shortUntilMs = untilMs;
   }
 
   join(): LinkUser<Send> {
@@ -195,7 +195,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
 
   private stored(user: LinkUser<Send>, { own, onLink }: Flight, nowMs: number): void {
     this.storedAtMs = nowMs;
-    this.window.slackMs = nowMs < this.shortUntilMs ? SHORT_QUEUE.slackMs : SLACK_MS.link;
+    this.window.slackMs = nowMs < this.shortUntilMs ? SHORT_SLACK_MS : SLACK_MS.link;
     user.window.stored(own, nowMs);
     if (onLink === undefined) this.thinBytes -= own.bytes;
     else this.window.stored(onLink, nowMs);

@@ -16,7 +16,7 @@ import { readProperties } from './read.js';
 import { alignSchemas } from './schema-numbers.js';
 import { createSubscriptions } from './subscriptions.js';
 import { Survey } from './survey.js';
-import { InventoryWatch } from './watch.js';
+import { InventoryWatch, WATCH_MS } from './watch.js';
 
 export interface InventoryEnds {
   readonly move: Facts['move'];
@@ -32,7 +32,7 @@ const FRESH_MS = 30_000;
 const STATUS_MS = 300_000;
 /** The delays before a change is read back. A change that is not there then is sent again. */
 const READ_BACK_MS = [50, 250, 1_000, APPLY_MS];
-const POLLS = new PollTurns();
+const POLLS = new PollTurns(WATCH_MS);
 
 /** The record that says that a cut-over has set the last policies. After that, they belong to the operator of the destination. */
 const CARRIED = 'carried';

@@ -21,6 +21,7 @@ import { CLIENT_VERSION } from '../../protocol/index.js';
 import { boundAt } from '../../reading/index.js';
 import { required, schemaHistory, segmentTopic } from '../../topic/index.js';
 import type { Attributes, Clients, SubscriptionFacts } from './facts.js';
+import { sharedAnswer } from './shared-answers.js';
 
 export interface End {
   readonly cluster: AuditedCluster;
@@ -43,7 +44,9 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
   ]);
   const namespace = known(read, `the namespace of ${name}`);
   const around = {
-    ...{ name, partitions, broker: typeof broker === 'string' ? undefined : broker, tenant, namespace },
+    ...{ name, partitions, tenant },
+    broker: typeof broker === 'string' ? undefined : sharedAnswer(admin, broker),
+    namespace: typeof namespace === 'string' ? namespace : sharedAnswer(admin, namespace),
     lacksTopicPolicies:
       typeof broker === 'string' && partitions !== undefined && (await lacksTopicPolicies(admin, topic)),
     ...(read.type === 'unauthorized' && { refusal: read.reason }),

@@ -5,7 +5,7 @@ import { describeItem, type InventoryItem, isAccepted } from '../../../../core/i
 import { sharedAbortController, sleepOrAbort, systemClock } from '../../../../platform/index.js';
 import type { Facts } from './facts.js';
 
-const WATCH_MS = 60_000;
+export const WATCH_MS = 60_000;
 /** How often a process looks whether it has become the leader. */
 const FOLLOWER_MS = 1_000;
 /** A cluster that does not answer is a problem of its own, so only repeated failures are reported here. */
