@@ -96,19 +96,21 @@ export class CopyMarks {
   /**
    * Returns the mark of a segment that was read up to `end`. All that it has stored since this comparison began comes after `floor`.
    * That can be after the end of an idle segment, whose deleted ledgers would otherwise leave the next copies in doubt.
-   * `deletedUpTo` was asked after the read. It matters only if the comparison was cut short.
+   * `kept` matters only if the comparison was cut short. `deletedUpTo` was asked after the read. With `isUnsent`, the replicator had
+   * passed none of the partition's remaining entries when the comparison began.
    */
   markOf(
     segmentId: number,
     end: SegmentPlace,
     floor?: SegmentPlace,
-    kept?: { readonly deletedUpTo: SegmentPlace },
+    kept?: { readonly deletedUpTo: SegmentPlace; readonly isUnsent?: boolean },
   ): CopyMark {
     const before = this.options.marks.get(segmentId);
     const isHeld = this.held.has(segmentId);
     const read = { resume: isHeld ? this.places.get(segmentId) : end, seen: end };
     if (!this.options.isCut) return { copiesAfter: later(before?.seen, floor), ...read };
-    const known = later(before?.copiesAfter, this.lastCopies.get(segmentId));
+    const compared = later(before?.copiesAfter, this.lastCopies.get(segmentId));
+    const known = kept?.isUnsent && !isHeld ? later(compared, floor) : compared;
     const hasReadAll = kept !== undefined && hasReached(known, kept.deletedUpTo);
     return { copiesAfter: hasReadAll ? later(known, isHeld ? read.resume : later(end, floor)) : known, ...read };
   }

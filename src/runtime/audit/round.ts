@@ -92,9 +92,11 @@ export async function auditRound(
       if (!tracker?.addDifference(difference)) first ??= difference;
     },
   });
-  const kept = new Map<number, { deletedUpTo: SegmentPlace }>();
-  for (const [id, segment] of isCut && ports.brokerCopies ? destination.layout.segments : [])
-    kept.set(id, { deletedUpTo: await readers.destination.deletedUpTo(segment) });
+  const kept = new Map<number, { deletedUpTo: SegmentPlace; isUnsent: boolean }>();
+  for (const [id, segment] of isCut && ports.brokerCopies ? destination.layout.segments : []) {
+    const isUnsent = stalled.has(id) || hasReached(reached.get(id), source.ends.get(id));
+    kept.set(id, { deletedUpTo: await readers.destination.deletedUpTo(segment), isUnsent });
+  }
   // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
   if (lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
   const traces = tracesOf(compare, destination.layout, before);

@@ -54,17 +54,20 @@ export async function* endClassic(
   ending: ClassicEnding,
 ): AsyncGenerator<ClassicEndStep, void, undefined> {
   const { topic, settings, lost, isDryRun, isNamed } = ending;
-  for (const [cluster, { ports, facts }] of clusters) {
-    for (const keeper of facts.keepers.keys()) {
-      const direction = directionOfKeeper(cluster, keeper);
-      if (direction === undefined || !isNamed(direction)) continue;
-      const isSwitchedOff = clusters.get(direction.from)?.facts.cursors.has(direction.to) === false;
-      if (settings.audit && !isSwitchedOff && direction.from !== lost && direction.to !== lost) continue;
-      if (!isDryRun) {
-        await ports.release(topic, keeper, facts);
-        if (cluster === direction.to) await ports.auditStore(topic, direction.from).save(undefined);
+  // A running audit creates its subscriptions again for as long as the source has one, so those of the sources go first.
+  for (const side of ['from', 'to'] as const) {
+    for (const [cluster, { ports, facts }] of clusters) {
+      for (const keeper of facts.keepers.keys()) {
+        const direction = directionOfKeeper(cluster, keeper);
+        if (direction?.[side] !== cluster || !isNamed(direction)) continue;
+        const isSwitchedOff = clusters.get(direction.from)?.facts.cursors.has(direction.to) === false;
+        if (settings.audit && !isSwitchedOff && direction.from !== lost && direction.to !== lost) continue;
+        if (!isDryRun) {
+          await ports.release(topic, keeper, facts);
+          if (side === 'to') await ports.auditStore(topic, direction.from).save(undefined);
+        }
+        yield { type: 'auditRemoved', cluster, ...direction };
       }
-      yield { type: 'auditRemoved', cluster, ...direction };
     }
   }
   for (const [cluster, { followed, mirrors }] of clusters) {

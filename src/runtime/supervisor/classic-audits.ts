@@ -131,20 +131,21 @@ export class ClassicAudits {
   ): RunningAudit {
     const { clock, random, codecs } = this.context;
     const { topic, from, to } = place;
-    let isEnded = false;
+    let isOff = false;
     // Each comparison reads the cursors anyway, and so notices first that the replicator is gone.
     const replication = async () => {
       const facts = await ends.source.replication(topic);
-      const isOff = facts?.cursors.has(to) === false;
+      isOff = facts?.cursors.has(to) === false;
       if (isOff) this.askedAtMs.delete(topic);
-      isEnded = isOff && !facts.keepers.has(keepersOf(place).source);
       return facts;
     };
+    const isEnded = async () => isOff && (await replication())?.keepers.has(keepersOf(place).source) === false;
     const direction = { ...place, ...ends, source: { ...ends.source, replication } };
     const ports = async (signal: AbortSignal) => {
       const given = await classicAuditPorts(direction, { clock, signal });
       // The subscriptions that `end` has removed must not come back.
-      const keep: typeof given.keep = async (...progress) => (isEnded ? undefined : given.keep?.(...progress));
+      const keep: typeof given.keep = async (...progress) =>
+        (await isEnded()) ? undefined : given.keep?.(...progress);
       return { ...given, keep };
     };
     const options = { ports, idle: classicIdleCheck(direction), isResponsible: () => this.leads(from) };

@@ -178,6 +178,21 @@ const backlogs = (stage: Stage) => [
   stage.topic('b').subscriptions.get('isthmus.audit.from-a')?.backlog,
 ];
 
+it('a ledger that the destination deletes while the replicator stands still does not hide a later loss', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await started(stage);
+    await stage.write('a', 5);
+    stage.block();
+    await stage.write('a', 3);
+    await pass(60_000);
+    stage.roll('b');
+    await pass(30_000);
+    expect(stored(stage)).toEqual([8, 0]);
+    await stage.drop(0);
+    await pass(30_000);
+    expect(supervisor.status().audits[0]?.difference).toMatch(/^3 messages missing/);
+  }));
+
 it('while the replicator stands still, the audit compares and releases what is replicated, and later finds what is dropped', () =>
   onStage(DELETING, async (stage) => {
     await (await started(stage)).stop();
