@@ -372,3 +372,38 @@ story('a cluster that has lost its lock topic gets a leader again', {}, async ({
   await wait(30);
   expect(west.open).toEqual([]);
 });
+
+story('a first switch asks before it carries the acknowledgements of an unused subscription', {}, async (stage) => {
+  const { east, west, command } = stage;
+  east.publish('m', 2);
+  await wait(1);
+  for (const partition of east.partitions) partition.unsubscribe('billing');
+  west.subscribe('latest');
+  const { said } = await command(`${TOPIC} billing --from west --to east`);
+  expect([said, east.open]).toEqual([[expect.stringContaining('without evidence')], ['m0', 'm1']]);
+});
+
+for (const workMs of [1, 40]) {
+  story(
+    `syncing begins as soon as the process leads, on brokers that need ${workMs} ms for a step`,
+    { east: { workMs }, west: { workMs } },
+    async ({ west, run }) => {
+      run({ audit: true });
+      await wait(12);
+      expect(west.subscriptions).toHaveLength(1);
+    },
+  );
+}
+
+story('a new mirror keeps the old messages of producers on a one-way standby', { isOneWay: true }, async (stage) => {
+  const { east, west, run } = stage;
+  east.publish('old', 250);
+  await wait(2);
+  west.publish('own', 1);
+  east.publish('later', 250);
+  await wait(2);
+  east.consume();
+  run();
+  await wait(30);
+  expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
+});

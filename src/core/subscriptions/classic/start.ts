@@ -13,6 +13,8 @@ import {
   sample,
 } from './twins.js';
 
+const SAMPLES = 10;
+
 /** The search reads the backlog of the source, which must cost less than it saves. */
 export function isWorthSearching(source: ClassicSide, destination: ClassicSide): boolean {
   return entriesIn(destination, allOf(destination)) > 2 * entriesIn(source, openOn(source)) + SAMPLE_ENTRIES;
@@ -46,4 +48,16 @@ export function* startOfMirror(
       next.some(({ cluster, position }) => cluster === origin && hasReached(limit, position));
     if ([...limits].every(isWithin)) return prefixOf(older);
   }
+}
+
+/** Looks for messages of some origins up to a position. It reads evenly spaced samples, so it can miss rare ones in a long history. */
+export function* hasOrigin(side: ClassicSide, through: SourcePosition, origins: readonly string[]): Reading<boolean> {
+  const older = allBefore(side, through, 0);
+  const entries = origins.length === 0 ? 0 : entriesIn(side, older);
+  const step = Math.max(SAMPLE_ENTRIES, Math.ceil((entries - SAMPLE_ENTRIES) / (SAMPLES - 1)));
+  for (let left = entries; left > 0; left -= step) {
+    const found = yield* sample(side, withoutRanges(older, allBefore(side, through, left)));
+    if (found.some(({ cluster }) => origins.includes(cluster))) return true;
+  }
+  return false;
 }

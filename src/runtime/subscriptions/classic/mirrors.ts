@@ -2,6 +2,7 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import {
   type Activation,
+  hasOrigin,
   isWorthSearching,
   openRuns,
   prefixOf,
@@ -36,9 +37,7 @@ export async function createMissing(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
   );
   const create = async ([id, there]: (typeof lacking)[number]) => {
-    const isWorthIt = isWorthSearching(sideOf(from.cluster, name, sources.get(id)), sideOf(to.cluster, name, there));
-    const after =
-      isMirror && start === 'searched' && isWorthIt ? await searchStart(direction, name, id, snapshot) : undefined;
+    const after = isMirror && start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
     const mirror = isMirror ? { newestLedger: there.newestLedger, departed: 0 } : undefined;
     const properties = from.of(name).shown.get(id)?.properties;
     await to.topic.create(name, id, after, {
@@ -49,6 +48,24 @@ export async function createMissing(
   };
   await allEnded(lacking.map((one) => options.turns.run(() => create(one))));
   return lacking.length > 0;
+}
+
+/** A new mirror begins at the first entry if the destination has old messages of a cluster that does not replicate to the source. */
+async function startOfNew(
+  direction: StandbyDirection,
+  name: string,
+  id: number,
+  snapshot: Snapshot,
+): Promise<SourcePosition | undefined> {
+  const { from, to, options } = direction;
+  const { sources, earlier } = snapshot;
+  const destination = sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id));
+  if (!isWorthSearching(sideOf(from.cluster, name, sources.get(id)), destination)) return undefined;
+  const start = await searchStart(direction, name, id, snapshot);
+  if (start === undefined) return undefined;
+  const unsent = [...earlier.keys()].filter((origin) => !earlier.get(origin)?.get(id)?.replicated.has(from.cluster));
+  const [hasUnsent] = await runReadings([to.topic], id, [hasOrigin(destination, start, unsent)], options);
+  return hasUnsent ? undefined : start;
 }
 
 /** Returns a position of the destination up to which the source needs no message. */

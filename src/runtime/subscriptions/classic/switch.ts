@@ -176,12 +176,10 @@ class Attempt {
 
   private grant({ from, to }: StandbyDirection, isConfirmed: boolean) {
     const { exists, mirror } = to.of(this.name);
-    return grantOf({
-      isMirror: !exists || mirror === 'mirror',
-      // If the active cluster lacks the subscription, the new one replaces that of the application.
-      isFromActive: exists ? this.latest?.active === from.cluster : this.latest?.active !== to.cluster,
-      isConfirmed,
-    });
+    // A new subscription can replace that of the application. So without roles, only a trace of consumers makes the source active.
+    const used = from.of(this.name).hadApplication ? from.cluster : undefined;
+    const active = this.latest?.active ?? this.options.active ?? used;
+    return grantOf({ isMirror: !exists || mirror === 'mirror', isFromActive: active === from.cluster, isConfirmed });
   }
 
   private async survey(direction: StandbyDirection) {
