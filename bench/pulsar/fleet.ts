@@ -30,7 +30,7 @@ export function buildsOf(kind: Contender['kind'], { otherPrograms, profileFolder
 }
 
 const AT_ONCE = 8;
-const START_MS = 600_000;
+const START_MS = 900_000;
 let fleets = 0;
 
 export class Fleet {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { growthPercent } from '../../src/cli/heap.js';
+import { growthPercent, needsCompaction } from '../../src/cli/heap.js';
 
 /** Runs a script in a process with a tuned heap, and returns the numbers that it prints. */
 function printedBy(script: string, lookMs: number): number[] {
@@ -58,3 +58,16 @@ it.each([
 ])('a busy heap of %i MiB may grow by %i percent', (mib, percent) => {
   expect(growthPercent(mib * 1024 * 1024, true)).toBe(percent);
 });
+
+it.each([
+  [200, 150, 150, true],
+  [200, 30, 150, false],
+  [200, 150, 10, false],
+  [40, 60, 150, false],
+  [1_000, 500, 150, false],
+])(
+  'a heap of %i MB with %i MB unused, beside %i MB of entries, is compacted: %s',
+  (live, unused, entries, isCompacted) => {
+    expect(needsCompaction(live * 1e6, unused * 1e6, entries * 1e6)).toBe(isCompacted);
+  },
+);

@@ -24,7 +24,7 @@ export {
 } from './cursor/cursor.js';
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';
-export { deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
+export { buffersChecksum, deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
 export * from './cursor/gc-gate.js';
 export * from './cursor/losses.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';

@@ -1,6 +1,7 @@
 /** Remembers what the source and the remote have shown for one source segment: the last entry read, and the last copies stored. */
-import { comparePositions, hasReached, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
 import {
+  buffersChecksum,
   createdAtMsOf,
   deletedAt,
   type Evidence,
@@ -94,7 +95,7 @@ export class SegmentEvidence {
 
   get lastCopies(): readonly LastCopy[] {
     for (const [segmentId, { at, send }] of this.newest) {
-      this.saw(segmentId, { position: at, checksum: entryChecksum(joinBuffers(send.buffers)) });
+      this.saw(segmentId, { position: at, checksum: buffersChecksum(send.buffers) });
     }
     this.newest.clear();
     return [...this.copies.values()];

@@ -2,7 +2,14 @@
  * A cluster that goes back in time gives the same positions to other entries. So the replicator remembers a checksum with a
  * position, and asks the cluster later whether that entry is still there.
  */
-import { crc32c, type Entry, parseEntry, type SourcePosition } from '../../entry/index.js';
+import {
+  crc32c,
+  type Entry,
+  type EntryBuffers,
+  joinBuffers,
+  parseEntry,
+  type SourcePosition,
+} from '../../entry/index.js';
 
 /** An entry that a segment has had. */
 export interface Evidence {
@@ -35,6 +42,18 @@ export function entryChecksum(bytes: Uint8Array): number {
   }
 }
 
+/** The same for an entry to send. It does not copy the payload, which would double the garbage of many slow segments. */
+export function buffersChecksum(buffers: EntryBuffers): number {
+  const { head, payload } = buffers;
+  try {
+    const { metadata, metadataEnd } = parseEntry(head);
+    if (metadataEnd === head.length) return checksumOf({ bytes: payload, metadataEnd: 0, metadata });
+  } catch {
+    // The buffers are not divided at the end of the metadata.
+  }
+  return entryChecksum(joinBuffers(buffers));
+}
+
 /** The publish time of a stored entry, in milliseconds since the epoch. 0 if the entry is damaged, or its time cannot be stored. */
 export function publishTimeOf(bytes: Uint8Array): number {
   try {
@@ -46,7 +65,11 @@ export function publishTimeOf(bytes: Uint8Array): number {
 }
 
 /** Leaves out the headers, which a broker may add or remove. Stored cursors and dedup windows contain the result. */
-export function checksumOf({ bytes, metadataEnd: start, metadata }: Entry): number {
+export function checksumOf({
+  bytes,
+  metadataEnd: start,
+  metadata,
+}: Pick<Entry, 'bytes' | 'metadataEnd' | 'metadata'>): number {
   const end = bytes.length;
   const middle = Math.min(end, start + SAMPLE_BYTES);
   const sample = crc32c(bytes, Math.max(middle, end - SAMPLE_BYTES), end, crc32c(bytes, start, middle));
