@@ -373,7 +373,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: a new leader looks for classic topics only after a pause',
     file: 'runtime/supervisor/classic-creation.ts',
-    from: ' && this.led === led',
+    from: 'if (this.isOutdated) continue;',
     to: '',
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'as soon as the process leads',

@@ -49,6 +49,27 @@ export function* auditConditions(
   if (failure !== undefined) yield { code: 'auditStalled', place, cause: failure };
 }
 
+/** Messages that an audit could not compare are reported for this time, in milliseconds. */
+const NOT_COMPARED_MS = 3_600_000;
+
+/** The audit of a classic topic keeps the copies that it needs. So one that seems to be deleted may never have arrived. */
+export function* notComparedConditions(
+  audits: readonly DirectionAudit[],
+  known: readonly Condition[],
+  nowMs: number,
+): Iterable<Condition> {
+  for (const { topic, from, to, notCompared = 0, verifiedSinceMs = 0 } of audits) {
+    if (notCompared === 0 || nowMs - verifiedSinceMs > NOT_COMPARED_MS) continue;
+    if (known.some(({ code, place }) => code === 'auditGaveWay' && place.topic === topic)) continue;
+    yield {
+      code: 'auditGaveWay',
+      place: { topic, from, to },
+      cause: `the audit could not compare some messages (${notCompared} in all): ${to} may have deleted their copies, or never got them`,
+      remedy: `give the topic a retention on ${to}, so that the audit can prove a loss`,
+    };
+  }
+}
+
 function* topicConditions(facts: TopicFacts): Iterable<Condition> {
   const { topic, clusters, audits = [], notKept = [], missingDirections = [] } = facts;
   for (const { cluster, controller } of clusters) {

@@ -2,7 +2,7 @@
 export * from './backlog-age.js';
 export * from './catch-up.js';
 export * from './codes.js';
-export { auditConditions, hasConditions } from './conditions.js';
+export { auditConditions, hasConditions, notComparedConditions } from './conditions.js';
 export type * from './facts.js';
 export { messagesText, withRecoveryPoints } from './failover.js';
 export {

@@ -47,6 +47,7 @@ export * from './failover/standby-tracker.js';
 export * from './history.js';
 export * from './plan.js';
 export {
+  allButLast,
   appendRange,
   commonRanges,
   countEntries,

@@ -105,3 +105,13 @@ export function rangeOfRun({ ledgerId, first, last }: EntryRun): Range {
     { ledgerId, entryId: last },
   ];
 }
+
+/** All entries of a segment except the last `count`. */
+export function allButLast(ledgers: readonly SourcePosition[], count: number): PositionRanges {
+  let left = BigInt(count);
+  for (const { ledgerId, entryId } of ledgers.toReversed()) {
+    if (left <= entryId) return [[undefined, { ledgerId, entryId: entryId - left }]];
+    left -= entryId + 1n;
+  }
+  return [];
+}

@@ -1,6 +1,11 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
 import { messageOf } from '../../core/errors.js';
-import { auditConditions, type Condition, type DirectionAudit } from '../../core/health/index.js';
+import {
+  auditConditions,
+  type Condition,
+  type DirectionAudit,
+  notComparedConditions,
+} from '../../core/health/index.js';
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate, timeOfDay } from '../../platform/index.js';
 import type { ClassicTopics, ReplicatedTopics } from '../../ports/index.js';
@@ -22,8 +27,6 @@ const SWITCHED_OFF =
 const AT_ONCE = 8;
 /** Finding the directions costs a request for each partition, so an audited topic is asked only this often, in milliseconds. */
 const DIRECTIONS_MS = 120_000;
-/** Messages that the audit could not compare are reported for this time, in milliseconds. */
-const NOT_COMPARED_MS = 3_600_000;
 
 interface RunningAudit {
   readonly place: DirectionPlace;
@@ -100,24 +103,9 @@ export class ClassicAudits {
     return [
       ...this.failures,
       ...ofGuards,
-      ...this.notCompared(ofGuards),
+      ...notComparedConditions(this.statuses, ofGuards, timeOfDay(this.context.clock)),
       ...this.statuses.flatMap((audit) => [...auditConditions(audit.topic, audit)]),
     ];
-  }
-
-  /** The audit keeps the copies that it needs. So one that seems to be deleted may never have arrived. */
-  private *notCompared(ofGuards: readonly Condition[]): Iterable<Condition> {
-    const nowMs = timeOfDay(this.context.clock);
-    for (const { topic, from, to, notCompared = 0, verifiedSinceMs = 0 } of this.statuses) {
-      if (notCompared === 0 || nowMs - verifiedSinceMs > NOT_COMPARED_MS) continue;
-      if (ofGuards.some(({ code, place }) => code === 'auditGaveWay' && place.topic === topic)) continue;
-      yield {
-        code: 'auditGaveWay',
-        place: { topic, from, to },
-        cause: `the audit could not compare some messages (${notCompared} in all): ${to} may have deleted their copies, or never got them`,
-        remedy: `give the topic a retention on ${to}, so that the audit can prove a loss`,
-      };
-    }
   }
 
   private all() {

@@ -13,8 +13,6 @@ import type { Context } from './context.js';
 
 /** A round costs a request for each partitioned topic, so the pause grows with the number of topics. */
 const PAUSE = { minMs: 15_000, msPerTopic: 50 };
-/** A new leadership holds only when its cluster has confirmed it, and no event says so. */
-const LEADERSHIP_MS = 1_000;
 
 export interface ClassicOwner {
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
@@ -42,7 +40,7 @@ export class ClassicCreation {
     this.watches = new ClassicWatches(context, owner.leads, this.following, idle);
   }
 
-  /** Call this when the settings, the ready clusters or a leadership have changed. */
+  /** Call this when the settings or a leadership have changed. */
   refresh(): void {
     this.following.follow(this.owner.selection());
     this.watches.follow(this.owner.selection());
@@ -53,32 +51,21 @@ export class ClassicCreation {
 
   /** Runs until the supervisor stops. */
   async run(): Promise<void> {
-    const { stopping } = this.context;
+    const { clock, stopping } = this.context;
     stopping.addEventListener('abort', () => this.audits.stop());
     stopping.addEventListener('abort', () => this.following.follow({}));
     stopping.addEventListener('abort', () => this.watches.follow({}));
     while (!stopping.aborted) {
       this.isOutdated = false;
-      const { led } = this;
       const pauseMs = Math.max(PAUSE.minMs, (await this.round()) * PAUSE.msPerTopic);
       await this.audits.follow(this.owner.selection(), this.clusters());
       this.audits.guard(this.owner.selection(), this.clusters());
       if (this.isOutdated) continue;
       const isUsed =
         Boolean(this.owner.selection().classicTopics?.size) || this.conditions.length > 0 || this.audits.isBusy;
-      const pause = isUsed ? this.pause(pauseMs, led) : this.changes.changed(stopping);
+      const pause = isUsed ? this.changes.changedWithin(clock, pauseMs, stopping) : this.changes.changed(stopping);
       await pause.catch(() => undefined);
     }
-  }
-
-  private get led(): string {
-    return [...this.owner.ready.keys()].filter(this.owner.leads).join();
-  }
-
-  private async pause(ms: number, led: string): Promise<void> {
-    const { clock, stopping } = this.context;
-    for (const endMs = clock.now() + ms; clock.now() < endMs && !this.isOutdated && this.led === led; )
-      await this.changes.changedWithin(clock, Math.min(LEADERSHIP_MS, Math.ceil(endMs - clock.now())), stopping);
   }
 
   private clusters(): ReadonlyMap<string, ClassicTopics> {

@@ -156,7 +156,6 @@ class RunningSupervisor implements Supervisor {
     context.emit({ type: 'clusterReady', ...place });
     this.competing.push(this.compete(cluster));
     topics.moved.clusterReady(cluster.name);
-    topics.classic.refresh();
     const reader = new PolicyReader(context, cluster);
     this.policyReaders.push(reader);
     await reader.follow(

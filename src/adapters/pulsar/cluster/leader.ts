@@ -36,6 +36,8 @@ export interface LeaderOptions {
   readonly silenceMs?: number;
   /** Called with the reason of each failed attempt to become the leader. The next attempt follows after a backoff. */
   readonly onFailure?: (reason: string) => void;
+  /** @internal Called when the lock topic does not exist. */
+  readonly onMissing?: () => void;
   readonly clock?: Clock;
 }
 
@@ -104,6 +106,7 @@ class LockAttempt {
     const refusal = await this.open({ access: 'waitForExclusive' }, onReady);
     if (refusal !== undefined) {
       this.failed(reasonOf(refusal));
+      if (refusal.type === 'refused' && refusal.code === SERVER_ERROR.topicNotFound) this.options.onMissing?.();
       return undefined;
     }
     if (this.producer?.ready === false) await Promise.race([ready, this.ended]);

@@ -15,7 +15,7 @@ import {
   stateConditions,
 } from '../connection/index.js';
 import { listTopics, openMove } from '../move/index.js';
-import { reasonOf, SERVER_ERROR, type TopicsUpdate } from '../protocol/index.js';
+import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
 import { IdleWatches } from './idle-watch.js';
@@ -114,15 +114,12 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
 async function lead(
   connection: PulsarConnection,
   signal: AbortSignal,
-  report: (reason: string) => void,
+  onFailure: (reason: string) => void,
 ): Promise<ClusterLease> {
   const { client, lockTopic, state } = connection;
-  const onFailure = (reason: string) => {
-    report(reason);
-    // An operator or a restore has removed the lock topic. If it cannot be created, the next attempt reports that it is missing.
-    if (reason.endsWith(`(error ${SERVER_ERROR.topicNotFound})`)) createLock(connection, signal).catch(() => undefined);
-  };
-  const terms = leaderships({ client, topic: lockTopic, name: state.process, onFailure }, signal)[
+  // An operator or a restore has removed the lock topic. If it cannot be created, the next attempt reports that it is missing.
+  const onMissing = () => void createLock(connection, signal).catch(() => undefined);
+  const terms = leaderships({ client, topic: lockTopic, name: state.process, onFailure, onMissing }, signal)[
     Symbol.asyncIterator
   ]();
   const next = await terms.next();

@@ -14,9 +14,16 @@ import {
   type SourcePosition,
 } from '../../entry/index.js';
 import type { Fact, StoredEntry } from '../../replication/index.js';
-import { allButLast } from '../cutover/backlog-search.js';
 import type { Identity } from '../entry-set.js';
-import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn, withoutRanges } from '../position-ranges.js';
+import {
+  allButLast,
+  countEntries,
+  type PositionRanges,
+  prefixOf,
+  rangeAt,
+  runsIn,
+  withoutRanges,
+} from '../position-ranges.js';
 
 /** Positions that are stored with a subscription, because its cursor does not show them. */
 export interface Marks {

@@ -71,13 +71,3 @@ export class BacklogSearch {
     this.distance = { messages: 0, entries: 0 };
   }
 }
-
-/** All entries of a segment except the last `count`. */
-export function allButLast(ledgers: readonly SourcePosition[], count: number): PositionRanges {
-  let left = BigInt(count);
-  for (const { ledgerId, entryId } of ledgers.toReversed()) {
-    if (left <= entryId) return [[undefined, { ledgerId, entryId: entryId - left }]];
-    left -= entryId + 1n;
-  }
-  return [];
-}
