@@ -19,11 +19,11 @@ export interface SentMessages {
    * the replicator has abandoned the message.
    */
   readonly messages: Map<string, number | 'givenUp'>;
+  /** The entries that this process has sent. */
+  readonly entries: Set<SourceEntry>;
 }
 
 export class Naming {
-  private readonly wasSent = new WeakSet<SourceEntry>();
-
   constructor(
     private readonly truth: Truth,
     private readonly source: Topic,
@@ -32,16 +32,20 @@ export class Naming {
   ) {}
 
   /** Checks that a send has the field `completeTo` only while a chunked message is incomplete. Returns the violation, if any. */
-  sent({ segmentId, messages }: SentMessages, log: SegmentLog, { position, completeTo }: Send): string | undefined {
+  sent(
+    { segmentId, messages, entries }: SentMessages,
+    log: SegmentLog,
+    { position, completeTo }: Send,
+  ): string | undefined {
     const entry = this.entryOf(position);
     const begin = entry?.chunk === undefined ? undefined : entry.messages[0]?.entries[0];
     if (begin !== undefined) {
       const name = formatSourcePosition(begin.position);
       if (messages.get(name) !== 'givenUp') messages.set(name, log.segmentId);
     }
-    // A first send can wait for its turn while the replicator gives its message up.
-    const isFirst = entry !== undefined && !this.wasSent.has(entry);
-    if (entry !== undefined) this.wasSent.add(entry);
+    // The first send of a process can wait for its turn while the replicator gives its message up.
+    const isFirst = entry !== undefined && !entries.has(entry);
+    if (entry !== undefined) entries.add(entry);
     if (completeTo === undefined) return undefined;
     const isOpen = this.messagesAfter(segmentId, completeTo).some((first) => {
       const place = messages.get(formatSourcePosition(first.position));

@@ -333,3 +333,26 @@ describe('simulate', () => {
     await expect(simulate(options)).rejects.toThrow(rule);
   });
 });
+
+it('after a restart, a chunk may wait for its turn while the replicator gives its message up', async () => {
+  const events = [
+    ['chunk', 4, 18, 0],
+    ['wideBatch', 2, 0, 237],
+    ['chunk', 4, 0, 0],
+    ['cold', 2, 0, 0],
+    ['rebuild', 3, 0, 0],
+  ] as const;
+  const lines: string[] = [];
+  await runSimulation(
+    {
+      ...{ seed: -29, segments: [3, 2], buckets: [1, 1], classic: -1, processes: 1 },
+      ...{ failStop: true, tellsTogether: false, tellsWatermarks: true, begunMs: 300, delayMs: 40, ttlMs: 0 },
+      hosts: ['atomic', 'plan'],
+      remotes: 'window',
+      directions: 'all',
+      happenings: events.map(([type, at, pick, afterMs]) => ({ type, at, pick, afterMs })),
+    },
+    { onTrace: (line) => lines.push(line) },
+  );
+  expect(lines).toContainEqual(expect.stringContaining('chunksGivenUp'));
+});
