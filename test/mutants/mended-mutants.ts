@@ -378,4 +378,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'as soon as the process leads',
   },
+  {
+    what: 'mended: a skip after the position of a standby goes unseen',
+    file: 'core/subscriptions/classic/backlogs.ts',
+    from: 'twins.length > 0',
+    to: 'false',
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'names a skip that comes after',
+  },
 ];

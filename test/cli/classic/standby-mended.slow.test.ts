@@ -407,3 +407,18 @@ story('a new mirror keeps the old messages of producers on a one-way standby', {
   await wait(30);
   expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
 });
+
+story(
+  'the status names a skip that comes after an unacknowledged message of the standby',
+  {},
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.publish('m', 2);
+    await wait(1);
+    for (const { ledgers, subscriptions } of west.partitions)
+      subscriptions.get('billing')?.acknowledge(ledgers.last, 'isthmus');
+    const supervisor = run({ active: 'east' });
+    await wait(20);
+    expect([west.open, lineOf(supervisor)?.failure]).toEqual([['m0'], expect.stringContaining('would skip')]);
+  },
+);

@@ -1,7 +1,7 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
-import { earliest, hasReached, isAfter, type SourcePosition } from '../../entry/index.js';
+import { earliest, hasReached, isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { BacklogSet, type Identity } from '../entry-set.js';
-import { prefixOf, withoutRanges } from '../position-ranges.js';
+import { prefixOf, rangeAt, withoutRanges } from '../position-ranges.js';
 import type { RepairedOnStandby } from './repaired-copies.js';
 import {
   allBefore,
@@ -67,7 +67,7 @@ export function* compareBacklogs(source: ClassicSide, destination: ClassicSide):
 }
 
 /**
- * True if the destination's position has passed one of the first open messages of the source. It reads only the entries around
+ * True if the destination has acknowledged one of the first open messages of the source. It reads only the entries around
  * both positions, because the entries of one origin have the same order on all clusters. The source's own messages up to
  * `arrived` were replicated before the destination was read.
  */
@@ -92,6 +92,11 @@ export function* hasPassedOpen(
   const unseen = open.filter(({ cluster }) => !next.some((one) => one.cluster === cluster));
   const passed = yield* lastPassed(destination, new Set(unseen.map(({ cluster }) => cluster)));
   const lacking = open.filter(({ cluster, position, publishTimeMs }) => {
+    const twins = next.filter(
+      (one) => one.publishTimeMs === publishTimeMs && one.cluster === cluster && isSameEntry(one.position, position),
+    );
+    // A former mirror can have got a drop after a message that holds its position back.
+    if (twins.length > 0) return twins.every(({ at }) => rangeAt(destination.acknowledged, at) !== undefined);
     // After a restore, a new message can have a lower position than an old one.
     const isLater = (one: Identity) => one.cluster === cluster && publishTimeMs <= one.publishTimeMs + DISORDER_MS;
     const first = next.find((one) => one.cluster === cluster);

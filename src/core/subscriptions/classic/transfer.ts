@@ -47,7 +47,7 @@ export interface ClassicPlan {
   readonly ranges: number;
   /** True if some of the unproven messages are copies that do not name their original. */
   readonly lacksPositions: boolean;
-  /** True if the destination's position has passed a message that is unacknowledged on the source. */
+  /** True if the destination has acknowledged a message that is unacknowledged on the source. */
   readonly skips: boolean;
   /** True if an open transaction has kept this plan from reading any new entry of the destination. */
   readonly isBlocked: boolean;

@@ -162,16 +162,20 @@ export function* readRanges(
   return stoppedAt;
 }
 
+export interface Sampled extends Identity {
+  readonly at: SourcePosition;
+}
+
 /** Returns the first entries in some ranges. Repaired copies say nothing about the entries around them, so they are left out. */
 export function* sample(
   side: ClassicSide,
   ranges: PositionRanges,
   { withRepaired = false } = {},
-): Reading<readonly Identity[]> {
-  const found: Identity[] = [];
+): Reading<readonly Sampled[]> {
+  const found: Sampled[] = [];
   let count = 0;
-  yield* readRanges(side, ranges, (identity, entry) => {
-    if (identity !== undefined && (withRepaired || !isRepaired(entry))) found.push(identity);
+  yield* readRanges(side, ranges, (identity, entry, at) => {
+    if (identity !== undefined && (withRepaired || !isRepaired(entry))) found.push({ at, ...identity });
     return ++count < SAMPLE_ENTRIES;
   });
   return found;
