@@ -386,4 +386,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'names a skip that comes after',
   },
+  {
+    what: 'mended: a dry run confuses the messages of one position',
+    file: 'core/subscriptions/classic/backlogs.ts',
+    from: 'EXACT_ENTRIES = 2_000',
+    to: 'EXACT_ENTRIES = 0',
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'tells an old message',
+  },
 ];

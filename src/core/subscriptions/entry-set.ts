@@ -61,10 +61,21 @@ const MAX_BLOCKS = 10_000;
 export class BacklogSet {
   private readonly runs = new Map<string, Run>();
   private readonly bits = new EntrySet(Number.POSITIVE_INFINITY);
+  private readonly exact = new Set<string>();
+
+  /**
+   * The first `exactEntries` are kept with their own publish times. A backlog that begins before a restore can otherwise have one
+   * ledger whose times cover both histories.
+   */
+  constructor(private readonly exactEntries = 0) {}
 
   /** Returns false if the set certainly had the entry. */
   add(entry: Identity): boolean {
     if (this.has(entry) === 'yes') return false;
+    if (this.exact.size < this.exactEntries) {
+      this.exact.add(nameOf(entry));
+      return true;
+    }
     const [id, atMs] = [entry.position.entryId, entry.publishTimeMs];
     const run = this.runs.get(ledgerOf(entry)) ?? { first: id, last: id, oldestMs: atMs, newestMs: atMs };
     this.runs.set(ledgerOf(entry), run);
@@ -84,6 +95,7 @@ export class BacklogSet {
   }
 
   has(entry: Identity): 'yes' | 'maybe' | 'no' {
+    if (this.exact.size > 0 && this.exact.has(nameOf(entry))) return 'yes';
     const [run, { position, publishTimeMs }] = [this.runs.get(ledgerOf(entry)), entry];
     if (run === undefined || publishTimeMs < run.oldestMs || publishTimeMs > run.newestMs) return 'no';
     if (position.entryId < run.first || position.entryId > run.last) return this.bits.has(entry) ? 'yes' : 'no';
@@ -95,6 +107,10 @@ type Run = { first: bigint; last: bigint; oldestMs: number; newestMs: number; ha
 
 function ledgerOf({ cluster, position }: Identity): string {
   return `${position.ledgerId} ${cluster}`;
+}
+
+function nameOf(entry: Identity): string {
+  return `${entry.publishTimeMs} ${entry.position.entryId} ${ledgerOf(entry)}`;
 }
 
 function bitOf({ position }: Identity): bigint {

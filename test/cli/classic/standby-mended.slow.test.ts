@@ -1,7 +1,7 @@
 /** Rare orders of events on classic topics. The random worlds of `test/world/standby` have found each of them. */
 import { expect, it } from 'vitest';
 import type { Supervisor } from '../../../src/index.js';
-import { SOURCE_POSITION } from '../../world/broker/entries.js';
+import { readEntry, SOURCE_POSITION, writeEntry } from '../../world/broker/entries.js';
 import { routeBetween } from '../../world/broker/replication.js';
 import { onStage, type Stage, type StageOptions, TOPIC, wait } from './standby-stage.js';
 
@@ -420,5 +420,26 @@ story(
     const supervisor = run({ active: 'east' });
     await wait(20);
     expect([west.open, lineOf(supervisor)?.failure]).toEqual([['m0'], expect.stringContaining('would skip')]);
+  },
+);
+
+story(
+  'a dry run tells an old message from a new one that a restore has given its position',
+  { isOneWay: true },
+  async (stage) => {
+    const { east, west, command } = stage;
+    west.subscribe();
+    east.publish('old', 1);
+    await wait(5);
+    // The source now has another message at that position, which its replicator has passed.
+    for (const { ledgers } of east.partitions) {
+      const outer = { producerName: 'app', sequenceId: 0, publishedAtMs: Date.now() };
+      Object.assign(ledgers.entries[0] ?? {}, readEntry(writeEntry(outer, [{ key: 'k', payload: 'other' }], false)));
+    }
+    await wait(5);
+    east.publish('new', 1);
+    await wait(1);
+    const { code, said } = await command(`${TOPIC} billing --from west --to east --dry-run`);
+    expect([code, said[0]]).toEqual([1, expect.stringContaining('would miss 1 message,')]);
   },
 );

@@ -37,9 +37,12 @@ export function* firstOpenOf(side: ClassicSide): Reading<ReadonlyMap<string, Sou
   return stoppedAt === undefined ? found : undefined;
 }
 
+const EXACT_ENTRIES = 2_000;
+
 /** Reads both backlogs. The ledgers of the destination must be newer than the source's, and its acknowledgements older. */
 export function* compareBacklogs(source: ClassicSide, destination: ClassicSide): Reading<BacklogDifference> {
-  const [wanted, found] = [new BacklogSet(), new BacklogSet()];
+  const wanted = new BacklogSet(EXACT_ENTRIES);
+  const found = new BacklogSet(EXACT_ENTRIES);
   const counts = { open: 0, missing: 0, skipped: 0 };
   let oldestMs = Number.POSITIVE_INFINITY;
   yield* readRanges(source, openOn(source), (identity, { metadata }) => {
