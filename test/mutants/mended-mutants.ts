@@ -394,4 +394,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'tells an old message',
   },
+  {
+    what: 'mended: a claim stays if its release fails at a restart',
+    file: 'runtime/replicator/claims.ts',
+    from: '!host.stopping.aborted',
+    to: 'false',
+    test: 'runtime/replicator/claims.test.ts',
+    title: 'a release that fails while',
+  },
 ];

@@ -29,6 +29,8 @@ export interface ClaimHost {
   readonly cursors: CursorStore;
   readonly clock: Clock;
   readonly random: Random;
+  /** Aborts when the replicator stops for good, and not when it only starts again. */
+  readonly stopping: AbortSignal;
   /** True with `startAt: 'latest'`. */
   readonly startsAtEnd: boolean;
   sourceLayout(): Layout | undefined;
@@ -62,7 +64,10 @@ export async function shareSegment(segment: Segment, host: ClaimHost, signal: Ab
       if (await replicateClaimed(segment, claim, host, signal)) return;
     } finally {
       // Retry until the claim is released, because it keeps other processes from replicating the segment.
-      await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);
+      const release = (until: AbortSignal) => host.retry('the claims', until, () => claim.release());
+      await release(signal).catch(() => {
+        if (!host.stopping.aborted) void orUndefined(() => release(host.stopping));
+      });
     }
     host.end(segment);
     await clock.sleep(CLAIM_PAUSE_MS, signal);

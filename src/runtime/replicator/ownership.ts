@@ -24,7 +24,7 @@ export interface Ownership {
 
 /** The parts of the replicator that an ownership uses. */
 export interface OwnershipHost
-  extends Pick<ClaimHost, 'source' | 'clock' | 'random' | 'sourceLayout' | 'resume' | 'retry'> {
+  extends Pick<ClaimHost, 'source' | 'clock' | 'random' | 'stopping' | 'sourceLayout' | 'resume' | 'retry'> {
   /** The latest known cursors, by source segment. */
   readonly records: Map<number, CursorRecord>;
   readonly drivers: ReadonlyMap<number, SegmentDriver>;

@@ -17,6 +17,8 @@ export interface RunHost {
   /** The ids of the paused segments. Contains undefined while the whole topic is paused. */
   readonly paused: Set<number | undefined>;
   readonly isFirst: boolean;
+  /** Aborts when the replicator stops for good. */
+  readonly stopping: AbortSignal;
   emit(event: ReplicatorEvent): void;
   /** Stops the replicator for good. */
   stop(): void;
@@ -45,6 +47,7 @@ export class RestartingReplicator implements Replicator {
     const run = this.newRun({
       ...this.shared,
       isFirst,
+      stopping: this.stopping.signal,
       emit: (event) => this.events.emit(event),
       stop: () => void this.stop(),
       restart: () => {

@@ -99,6 +99,7 @@ export class TopicReplicator implements Run {
       drivers: this.segments,
       pacing: this.pacing,
       signal: this.tasks.signal,
+      stopping: shared.stopping,
       sourceLayout: () => this.sourceLayout,
       isPaused: (segmentId) => this.isPaused(segmentId),
       resume: (...args) => this.resumed(...args),

@@ -382,3 +382,24 @@ it('an idle replicator polls the backlog only every five minutes, and rarely rel
   expect(stored(b)).toEqual([1, 2]);
   expect(a.backlog(0, 'b')).toBe(0);
 });
+
+it('a release that fails while the replicator starts again is repeated, so that the segment can be claimed', async () => {
+  const [a, b, claims] = pair();
+  const shared = claims.of('only', a.source('b'));
+  let releases = 0;
+  const claim = async (segmentId: number, signal: AbortSignal) => {
+    const granted = (await shared.claim?.(segmentId, signal)) as SegmentClaim;
+    return { ...granted, release: () => (releases++ === 0 ? Promise.reject(new Error('busy')) : granted.release()) };
+  };
+  const restore = b.backUp();
+  const ports = { source: { ...shared, claim }, remote: b.remote('a'), cursors: a.cursors('b') };
+  const replicator = createReplicator(ports, { codecs, retryInitialMs: 1, cursorDelayMs: 1, backlogDelayMs: 5 });
+  running.push(replicator);
+  replicator.start();
+  produce(a, 0, 1);
+  await until(() => stored(b).length === 1);
+  restore();
+  produce(a, 0, 2);
+  await until(() => claims.granted > 1 && stored(b).includes(2));
+  expect(releases).toBeGreaterThan(1);
+});
