@@ -252,7 +252,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/segment/segment-replicator.ts',
     from: 'this.reading.ended && this.state.window.size === 0 && this.lanes.isIdle',
     to: 'this.reading.ended && this.lanes.isIdle',
-    breaks: ['cursor', 'drained', 'order', 'loss'],
+    breaks: ['cursor', 'drained', 'order', 'loss', 'consumers'],
     seeds: 300,
   },
   {
@@ -271,7 +271,7 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'positions.includes(undefined) ? undefined : positions.reduce(later,',
     breaks: ['cursor', 'order', 'loss'],
     seeds: 600,
-    options: WINDOW,
+    options: { ...WINDOW, hosts: 'none' },
   },
   {
     what: 'a merged segment ignores parents without a stored position (R13, inherited dedup)',

@@ -42,8 +42,10 @@ export class LossChecks {
   remoteWentBack(): void {
     const { source, remote, world } = this.link;
     const entries = [...source.ranges.keys()].flatMap((id) => world.truth.inSegment(source.cluster, id));
-    this.undone = entries.filter(({ messages }) =>
-      messages.some(({ stored }) => stored.get(remote.cluster)?.length === 0),
+    // An entry that was passed on purpose is absent too, and nothing shows the reason once the source has deleted it.
+    this.undone = entries.filter(
+      ({ messages, excused }) =>
+        excused.has(remote.cluster) || messages.some(({ stored }) => stored.get(remote.cluster)?.length === 0),
     );
   }
 

@@ -19,8 +19,8 @@ export interface SentMessages {
    * the replicator has abandoned the message.
    */
   readonly messages: Map<string, number | 'givenUp'>;
-  /** The entries that this process has sent. */
-  readonly entries: Set<SourceEntry>;
+  /** The positions that this process has sent, with their parts and remote segments. */
+  readonly sends: Set<string>;
 }
 
 export class Naming {
@@ -33,7 +33,7 @@ export class Naming {
 
   /** Checks that a send has the field `completeTo` only while a chunked message is incomplete. Returns the violation, if any. */
   sent(
-    { segmentId, messages, entries }: SentMessages,
+    { segmentId, messages, sends }: SentMessages,
     log: SegmentLog,
     { position, completeTo }: Send,
   ): string | undefined {
@@ -44,8 +44,9 @@ export class Naming {
       if (messages.get(name) !== 'givenUp') messages.set(name, log.segmentId);
     }
     // The first send of a process can wait for its turn while the replicator gives its message up.
-    const isFirst = entry !== undefined && !entries.has(entry);
-    if (entry !== undefined) entries.add(entry);
+    const key = `${log.segmentId} ${formatSourcePosition(position)}`;
+    const isFirst = !sends.has(key);
+    sends.add(key);
     if (completeTo === undefined) return undefined;
     const isOpen = this.messagesAfter(segmentId, completeTo).some((first) => {
       const place = messages.get(formatSourcePosition(first.position));

@@ -89,7 +89,7 @@ async function claim(
 ): Promise<SegmentClaim> {
   const claimed = await link.claims.claim(process, segmentId, signal);
   process.sentOf(segmentId).messages.clear();
-  process.sentOf(segmentId).entries.clear();
+  process.sentOf(segmentId).sends.clear();
   return claimed;
 }
 

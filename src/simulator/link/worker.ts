@@ -59,7 +59,7 @@ export class Worker extends Process implements ReplicatorProcess {
   }
 
   sentOf(segmentId: number): SentMessages {
-    return getOrCreate(this.sent, segmentId, () => ({ segmentId, messages: new Map(), entries: new Set() }));
+    return getOrCreate(this.sent, segmentId, () => ({ segmentId, messages: new Map(), sends: new Set() }));
   }
 
   private async watch(): Promise<void> {
