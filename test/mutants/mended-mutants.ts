@@ -402,4 +402,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/replicator/claims.test.ts',
     title: 'a release that fails while',
   },
+  {
+    what: 'mended: the first visitor vouches for a cleared backlog',
+    file: 'core/subscriptions/classic/watched-subscription.ts',
+    from: 'circumstances.isUndecided === true',
+    to: 'false',
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'before any cluster is active',
+  },
 ];

@@ -17,12 +17,6 @@ const CHANGES = [
     to: '',
   },
   {
-    what: 'the holes that earlier consumers left are ignored when an ordered consumer takes over',
-    file: TRACKER,
-    from: ' && known.since <= number',
-    to: '',
-  },
-  {
     what: 'a segment that lacks the subscription counts as consumed',
     file: TRACKER,
     from: '(this.provenIn.get(segmentId) ?? 0) >= number',
@@ -136,6 +130,13 @@ export const SWITCHING_MUTANTS = [
     from: 'if (end === undefined || record?.drained',
     to: 'if (end === undefined || records.size === 0 || record?.drained',
     test: 'runtime/subscriptions/arrival.test.ts',
+  },
+  {
+    what: 'the holes that earlier consumers left are ignored when an ordered consumer takes over',
+    file: TRACKER,
+    from: ' && known.since <= number',
+    to: '',
+    test: 'core/subscriptions/standby-tracker.test.ts',
   },
   ...CHANGES.map((change) => ({ ...change, test: 'world/simulator/switching.test.ts' })),
   ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'adapters/storage/switch-history.test.ts' })),

@@ -292,8 +292,10 @@ story('the deleted subscription of an application does not come back as a mirror
   // A visitor makes the standby the first active cluster that isthmus sees.
   east.publish('new', 1);
   await wait(1);
+  west.connect();
   west.consume();
   await wait(20);
+  west.disconnect();
   for (const partition of east.partitions) partition.unsubscribe('billing');
   await wait(20);
   expect([east.subscriptions.length, east.open]).toEqual([1, ['m0', 'm1']]);
@@ -441,5 +443,21 @@ story(
     await wait(1);
     const { code, said } = await command(`${TOPIC} billing --from west --to east --dry-run`);
     expect([code, said[0]]).toEqual([1, expect.stringContaining('would miss 1 message,')]);
+  },
+);
+
+story(
+  'before any cluster is active, a visitor does not vouch for the backlog that is cleared after it',
+  {},
+  async (stage) => {
+    const { east, west, run } = stage;
+    west.subscribe();
+    east.publish('m', 3);
+    run();
+    await wait(20);
+    west.consume('m1', 'm2');
+    west.clear();
+    await wait(20);
+    expect(east.open).toEqual(['m0', 'm1', 'm2']);
   },
 );

@@ -22,7 +22,7 @@ export interface Interval {
   readonly readUpToNow: SourcePosition | undefined;
   /** If true, only a consumer that is still connected counts, because the traces of one that has left can be misleading. */
   readonly needsWitness: boolean;
-  /** True if another cluster is the active one, so that a consumer which has already left was probably only a visitor. */
+  /** True if another cluster is or may be the active one, so that a consumer which has already left counts as a visitor. */
   readonly isStandby: boolean;
   /** True if the interval began when the broker loaded the topic. */
   readonly isSinceLoad: boolean;

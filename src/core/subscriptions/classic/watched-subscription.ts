@@ -115,6 +115,8 @@ export class WatchedSubscription {
     circumstances: Omit<Circumstances, 'counted' | 'isStandby'> & {
       readonly isCounted: boolean;
       readonly wasSynced: boolean;
+      /** True if several clusters have the subscription, and none is known to be active. */
+      readonly isUndecided?: boolean | undefined;
       readonly atMs: number;
     },
   ): Reading<void> {
@@ -128,7 +130,8 @@ export class WatchedSubscription {
     // Over a long time, unacknowledged deliveries can hide a skip. Only the very first start takes that risk.
     const isUnaccountable = isFirst && (wasStandby || circumstances.wasSynced);
     const counted = circumstances.isCounted && !isUnaccountable ? stored?.usage : undefined;
-    const isStandby = this.role !== undefined && this.role.active !== this.cluster;
+    const isStandby =
+      this.role === undefined ? !isFirst && circumstances.isUndecided === true : this.role.active !== this.cluster;
     const { hasOtherWriter, isAfterOutage } = circumstances;
     const isUsed = yield* history.add(cursor, { hasOtherWriter, isAfterOutage, counted, isStandby });
     this.histories.set(partition, history);

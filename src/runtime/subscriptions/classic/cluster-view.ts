@@ -24,9 +24,11 @@ export interface ViewOptions extends ReadOptions {
 
 /**
  * `isCounted`: it matters whether consumers have made the new acknowledgements of a subscription. `wasSynced`: a cluster may have
- * stored a role for it.
+ * stored a role for it. `isUndecided`: any cluster that has it may be the active one.
  */
-export type Needs = (name: string) => Readonly<Record<'isCounted' | 'hasOtherWriter' | 'wasSynced', boolean>>;
+export type Needs = (
+  name: string,
+) => Readonly<Record<'isCounted' | 'hasOtherWriter' | 'wasSynced' | 'isUndecided', boolean>>;
 
 export type Partitions = ReadonlyMap<number, ClassicPartition>;
 
@@ -204,10 +206,10 @@ export class ClusterView {
     if (isBusy) await this.look();
     const isAfterOutage = this.wasDown || atMs - this.last.checkedAtMs > TIMES.outageMs;
     const all = subscriptions.map((name) => {
-      const { isCounted, hasOtherWriter, wasSynced } = needs(name);
+      const { isCounted, hasOtherWriter, wasSynced, isUndecided } = needs(name);
       return {
         name,
-        circumstances: { isCounted: isCounted && isBusy, hasOtherWriter, wasSynced, isAfterOutage, atMs },
+        circumstances: { isCounted: isCounted && isBusy, hasOtherWriter, wasSynced, isUndecided, isAfterOutage, atMs },
       };
     });
     const readingsOf = (id: number, partition: ClassicPartition) =>

@@ -77,6 +77,7 @@ export class Roles {
         isCounted:
           active !== view || view.of(name).role?.mirror !== undefined || this.groupOf(view, name).some(needsEvidence),
         wasSynced: this.views.some((one) => one.hasTopic === undefined || one.of(name).role !== undefined),
+        isUndecided: !this.of(view, name)?.term && this.views.some((one) => one !== view && one.of(name).exists),
         hasOtherWriter: active !== view && active.failure === undefined && !this.options.leads(active.cluster),
       };
     };

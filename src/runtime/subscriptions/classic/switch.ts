@@ -185,7 +185,12 @@ class Attempt {
   private async survey(direction: StandbyDirection) {
     const isCounted = (view: ClusterView) => view === direction.from && this.grant(direction, false) === 'processed';
     const refresh = (view: ClusterView) =>
-      view.refresh(() => ({ isCounted: isCounted(view), hasOtherWriter: false, wasSynced: this.latest !== undefined }));
+      view.refresh(() => ({
+        isCounted: isCounted(view),
+        hasOtherWriter: false,
+        isUndecided: false,
+        wasSynced: this.latest !== undefined,
+      }));
     // A third cluster that does not answer only leaves the messages of its producers unproven.
     if (!this.options.isDryRun) await Promise.allSettled(this.others.map(refresh));
     await direction.survey([this.name], await direction.snapshot(refresh, this.others));

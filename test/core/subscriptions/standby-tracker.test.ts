@@ -1,0 +1,21 @@
+import { createLayout } from 'isthmus';
+import { expect, it } from 'vitest';
+import { StandbyTracker } from '../../../src/core/subscriptions/index.js';
+
+const LAYOUT = createLayout({ segments: 1, buckets: 1, nowMs: 0 });
+
+const tallies = (entries: number) =>
+  new Map([[0, { entries, messages: entries, hidden: 0, last: { ledgerId: 1n, entryId: BigInt(entries - 1) } }]]);
+
+it('a small backlog proves only a snapshot that was taken after the cumulative consumer had come', () => {
+  const tracker = new StandbyTracker();
+  const standby = new Map();
+  const observed = new Map([[0, { backlog: 1, cumulativeConsumer: 'ordered' }]]);
+  tracker.add({ before: tallies(5), standby, snapshot: tallies(5) });
+  // Earlier consumers may have acknowledged all entries except the first one.
+  tracker.observe(LAYOUT, tallies(10), observed);
+  expect(tracker.standby).toBeUndefined();
+  tracker.add({ before: tallies(10), standby, snapshot: tallies(10) });
+  tracker.observe(LAYOUT, tallies(11), observed);
+  expect(tracker.standby).toBe(standby);
+});
