@@ -23,12 +23,6 @@ const CHANGES = [
     to: '!observed.has(segmentId) || (this.provenIn.get(segmentId) ?? 0) >= number',
   },
   {
-    what: 'a segment that was deleted unread counts as consumed',
-    file: TRACKER,
-    from: 'return segments.size < nextSegmentId &&',
-    to: 'return false &&',
-  },
-  {
     what: 'the announced repeats count entries instead of messages',
     file: 'runtime/subscriptions/failover/counter.ts',
     from: 'this.messages += countMessages(bytes);',
@@ -136,6 +130,13 @@ export const SWITCHING_MUTANTS = [
     file: TRACKER,
     from: ' && known.since <= number',
     to: '',
+    test: 'core/subscriptions/standby-tracker.test.ts',
+  },
+  {
+    what: 'a segment that was deleted unread counts as consumed',
+    file: TRACKER,
+    from: 'return segments.size < nextSegmentId &&',
+    to: 'return false &&',
     test: 'core/subscriptions/standby-tracker.test.ts',
   },
   ...CHANGES.map((change) => ({ ...change, test: 'world/simulator/switching.test.ts' })),
