@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { StandbyTracker } from '../../../src/core/subscriptions/index.js';
 
 const LAYOUT = createLayout({ segments: 1, buckets: 1, nowMs: 0 });
-const standby = { ends: new Map(), createdAtMs: new Map() };
+const standby = { ends: new Map(), createdAtMs: new Map(), arrivals: new Map() };
 
 const tallies = (entries: number) =>
   new Map([[0, { entries, messages: entries, hidden: 0, last: { ledgerId: 1n, entryId: BigInt(entries - 1) } }]]);

@@ -209,7 +209,12 @@ export function follower(from: Log, to: Log, grant: Grant = 'everything') {
     subscriptions: [SUBSCRIPTION],
   };
   const direction = new StandbyDirection(new ClusterView(from, options), new ClusterView(to, options), options);
-  const needs = () => ({ isCounted: grant === 'processed', hasOtherWriter: false, wasSynced: false });
+  const needs = () => ({
+    isCounted: grant === 'processed',
+    hasOtherWriter: false,
+    isUndecided: false,
+    wasSynced: false,
+  });
   return async () => {
     await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(needs), []));
     const all = direction.plan(SUBSCRIPTION, grant);
