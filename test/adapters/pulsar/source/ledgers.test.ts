@@ -5,6 +5,7 @@ import {
   type CursorStore,
   createLayout,
   createReplicator,
+  type EntrySource,
   type Replicator,
   readEntry,
   type SourcePosition,
@@ -66,6 +67,7 @@ class World {
   private areLimitsHidden = false;
   private areCursorsRefused = false;
   registrations = 0;
+  source: EntrySource | undefined;
 
   /** With `hasNotes`, the source has a state topic, as it has under a supervisor. */
   constructor(private readonly hasNotes = false) {
@@ -297,6 +299,7 @@ class World {
         },
       },
     });
+    this.source = source;
     const { load, write } = destination.cursors('a');
     const refuse = () => Promise.reject(new Error('the cursors cannot be written'));
     const cursors: CursorStore = { load, write: (changes) => (this.areCursorsRefused ? refuse() : write(changes)) };
@@ -375,6 +378,13 @@ it.each([
   world.publishTimeMs = 2;
   await world.play('start write');
   expect([world.missing, world.losses.length]).toEqual([missing, Math.sign(missing)]);
+  await world.play('stop');
+});
+
+it('a segment that is acknowledged up to an empty ledger still has its last position', async () => {
+  const world = new World();
+  await world.play('start retain write stop unload start resume');
+  expect(await world.source?.lastPosition(0)).toEqual({ ledgerId: 5n, entryId: 2n });
   await world.play('stop');
 });
 
